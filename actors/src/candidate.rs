@@ -41,8 +41,8 @@ impl Candidate {
                 Some(Some(change)) if self.is_ready() => change,
                 _ => continue,
             };
-            let (created, operation) =
-                (self.members.ledger_clock().now, Operation::Change(change.into()));
+            let created = self.members.ledger_clock().now;
+            let operation = Operation::Change(change.into());
             let signed = self
                 .signer
                 .send(SignOperation {

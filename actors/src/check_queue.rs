@@ -90,7 +90,8 @@ impl Amount {
 
 /// Divides transactions into jobs for the Verifiers.
 pub fn jobs(transactions: &[TransactionBytes]) -> impl Iterator<Item = &[TransactionBytes]> {
-    let (most, mut rest) = (job_size(transactions.len()), transactions);
+    let most = job_size(transactions.len());
+    let mut rest = transactions;
     iter::from_fn(move || {
         let fitting = rest.iter().take(most).scan(JOB_BYTES, |room, one| {
             room.checked_sub(one.as_slice().len()).map(|left| *room = left)
@@ -293,7 +294,9 @@ impl Dispatcher {
         if self.under_way == self.at_once {
             return None;
         }
-        let (most, mut joined, mut gateway) = (job_size(self.count), Amount::default(), None);
+        let most = job_size(self.count);
+        let mut joined = Amount::default();
+        let mut gateway = None;
         let jobs = self.waiting.pop_while(|Job { request, .. }| {
             let amount = Amount::of(&request.transactions);
             joined.transactions += amount.transactions;
@@ -342,8 +345,9 @@ fn lock(dispatcher: &Mutex<Dispatcher>) -> MutexGuard<'_, Dispatcher> {
 fn hand_over(dispatcher: &Arc<Mutex<Dispatcher>>) {
     let mut at = lock(dispatcher);
     while let Some(jobs) = at.next() {
-        let (gateway, payer, rules) =
-            (jobs[0].request.gateway.clone(), jobs[0].request.payer.clone(), at.rules);
+        let gateway = jobs[0].request.gateway.clone();
+        let payer = jobs[0].request.payer.clone();
+        let rules = at.rules;
         let (lists, answers): (Vec<_>, Vec<_>) =
             jobs.into_iter().map(|Job { request, answer }| (request.transactions, answer)).unzip();
         let counts: Vec<usize> = lists.iter().map(Vec::len).collect();
@@ -354,7 +358,8 @@ fn hand_over(dispatcher: &Arc<Mutex<Dispatcher>>) {
             payer,
             is_aside: false,
         };
-        let (verifying, dispatcher) = (at.verifiers.send(request), dispatcher.clone());
+        let verifying = at.verifiers.send(request);
+        let dispatcher = dispatcher.clone();
         actix_rt::spawn(async move {
             let mut checked = verified(vec![verifying]).await.into_iter();
             for (answer, count) in answers.into_iter().zip(counts) {
@@ -425,7 +430,8 @@ mod tests {
     async fn checking_a_flood_delays_only_its_sender() {
         let (mut checking, mut asked) = checking();
         lock(&checking.dispatcher).at_once = 2;
-        let (flood, other) = (Owner::User(identity(0)), Owner::Peer(identity(1)));
+        let flood = Owner::User(identity(0));
+        let other = Owner::Peer(identity(1));
         let flooded = checking.check(&flood, &transactions(10 * *JOB_TRANSACTIONS.end()), None);
         let first = [asked.recv().await.unwrap(), asked.recv().await.unwrap()];
         let others = checking.check(&other, &transactions(3), None);
@@ -450,7 +456,8 @@ mod tests {
     async fn single_transactions_of_one_user_are_checked_together_when_they_have_to_wait() {
         let (mut checking, mut asked) = checking();
         lock(&checking.dispatcher).at_once = 1;
-        let (one, other) = (Owner::User(identity(0)), Owner::User(identity(1)));
+        let one = Owner::User(identity(0));
+        let other = Owner::User(identity(1));
         let first = checking.check(&other, &transactions(9), None);
         let (count, go_on) = asked.recv().await.unwrap();
         assert_eq!(count, 9);

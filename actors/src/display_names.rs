@@ -92,7 +92,9 @@ struct Exchange {
 impl Links {
     /// Keeps what can be believed of each list.
     async fn keep(&self, lists: Vec<Vec<SignedNaming>>) -> io::Result<()> {
-        let (store, origin, registry) = (self.store.clone(), self.origin, self.members.registry());
+        let store = self.store.clone();
+        let origin = self.origin;
+        let registry = self.members.registry();
         let kept = spawn_blocking(move || {
             store.change(|namings| {
                 for list in lists {
@@ -162,10 +164,12 @@ impl DisplayNames {
             self.connected.values_mut().map(|exchange| mem::take(&mut exchange.offered)).collect();
         let taken = self.links.clone().take_and_renew(offered).into_actor(self);
         let sent = taken.then(|(), actor, _| {
-            let (messages, signer) = (actor.messages(), actor.links.signer.clone());
+            let messages = actor.messages();
+            let signer = actor.links.signer.clone();
             let sent = async move {
                 for (peer, message) in messages {
-                    let (recipient, content) = (To::One(peer), Content::DisplayNames(message));
+                    let recipient = To::One(peer);
+                    let content = Content::DisplayNames(message);
                     let _ended =
                         signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
                 }
@@ -182,7 +186,8 @@ impl DisplayNames {
 
     /// What each node is told, asked and answered in this round.
     fn messages(&mut self) -> Vec<(Identity, NameMessage)> {
-        let (namings, mut messages) = (self.links.store.now(), Vec::new());
+        let namings = self.links.store.now();
+        let mut messages = Vec::new();
         let own = namings.digests();
         for (peer, exchange) in &mut self.connected {
             // An older program would close the connection.
@@ -263,7 +268,8 @@ impl Handler<SetDisplayName> for DisplayNames {
         SetDisplayName { user, name }: SetDisplayName,
         _: &mut Self::Context,
     ) -> Self::Result {
-        let (links, setting) = (self.links.clone(), self.setting.clone());
+        let links = self.links.clone();
+        let setting = self.setting.clone();
         let set = async move {
             let _alone = setting.lock().await;
             let naming = links.store.now().next(user, name, clock::now());

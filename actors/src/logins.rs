@@ -67,7 +67,8 @@ impl LoginExchange {
             ctx.run_later(ROUND_PAUSE, Self::round);
             return;
         }
-        let (store, received) = (self.store.clone(), mem::take(&mut self.received));
+        let store = self.store.clone();
+        let received = mem::take(&mut self.received);
         let merged = blocking::or_stop(move || {
             // The store logs the error, and the other node sends its buckets again.
             let _unwritten = store.merge(&received);
@@ -80,7 +81,8 @@ impl LoginExchange {
             )
         });
         let sent = merged.into_actor(self).then(|buckets, actor, _| {
-            let (messages, signer) = (actor.messages(&buckets), actor.signer.clone());
+            let messages = actor.messages(&buckets);
+            let signer = actor.signer.clone();
             let sent = async move {
                 for message in messages {
                     let _ended = signer.send(message).await;
@@ -92,8 +94,8 @@ impl LoginExchange {
     }
 
     fn messages(&mut self, buckets: &[(Hash, Vec<u8>)]) -> Vec<SignMessage> {
-        let (own, mut messages) =
-            (Vec::from_iter(buckets.iter().map(|(hash, _)| *hash)), Vec::new());
+        let own = Vec::from_iter(buckets.iter().map(|(hash, _)| *hash));
+        let mut messages = Vec::new();
         for (peer, Sibling { told, has }) in &mut self.siblings {
             let have =
                 (mem::replace(told, own.clone()) != own).then(|| LoginMessage::Have(own.clone()));

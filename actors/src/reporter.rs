@@ -127,8 +127,9 @@ impl Reporter {
         let created = clock::now();
         let expires = created.plus_millis(MAX_LIFETIME_MILLIS);
         let sign = SignEvidence { evidence: case.evidence.clone(), created, expires };
-        let (signed, mempool, caller) =
-            (self.links.signer.send(sign), self.links.mempool.clone(), self.me.clone());
+        let signed = self.links.signer.send(sign);
+        let mempool = self.links.mempool.clone();
+        let caller = self.me.clone();
         let reported = async move {
             let signed: SignedTransaction = match answer_of(signed.await, "signer") {
                 Ok(signed) => signed,

@@ -105,7 +105,8 @@ impl Verifier {
         Open { frame, connected }: &Open,
         now: Timestamp,
     ) -> Result<CheckedContent, MessageError> {
-        let (network, height) = (&self.network, self.members.head().height.next());
+        let network = &self.network;
+        let height = self.members.head().height.next();
         let peers = self.members.peers();
         let (sent, content) =
             Message::open(frame, network, (&peers, height), &self.me, connected, now)?;
@@ -184,7 +185,8 @@ impl Verifier {
                 together.push(transaction);
                 return Ok(None);
             };
-            let (shares, mut payer) = (self.members.cpu_shares(), sender.clone());
+            let shares = self.members.cpu_shares();
+            let mut payer = sender.clone();
             // Honest nodes pass on everybody's proposals, and one that is here already is not
             // checked again.
             if rules == Rules::Proposed && sender.is_relayed {
@@ -321,7 +323,8 @@ impl Handler<VerifyTransactions> for NearVerifier {
         let Some(payer) = request.payer.clone().filter(|_| request.is_aside) else {
             return Box::pin(std::future::ready(self.0.verify_contained(request)));
         };
-        let (verifier, count) = (self.0.clone(), request.transactions.len());
+        let verifier = self.0.clone();
+        let count = request.transactions.len();
         Box::pin(async move {
             let _first = verifier.members.cpu_shares().queue(&payer).await;
             let checked = blocking::run(move || verifier.verify_contained(request)).await;

@@ -182,7 +182,9 @@ impl Authority {
     pub fn of_those_that_hold<'a>(
         organisations: impl IntoIterator<Item = &'a Organisation>,
     ) -> (Self, Vec<BadCa>) {
-        let (mut taken, mut cas, mut bad) = (CaOwners::default(), BTreeMap::new(), Vec::new());
+        let mut taken = CaOwners::default();
+        let mut cas = BTreeMap::new();
+        let mut bad = Vec::new();
         let mut hosts = BTreeMap::new();
         for organisation in organisations {
             if let Some(host) = organisation.host() {
@@ -356,7 +358,8 @@ impl Authority {
     /// The names of all CAs. They tell a client with several certificates which one to send. `None`
     /// if they exceed [`MAX_NAMES_BYTES`]; the client must then choose by itself.
     pub fn names(&self) -> Result<Option<Stack<X509Name>>, ErrorStack> {
-        let (mut names, mut bytes) = (Stack::<X509Name>::new()?, 0);
+        let mut names = Stack::<X509Name>::new()?;
+        let mut bytes = 0;
         for ca in self.all() {
             let name = ca.subject_name();
             bytes += name.to_der()?.len();
@@ -417,7 +420,8 @@ impl CaOwners {
     fn read(&mut self, organisation: &Name, which: Which, pem: &str) -> Result<Ca, BadCa> {
         let wrong = |fault| BadCa { organisation: organisation.clone(), which, fault };
         let ca = Ca::read(pem).map_err(wrong)?;
-        let (key, subject) = (ca.key().map_err(wrong)?, ca.subject().map_err(wrong)?);
+        let key = ca.key().map_err(wrong)?;
+        let subject = ca.subject().map_err(wrong)?;
         if let Some((owner, place, known)) = self.keys.get(&key) {
             let is_reissued = match which {
                 Which::Current => extends(&ca.certificate, known),

@@ -287,12 +287,13 @@ fn builder(
     days: i64,
 ) -> Result<X509Builder, ErrorStack> {
     // The time of issue, then 112 random bits: see `issued`.
-    let (now, mut random) = (UNIX_EPOCH.elapsed().unwrap_or_default(), [0; 14]);
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+    let mut random = [0; 14];
     rand_bytes(&mut random)?;
     let serial = BigNum::from_slice(&[&now.as_millis().to_be_bytes()[..], &random].concat())?;
     let start = now.as_secs().cast_signed() - BACKDATED_SECONDS;
-    let (not_before, not_after) =
-        (Asn1Time::from_unix(start)?, Asn1Time::from_unix(start + days * DAY_SECONDS)?);
+    let not_before = Asn1Time::from_unix(start)?;
+    let not_after = Asn1Time::from_unix(start + days * DAY_SECONDS)?;
     let serial: Asn1Integer = serial.to_asn1_integer()?;
     let mut builder = X509::builder()?;
     builder.set_version(VERSION_3)?;

@@ -139,7 +139,8 @@ impl Fixture {
         let directory = tempfile::tempdir().unwrap();
         fs::create_dir_all(directory.path().join("node0/data")).unwrap();
         fs::create_dir_all(directory.path().join("users/admin")).unwrap();
-        let (node_key, user_key) = (generate_key().unwrap(), generate_key().unwrap());
+        let node_key = generate_key().unwrap();
+        let user_key = generate_key().unwrap();
         let authority = Authority::new("Org01");
         let identity = |text: &str| text.parse().unwrap();
         let ca = String::from_utf8(authority.certificate.to_pem().unwrap()).unwrap();

@@ -200,7 +200,8 @@ fn public_key_of<T: HasPublic>(key: &PKeyRef<T>) -> Result<Option<PublicKey>, Er
     let Some(kind) = kind_of(key) else { return Ok(None) };
     let bytes = match curve(kind) {
         Some(_) => {
-            let (key, mut context) = (key.ec_key()?, BigNumContext::new()?);
+            let key = key.ec_key()?;
+            let mut context = BigNumContext::new()?;
             key.public_key().to_bytes(key.group(), PointConversionForm::COMPRESSED, &mut context)?
         }
         None => key.raw_public_key()?,

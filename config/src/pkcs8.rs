@@ -82,7 +82,9 @@ pub(crate) fn with_passphrase(pem: &[u8], passphrase: Option<Secret>) -> Option<
 /// usual tools read.
 pub fn encode(key: &PKeyRef<Private>, passphrase: Option<&Secret>) -> Result<Vec<u8>, ErrorStack> {
     let Some(passphrase) = passphrase else { return key.private_key_to_pem_pkcs8() };
-    let (mut salt, mut iv, mut secret) = ([0; 16], [0; 16], Zeroizing::new([0; 32]));
+    let mut salt = [0; 16];
+    let mut iv = [0; 16];
+    let mut secret = Zeroizing::new([0; 32]);
     rand_bytes(&mut salt).and_then(|()| rand_bytes(&mut iv))?;
     pbkdf2_hmac(
         passphrase.as_bytes(),

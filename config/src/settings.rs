@@ -373,7 +373,9 @@ impl Check {
     ) -> Result<Option<String>, ConfigError> {
         let mut others = genesis.nodes.iter().filter(|node| node.identity() != *identity);
         if let Some(owner) = others.find(|node| node.public_key == found) {
-            let (path, identity, owner) = (path.to_owned(), identity.clone(), owner.identity());
+            let path = path.to_owned();
+            let identity = identity.clone();
+            let owner = owner.identity();
             return Err(self.wrong("key", Problem::ForeignKey { path, identity, owner }));
         }
         Ok(match genesis.nodes.iter().find(|node| node.identity() == *identity) {

@@ -132,7 +132,8 @@ impl TlsFiles {
     }
 
     pub fn parse(&self, bytes: &TlsBytes) -> Result<Tls, TlsFault> {
-        let (of_certificate, of_key) = (Part::Certificate.fault(), Part::Key.fault());
+        let of_certificate = Part::Certificate.fault();
+        let of_key = Part::Key.fault();
         let path = || self.certificate.clone();
         let chain = Chain::from_pem(&bytes.certificate);
         let Chain { leaf: certificate, intermediates } =
@@ -178,7 +179,8 @@ impl TlsFiles {
         match self.authorities_beside().next() {
             Some(ca) => self.renewal_by(&ca),
             None => {
-                let (ca, organisation) = ("ORGANISATION", &self.identity.organisation);
+                let ca = "ORGANISATION";
+                let organisation = &self.identity.organisation;
                 format!(
                     "{}, where {ca} has the ca.crt and ca.key of {organisation}",
                     self.renewal_by(Path::new(ca))
@@ -263,7 +265,8 @@ impl Tls {
 
     /// The same with this command to renew it.
     pub(crate) fn lapse_with(&self, renewal: &str) -> Result<Option<ExpiryNotice>, Problem> {
-        let (path, when) = (|| self.files.certificate.display(), self.end());
+        let path = || self.files.certificate.display();
+        let when = self.end();
         let validity = self.validity()?;
         if validity.is_routine() {
             return Ok(None);
@@ -310,7 +313,8 @@ impl Tls {
         {
             return self.files.renewal_from(authority);
         }
-        let (directory, organisation) = (Path::new("DIRECTORY"), &self.files.identity.organisation);
+        let directory = Path::new("DIRECTORY");
+        let organisation = &self.files.identity.organisation;
         format!(
             "{}, where DIRECTORY has the ca.crt and ca.key of the CA that the ledger has for \
              {organisation}",

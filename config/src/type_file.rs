@@ -190,8 +190,8 @@ fn check_numbers(yaml: &str) -> Result<(), exact::ExactError> {
 fn unquoted_rule(yaml: &str) -> Option<usize> {
     let is_invalid = yaml_serde::from_str::<yaml_serde::Value>(yaml).is_err();
     yaml.match_indices("rule:").find_map(|(at, key)| {
-        let (before, rule) =
-            (yaml[..at].rsplit('\n').next()?.trim(), yaml[at + key.len()..].trim_start());
+        let before = yaml[..at].rsplit('\n').next()?.trim();
+        let rule = yaml[at + key.len()..].trim_start();
         let is_key =
             !before.starts_with('#') && (before.is_empty() || before.ends_with(['-', '{', ',']));
         let has_colon =

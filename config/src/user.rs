@@ -273,7 +273,8 @@ fn with_later_cas(
         genesis.organisations.iter().filter(|one| one.standing.is_active() && one.host().is_none());
     let mut organisations: BTreeMap<Name, Organisation> =
         active.map(|one| (one.name.clone(), one.clone())).collect();
-    let (is_single, mut later) = (found.len() == 1, BTreeSet::new());
+    let is_single = found.len() == 1;
+    let mut later = BTreeSet::new();
     let founders = organisations.clone();
     let mut unassigned = Vec::new();
     for certificate in found {

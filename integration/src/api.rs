@@ -75,7 +75,8 @@ impl Cluster {
 
     /// Returns all blocks of a node from height 1 on.
     pub fn chain(&self, node: usize) -> Vec<Value> {
-        let (mut blocks, mut from) = (Vec::new(), Some(1));
+        let mut blocks = Vec::new();
+        let mut from = Some(1);
         while let Some(next) = from {
             let page = self.get(node, &format!("/v1/blocks?from={next}&limit=100"));
             blocks.extend(page["blocks"].as_array().expect("blocks").iter().cloned());

@@ -54,7 +54,8 @@ pub fn deploy(cluster: &Cluster, name: &str, module: &[u8]) {
     fs::write(&file, module).expect("written");
     let of = |role| json!({"organisation": "Org01", "role": role});
     let policy = json!({"any": [of("admin"), of("submitter")]}).to_string();
-    let (file, invokers) = (file.display().to_string(), of("submitter").to_string());
+    let file = file.display().to_string();
+    let invokers = of("submitter").to_string();
     let what = ["contract", "deploy", name, "--module", &file, "--version", "1"];
     done(cluster, "admin", &[&what[..], &["--policy", &policy, "--invokers", &invokers]].concat());
 }

@@ -72,10 +72,12 @@ pub(crate) fn exchange(command: &mut Command, body: &[u8]) -> Answer {
     // A node that ended while it answered has given no complete answer.
     let status = if output.status.success() { status.parse().unwrap_or(0) } else { 0 };
     // Interim answers, such as 100, come first. The last head belongs to the answer.
-    let (mut head, mut body) = ("", rest);
+    let mut head = "";
+    let mut body = rest;
     while body.starts_with("HTTP/") {
         let Some((first, after)) = body.split_once("\r\n\r\n") else { break };
-        (head, body) = (first, after);
+        head = first;
+        body = after;
     }
     Answer { status, head: head.to_owned(), body: body.to_owned() }
 }

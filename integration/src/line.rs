@@ -114,7 +114,8 @@ impl Line {
         stream.write_all(&alive)?;
         stream.get_ref().set_read_timeout(Some(LISTEN))?;
         let (words, to_be_said) = channel();
-        let (from, heard) = (route.to, heard.clone());
+        let from = route.to;
+        let heard = heard.clone();
         // The test does not need the reason for the end. It calls `is_over`.
         let thread = thread::spawn(move || {
             let _ended = hold(&mut stream, &to_be_said, |message| {
@@ -152,7 +153,9 @@ fn hold(
     words: &Receiver<Words>,
     mut hand_on: impl FnMut(Vec<u8>) -> bool,
 ) -> io::Result<()> {
-    let (mut unread, mut chunk, mut beat) = (Vec::new(), vec![0; 64 << 10], Instant::now());
+    let mut unread = Vec::new();
+    let mut chunk = vec![0; 64 << 10];
+    let mut beat = Instant::now();
     loop {
         match words.try_recv() {
             Ok(words) => write(stream, &words)?,

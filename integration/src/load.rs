@@ -189,7 +189,8 @@ impl Submitter {
         }
         let nonce = made * self.plan.clients as u64 + self.number as u64;
         let body = self.author.body(nonce, &json!({ "client": self.number, "number": made }));
-        let (id, bytes) = (self.author.id(&body), self.author.sign(&body));
+        let id = self.author.id(&body);
+        let bytes = self.author.sign(&body);
         self.submit(UnconfirmedSubmission { id, bytes, ask_at: Instant::now() });
         true
     }

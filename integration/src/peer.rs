@@ -52,7 +52,8 @@ impl Credentials {
 
     /// Replaces the credentials of the member in this directory.
     pub fn write(&self, directory: &Path) {
-        let (certificate, key) = (self.certificate.to_pem(), self.key.private_key_to_pem_pkcs8());
+        let certificate = self.certificate.to_pem();
+        let key = self.key.private_key_to_pem_pkcs8();
         for (name, pem) in [("tls.crt", certificate), ("tls.key", key)] {
             // Overwriting a file keeps its permissions.
             fs::write(directory.join(name), pem.expect("PEM")).expect("written");
@@ -92,7 +93,8 @@ fn issue(
     subject.append_entry_by_nid(Nid::COMMONNAME, name)?;
     let subject = subject.build();
     let until = now().millis() as i64 / 1_000 + seconds;
-    let (from, until) = (Asn1Time::from_unix(until - 48 * 3_600)?, Asn1Time::from_unix(until)?);
+    let from = Asn1Time::from_unix(until - 48 * 3_600)?;
+    let until = Asn1Time::from_unix(until)?;
     let serial = BigNum::from_u32(1)?.to_asn1_integer()?;
     let mut builder = X509::builder()?;
     builder.set_version(2)?;
@@ -244,9 +246,12 @@ impl PeerSigner {
     /// Signs a message with these bytes as its content and this time. The bytes need not be a valid
     /// content.
     pub fn sign_message(&self, network: &Hash, content: &[u8], timestamp: Timestamp) -> Message {
-        let (recipient, size) = (Recipient::One(self.to.clone()), content.len() as u64);
-        let (who, whom) = (codec::encode(&self.me), codec::encode(&recipient));
-        let (length, time) = (size.to_be_bytes(), timestamp.millis().to_be_bytes());
+        let recipient = Recipient::One(self.to.clone());
+        let size = content.len() as u64;
+        let who = codec::encode(&self.me);
+        let whom = codec::encode(&recipient);
+        let length = size.to_be_bytes();
+        let time = timestamp.millis().to_be_bytes();
         let signature = self.key.sign(&Statement::new(
             Domain::Message,
             network,

@@ -50,7 +50,8 @@ impl Postgres {
 
     /// What clients need to reach the database `ledger`.
     pub fn variables(&self) -> [(&str, String); 4] {
-        let (host, port) = ("localhost".into(), self.port.to_string());
+        let host = "localhost".into();
+        let port = self.port.to_string();
         [
             ("PGHOST", host),
             ("PGPORT", port),

@@ -75,8 +75,9 @@ impl PrivateAuthor {
         rows: &[PrivateRow],
         endorsers: impl IntoIterator<Item = &'a Author>,
     ) -> (String, Vec<u8>) {
-        let (name, mut records, mut contents) =
-            (record_type.parse().expect("a name"), Vec::new(), Vec::new());
+        let name = record_type.parse().expect("a name");
+        let mut records = Vec::new();
+        let mut contents = Vec::new();
         for (fields, record) in rows {
             let mut seed = [0; 32];
             openssl::rand::rand_bytes(&mut seed).expect("random bytes");

@@ -109,12 +109,17 @@ impl Probe {
         let author = Author::of(cluster, "trader");
         let nonce = NEXT.fetch_add(1, Ordering::Relaxed);
         let body = author.body(nonce, &json!({ "probe": nonce }));
-        let (id, bytes) = (author.id(&body), author.sign(&body));
-        let (ready, begin) =
-            (Arc::new(Barrier::new(nodes.len() + 1)), Arc::new(Barrier::new(nodes.len() + 1)));
+        let id = author.id(&body);
+        let bytes = author.sign(&body);
+        let ready = Arc::new(Barrier::new(nodes.len() + 1));
+        let begin = Arc::new(Barrier::new(nodes.len() + 1));
         let start = |node: &usize| {
-            let (client, way_in) = (Client::new(cluster, *node, "trader"), cluster.client_way_in());
-            let (ready, begin, bytes, node) = (ready.clone(), begin.clone(), bytes.clone(), *node);
+            let client = Client::new(cluster, *node, "trader");
+            let way_in = cluster.client_way_in();
+            let ready = ready.clone();
+            let begin = begin.clone();
+            let bytes = bytes.clone();
+            let node = *node;
             thread::spawn(move || {
                 if let Some(way_in) = way_in {
                     way_in.enter();
@@ -154,7 +159,8 @@ fn ask(
     let _unreached = client.request("GET /v1/status HTTP/1.1\r\n", &[], WAIT);
     ready.wait();
     begin.wait();
-    let (since, mut fate) = (Instant::now(), Fate::default());
+    let since = Instant::now();
+    let mut fate = Fate::default();
     while fate.committed.is_empty() {
         assert!(since.elapsed() < PATIENCE, "node {node} has not committed it: {fate:?}");
         if let Ok((status, body)) = client.submit(bytes, WAIT) {

@@ -164,7 +164,9 @@ pub fn check_private_records(cluster: &Cluster) {
     let read =
         |file: &str| fs::read_to_string(cluster.network().join(file)).expect("the archive has it");
     let id = |name: &str| read(&format!("{name}.id")).trim().to_owned();
-    let (first, second, third) = ("admin", "admin-Org02", "admin-Org03");
+    let first = "admin";
+    let second = "admin-Org02";
+    let third = "admin-Org03";
     let holders: [(&str, &[&str]); 5] = [
         ("held", &[first, third]),
         ("attached", &[first, third]),

@@ -13,8 +13,8 @@ impl Cluster {
     /// first start.
     pub fn use_tokens(&self, kinds: &[&str], delay_ms: u64) {
         for (node, kind) in (0..self.size()).zip(kinds.iter().cycle()) {
-            let (file, source) =
-                (self.node(node).join("node.key"), root().join("integration/src/token.c"));
+            let file = self.node(node).join("node.key");
+            let source = root().join("integration/src/token.c");
             run(Command::new("sh")
                 .args(["-ec", CREATE])
                 .arg(source)

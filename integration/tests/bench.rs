@@ -35,8 +35,8 @@ fn bench_fills_a_ledger_and_reads_records_by_their_keys() {
             "{figures}"
         );
         for what in ["read", "links"] {
-            let (count, p99) =
-                (&figures[format!("{what}_count")], &figures[format!("{what}_p99_ms")]);
+            let count = &figures[format!("{what}_count")];
+            let p99 = &figures[format!("{what}_p99_ms")];
             assert!(count.as_u64() > Some(1000) && p99.is_f64(), "{figures}");
         }
     });

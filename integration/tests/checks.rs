@@ -57,8 +57,8 @@ struct Market {
 
 impl Market {
     fn start(is_private: bool) -> Self {
-        let (names, roles) =
-            (["Supplier", "Buyer", "Bank"], ["admin", "policyinvoker", "submitter"]);
+        let names = ["Supplier", "Buyer", "Bank"];
+        let roles = ["admin", "policyinvoker", "submitter"];
         let users = [SUPPLIER, BUYER, BANK]
             .map(|at| json!({"name": USERS[at], "organisation": names[at], "roles": roles}));
         let nodes = names.map(|name| json!({"organisation": name}));
@@ -126,8 +126,8 @@ impl Market {
     /// Acts as a client without checks: changes one field of a valid transaction, and signs that.
     /// Then commits the transaction unchanged, which shows that the field was the only cause.
     fn bypass(&self, who: usize, line: &str, wrong: &[(&str, Value)]) {
-        let (author, file) =
-            (Author::of(&self.cluster, USERS[who]), format!("draft-{}.json", wrong[0].0));
+        let author = Author::of(&self.cluster, USERS[who]);
+        let file = format!("draft-{}.json", wrong[0].0);
         self.run(who, &format!("{line} --out {file}"), 0, &[]);
         let valid = Draft::from_text(&self.read(&file), &author.network).expect("a draft");
         let post = |mut draft: Draft| {

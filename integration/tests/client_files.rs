@@ -28,7 +28,8 @@ const TOOLS: [Tool; 3] = [done, python, typescript];
 fn transaction_files_go_between_the_program_and_its_clients() {
     let cluster = Cluster::start(4, Mode::Bft);
     let path = |name: &str| cluster.directory.path().join(name).display().to_string();
-    let (schema, file) = (path("schema.json"), path("change.json"));
+    let schema = path("schema.json");
+    let file = path("change.json");
     fs::write(&schema, json!({"properties": {"price": {"minimum": 0.5}}}).to_string())
         .expect("written");
     for at in 0..TOOLS.len() {

@@ -228,7 +228,8 @@ await ledger.close();
 #[ignore = "full"]
 fn clients_get_certified_blocks_that_verify_without_a_node() {
     let cluster = Cluster::start(1, Mode::Bft);
-    let (trader, genesis) = (cluster.user("trader"), cluster.genesis());
+    let trader = cluster.user("trader");
+    let genesis = cluster.genesis();
     let keeper = root().join("actors/tests/support/keeper.wat");
     // For results other than `ok`.
     run(in_python(&cluster).arg("call").arg(cluster.user("admin")).arg(&trader).arg(keeper));
@@ -256,8 +257,11 @@ fn clients_get_certified_blocks_that_verify_without_a_node() {
             && blocks.iter().flat_map(|one| &one.results).any(|one| *one != ExecutionResult::Ok)
     );
 
-    let (network, registry) = (genesis.id(), genesis.registry());
-    let (mut previous, mut results_root, mut expected) = (network, None, String::new());
+    let network = genesis.id();
+    let registry = genesis.registry();
+    let mut previous = network;
+    let mut results_root = None;
+    let mut expected = String::new();
     for CertifiedBlock { block, certificate, results } in &blocks {
         let header = &block.header;
         certificate.verify(&network, registry.validators_at(header.height)).unwrap();
@@ -268,14 +272,15 @@ fn clients_get_certified_blocks_that_verify_without_a_node() {
             "block {}",
             header.height
         );
-        let (transactions, count) = (block.parse(&network).unwrap(), results.len() as u64);
+        let transactions = block.parse(&network).unwrap();
+        let count = results.len() as u64;
         let leaves =
             transactions.iter().zip(results).zip(0..).map(|((transaction, result), position)| {
                 ResultLeaf { transaction: transaction.id, position, count, outcome: result.clone() }
                     .hash()
             });
-        (previous, results_root) =
-            (certificate.block, Some(merkle::root(&leaves.collect::<Vec<_>>())));
+        previous = certificate.block;
+        results_root = Some(merkle::root(&leaves.collect::<Vec<_>>()));
         let bytes: usize = block.transactions.iter().map(|one| one.as_slice().len()).sum();
         expected += &format!("{previous} {bytes} {count}\n");
     }
@@ -299,7 +304,8 @@ fn clients_accept_sound_receipts_and_refuse_edited_ones() {
     let receipts = cluster.directory.path().join("receipts");
     let sound = receipts_in(&cluster, &receipts);
     let sound = &sound[..20];
-    let (mut files, mut edited) = (sound.to_vec(), Vec::new());
+    let mut files = sound.to_vec();
+    let mut edited = Vec::new();
     for (at, file) in sound.iter().enumerate() {
         let text = fs::read_to_string(file).expect("a receipt");
         for part in 1..=3 {

@@ -127,7 +127,8 @@ fn contract_lifecycle_is_the_same_on_four_nodes() {
 }
 
 fn deployed_and_approved(cluster: &Cluster) {
-    let (keeper, policy) = (module(cluster, "keeper.wasm", KEEPER), policy().to_string());
+    let keeper = module(cluster, "keeper.wasm", KEEPER);
+    let policy = policy().to_string();
     let invokers = json!({"organisation": "Org01", "role": "submitter"}).to_string();
     let rest = ["--version", "1.0", "--policy", &policy, "--invokers", &invokers];
     let none = file(cluster, "none.wasm", b"\0asm\x01\0\0\0");

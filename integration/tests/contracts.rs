@@ -98,7 +98,8 @@ impl CompiledContract {
         state: Writes,
     ) -> (CallResult, Duration) {
         let overlay = Overlay { block: state, ..Overlay::new(records.clone(), 0) };
-        let (contract, function) = (self.name.clone(), name(function));
+        let contract = self.name.clone();
+        let function = name(function);
         let call = Call { contract, function, context: context.clone(), fuel: FUEL, overlay };
         let started = Instant::now();
         let ended = self.engine.run(&self.compiled, call).expect("the state can be read");
@@ -218,7 +219,8 @@ impl Both {
     /// Makes the next revision of an invoice of Org01 on both ledgers, or cancels it. Each names
     /// itself.
     fn revise(&mut self, number: &str, amount: Option<u64>) {
-        let (author, id) = ("ada@Org01", RecordId::new("invoice", number, "Org01"));
+        let author = "ada@Org01";
+        let id = RecordId::new("invoice", number, "Org01");
         let content = amount
             .map(|amount| json!({"number": number, "amount": amount, "note": "é".repeat(700)}));
         match &content {
@@ -292,8 +294,8 @@ impl Both {
 
     fn print_taken(&self) {
         for (function, taken) in &self.taken {
-            let (fuel, time) =
-                (median(taken.iter().map(|one| one.0)), median(taken.iter().map(|one| one.1)));
+            let fuel = median(taken.iter().map(|one| one.0));
+            let time = median(taken.iter().map(|one| one.1));
             println!(
                 "{}.{function}: {} calls, median {fuel} fuel, {time:?}",
                 self.fast.name,

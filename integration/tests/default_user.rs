@@ -8,7 +8,8 @@ use minidlt_integration::{Cluster, Mode, program};
 #[ignore = "full"]
 fn user_comes_from_the_flag_then_the_environment_then_the_default() {
     let cluster = Cluster::start(1, Mode::Bft);
-    let (top, users) = (cluster.directory.path(), cluster.network().join("users"));
+    let top = cluster.directory.path();
+    let users = cluster.network().join("users");
     let expect_in =
         |directory: &std::path::Path, variable: &str, line: &str, code: i32, expected: &str| {
             let mut command = program(&[]);

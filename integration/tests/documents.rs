@@ -186,7 +186,8 @@ fn document_is_saved_by_who_is_asked_to_sign_it() {
 #[ignore = "full"]
 fn document_of_the_rust_client_is_checked_against_its_digest() {
     let cluster = Cluster::start(1, Mode::Bft);
-    let ((report, _), directory) = (files(&cluster), cluster.directory.path());
+    let (report, _) = files(&cluster);
+    let directory = cluster.directory.path();
     block_on(async {
         let client = Client::connect(cluster.user("trader")).await.unwrap();
         let file = AttachmentFile::read(&directory.join("report.txt")).unwrap();

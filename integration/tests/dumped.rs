@@ -84,8 +84,8 @@ fn names_exactly(mode: Mode, stopped: &[usize]) {
     });
 
     let output = client.wait_with_output().expect("submit ends");
-    let (said, noted) =
-        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let said = String::from_utf8_lossy(&output.stdout);
+    let noted = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(1), "{said}{noted}");
     let mut last = said.lines().rev();
     assert!(

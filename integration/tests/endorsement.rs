@@ -220,7 +220,8 @@ fn endorsement_of_a_trade_comes_from_peers_of_both_parties() {
 fn endorsement_of_a_burst_does_not_delay_other_transactions() {
     const BURST: u64 = 500;
     let market = Market::open(&[]);
-    let (cluster, trader) = (&market.cluster, &market.trader);
+    let cluster = &market.cluster;
+    let trader = &market.trader;
     let burst: Vec<_> = (1..=BURST).map(|nonce| trade(trader, nonce, "Org01", "Org02")).collect();
     let bytes = burst.iter().map(|(_, bytes)| bytes.as_slice()).collect::<Vec<_>>().concat();
     // A busy machine may need longer than a gateway collects endorsements. To submit again does no
@@ -246,7 +247,8 @@ fn endorsement_of_a_burst_does_not_delay_other_transactions() {
         assert_eq!(status, 200, "{body}");
         began.elapsed()
     };
-    let (mut plain, mut endorsed) = (Vec::new(), Vec::new());
+    let mut plain = Vec::new();
+    let mut endorsed = Vec::new();
     for nonce in BURST + 1..=BURST + 100 {
         endorsed.push(time(&trade(trader, nonce, "Org01", "Org02").1));
         plain.push(time(&trader.sign(&trader.body(nonce, &json!({"plain": nonce})))));
@@ -255,7 +257,8 @@ fn endorsement_of_a_burst_does_not_delay_other_transactions() {
         times.sort();
         times[times.len() / 2]
     };
-    let (plain, endorsed) = (p50(&mut plain), p50(&mut endorsed));
+    let plain = p50(&mut plain);
+    let endorsed = p50(&mut endorsed);
     println!("p50 until committed: {plain:?} plain, {endorsed:?} endorsed by two peers");
     report_time(
         "median latency added by endorsements",

@@ -180,7 +180,8 @@ fn anybody_may_report_and_prove_it(cluster: &Cluster, recorded: &Value, id: &str
     let prepared =
         cluster.ask(node, "trader", "/v1/transactions/prepare", &[&json[..], &[&asked]].concat());
     assert_eq!(prepared.status, 200, "{prepared:?}");
-    let (prepared, author) = (prepared.json(), Author::of(cluster, "trader"));
+    let prepared = prepared.json();
+    let author = Author::of(cluster, "trader");
     let again = prepared["digest"].as_str().expect("a digest");
     let body = STANDARD.decode(prepared["body"].as_str().expect("a body")).expect("base64");
     let signature =
@@ -200,7 +201,8 @@ fn anybody_may_report_and_prove_it(cluster: &Cluster, recorded: &Value, id: &str
     let status = run(Command::new(binary())
         .args(["status", "--node", &cluster.api(node), "--as"])
         .arg(cluster.user("admin")));
-    let (height, round) = (&recorded["height"], &recorded["round"]);
+    let height = &recorded["height"];
+    let round = &recorded["round"];
     let line = format!(
         "evidence   node0@Org01 signed two prevotes at height {height}, round {round}: transaction \
          {id}"

@@ -61,7 +61,8 @@ fn waiting(cluster: &Cluster, node: usize) -> u64 {
 /// Checks that node 0 refuses a transaction temporarily, counts this once under the right reason,
 /// and neither keeps nor forwards the transaction.
 fn assert_refused_for_now(cluster: &Cluster, user: &User, body: &Body, reason: &str) {
-    let (before, stood) = (cluster.samples(0, &REFUSALS), standing(cluster, 0));
+    let before = cluster.samples(0, &REFUSALS);
+    let stood = standing(cluster, 0);
     let answer = user.submit(cluster, 0, body);
     assert_eq!((answer.status, answer.problem().as_str()), (429, reason), "{answer:?}");
     let wait = answer.header("retry-after").and_then(|seconds| seconds.parse::<u64>().ok());

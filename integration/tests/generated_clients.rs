@@ -31,8 +31,8 @@ fn drive(client: &mut Command, cluster: &Cluster) -> String {
 /// Generates the Python client with openapi-python-client, which must accept the whole description
 /// without a warning. Then runs it.
 fn by_python(cluster: &Cluster, description: &Path) -> String {
-    let (directory, clients) =
-        (cluster.directory.path().join("python"), root().join("integration/clients"));
+    let directory = cluster.directory.path().join("python");
+    let clients = root().join("integration/clients");
     fs::create_dir(&directory).expect("a new directory");
     let words = [
         "-m",
@@ -55,8 +55,8 @@ fn by_python(cluster: &Cluster, description: &Path) -> String {
 /// Generates types with openapi-typescript, compiles the client against them, and runs it with
 /// openapi-fetch.
 fn by_typescript(cluster: &Cluster, description: &Path) -> String {
-    let (directory, clients) =
-        (cluster.directory.path().join("typescript"), root().join("integration/clients"));
+    let directory = cluster.directory.path().join("typescript");
+    let clients = root().join("integration/clients");
     fs::create_dir(&directory).expect("a new directory");
     for name in ["client.ts", "package.json", "tsconfig.json"] {
         fs::copy(clients.join(name), directory.join(name)).expect("copied");
@@ -84,7 +84,8 @@ fn generated_clients_submit_and_find_records_and_read_errors() {
     fs::write(&description, text).expect("written");
     run(Command::new(python()).args(["-m", "openapi_spec_validator"]).arg(&description));
 
-    let (cluster, description) = (&cluster, &description);
+    let cluster = &cluster;
+    let description = &description;
     let ids = thread::scope(|scope| {
         let python = scope.spawn(|| by_python(cluster, description));
         let typescript = scope.spawn(|| by_typescript(cluster, description));

@@ -216,7 +216,8 @@ fn resubmitted_transaction_is_committed_once() {
     let cluster = Cluster::start(4, Mode::Bft);
     let trader = Author::of(&cluster, "trader");
     let body = trader.body(1, &json!({ "only": "once" }));
-    let (id, bytes) = (trader.id(&body), trader.sign(&body));
+    let id = trader.id(&body);
+    let bytes = trader.sign(&body);
     let before = cluster.samples(0, &[SUBMISSIONS, REQUESTS]);
 
     // The transaction is in one request twice. The second copy finds the first in the mempool.

@@ -98,14 +98,16 @@ impl Attack {
 
 /// Sends these bytes on a connection without TLS.
 fn plain(cluster: &Cluster, bytes: &[u8]) -> Duration {
-    let (mut stream, since) = (connect(cluster.peers_port(VICTIM)), Instant::now());
+    let mut stream = connect(cluster.peers_port(VICTIM));
+    let since = Instant::now();
     stream.write_all(bytes).expect("sent");
     closed(stream, since)
 }
 
 /// Performs a TLS handshake and sends nothing afterwards.
 fn handshake(cluster: &Cluster, credentials: Option<&Credentials>, newest: SslVersion) -> Duration {
-    let (stream, since) = (connect(cluster.peers_port(VICTIM)), Instant::now());
+    let stream = connect(cluster.peers_port(VICTIM));
+    let since = Instant::now();
     let mut stream = SslStream::new(client(credentials, newest), stream).expect("a stream");
     match stream.connect() {
         Ok(()) => closed(stream, since),

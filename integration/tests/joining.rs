@@ -10,7 +10,8 @@ const NEWCOMER: usize = 2;
 const PROXY: usize = 3;
 
 fn at(cluster: &Cluster, place: usize, line: &str) -> Command {
-    let (mut command, program) = (cluster.command_at(place, "env"), binary().display().to_string());
+    let mut command = cluster.command_at(place, "env");
+    let program = binary().display().to_string();
     command
         .args(line.split(' ').map(|word| if word == "minidlt" { &program } else { word }))
         .current_dir(&cluster.directory);

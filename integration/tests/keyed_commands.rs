@@ -583,7 +583,8 @@ fn loser_of_a_race_leaves_the_winner_alone(chain: &Chain) {
             Session::open(&chain.0.user("farmer"), None, &[], Notices::default()).unwrap();
         let file = input::open(chain.path("loser.csv").as_ref(), None).unwrap().whole().unwrap();
         let layout = file.look(&Default::default(), &Notices::default()).unwrap();
-        let (node, record_type) = (&session.nodes[0], &"lot".parse().unwrap());
+        let node = &session.nodes[0];
+        let record_type = &"lot".parse().unwrap();
         let sheet = Sheet {
             node,
             file: &file,

@@ -140,7 +140,8 @@ fn fields_are_disclosed(cluster: &Cluster) {
 
 /// Two votes with the key of a validator that exclude each other.
 fn equivocation_is_recorded(cluster: &Cluster) {
-    let (trader, liar) = (Author::of(cluster, "trader"), cluster.genesis().nodes[2].identity());
+    let trader = Author::of(cluster, "trader");
+    let liar = cluster.genesis().nodes[2].identity();
     let key = secret_key(&cluster.node(2).join("node.key"));
     let vote = |block| {
         let vote =
@@ -225,7 +226,8 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     );
 
     let sign = |user: &str, file: &str| {
-        let (message, signature) = (path("message"), path("signature"));
+        let message = path("message");
+        let signature = path("signature");
         done(&cluster, user, &["endorse", file, "--message", &message]);
         run(Command::new("openssl").args([
             "dgst",
@@ -285,7 +287,9 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     done(&cluster, "trader", &["submit", &one, "--out", &path("later.json")]);
     let said = sign("trader", &path("later.json"));
     assert!(said.contains("signed by trader@Org01") && !said.contains("warning"), "{said}");
-    let (later, right, key) = (path("later.json"), path("signature"), path("trader"));
+    let later = path("later.json");
+    let right = path("signature");
+    let key = path("trader");
     (0..NODES).for_each(|node| cluster.kill_node(node));
     let said = done(&cluster, "trader", &["endorse", &later, "--signature", &right]);
     assert!(
@@ -315,7 +319,8 @@ fn endorsement_by_openssl_is_taken_from_a_file() {
     let path = |name: &str| cluster.directory.path().join(name);
     for number in 0..6 {
         let file = path(&format!("change{number}.json"));
-        let (name, out) = (format!("policy{number}"), file.display().to_string());
+        let name = format!("policy{number}");
+        let out = file.display().to_string();
         done(
             &cluster,
             "admin",

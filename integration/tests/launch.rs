@@ -98,8 +98,8 @@ fn launch_script_commits_trades_and_ctrl_c_stops_all_nodes() {
     let seen = launched.seen.join("\n");
     assert!(seen.contains("\n4 nodes are ready\n"), "{seen}");
     for node in 0..4 {
-        let (port, log) =
-            (place.base_port + 10 * node, place.network.join(format!("node{node}/node.log")));
+        let port = place.base_port + 10 * node;
+        let log = place.network.join(format!("node{node}/node.log"));
         let line = format!("\nnode{node}  https://127.0.0.1:{port}  log {}\n", log.display());
         assert!(seen.contains(&line), "{line}: {seen}");
     }
@@ -124,7 +124,8 @@ fn link_signs_in(said: &str, port: u16) {
     let (token, _key) = link
         .and_then(|(_, rest)| rest.split_once('/'))
         .unwrap_or_else(|| panic!("no link: {said}"));
-    let (route, body) = (format!("{url}/v1/sign-in/link"), format!(r#"{{"token": "{token}"}}"#));
+    let route = format!("{url}/v1/sign-in/link");
+    let body = format!(r#"{{"token": "{token}"}}"#);
     let answer = run(Command::new("curl").args([
         "--silent",
         "--fail",

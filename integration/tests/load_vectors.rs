@@ -122,9 +122,10 @@ fn by_library(cluster: &Cluster, file: &Path, options: &Value) -> String {
     block_on(async {
         let session =
             &Session::open(&cluster.user("trader"), None, &[], Notices::default()).unwrap();
-        let (node, record_type) = (&session.nodes[0], &"library".parse().unwrap());
-        let (file, amend) =
-            (&input::open(file, None).unwrap().whole().unwrap(), options["amend"] == true);
+        let node = &session.nodes[0];
+        let record_type = &"library".parse().unwrap();
+        let file = &input::open(file, None).unwrap().whole().unwrap();
+        let amend = options["amend"] == true;
         let schema = Some(fields(&existing_type(node, record_type).await.unwrap()));
         let layout =
             &file.look(&Options { schema, ..Options::default() }, &Notices::default()).unwrap();
@@ -148,11 +149,12 @@ fn by_library(cluster: &Cluster, file: &Path, options: &Value) -> String {
                 .collect();
         }
         let has_references = survey.first.iter().any(|row| row["parent"].is_string());
-        let (mut load, mut lines) = (Load::new(&sheet, survey), Vec::new());
+        let mut load = Load::new(&sheet, survey);
+        let mut lines = Vec::new();
         let signer = || Signer::new(&session.user, 3_600_000).unwrap();
         let proposer = Proposer { session, node, attached: &[], replaces: None };
-        let (most, openings) =
-            (if options["per"] == "row" { 1 } else { 1_000 }, Default::default());
+        let most = if options["per"] == "row" { 1 } else { 1_000 };
+        let openings = Default::default();
         let batch = Batch {
             proposer,
             record_type,

@@ -47,7 +47,8 @@ fn lose_data(cluster: &Cluster) {
 }
 
 fn restore(cluster: &Cluster, node: usize, copy: &Path) -> Output {
-    let (node, copy) = (cluster.node(node).display().to_string(), copy.display().to_string());
+    let node = cluster.node(node).display().to_string();
+    let copy = copy.display().to_string();
     cluster.minidlt(&["restore", &node, "--from", &copy])
 }
 

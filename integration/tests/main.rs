@@ -107,7 +107,8 @@ fn test_files_are_all_named_and_run() {
     let read = |path: &str| {
         fs::read_to_string(root().join("integration").join(path)).expect("a file of this crate")
     };
-    let (modules, programs) = (read("tests/main.rs"), read("Cargo.toml"));
+    let modules = read("tests/main.rs");
+    let programs = read("Cargo.toml");
     for entry in fs::read_dir(root().join("integration/tests")).expect("this directory") {
         let path = entry.expect("an entry").path();
         let name = path.file_stem().expect("a name").to_string_lossy().into_owned();

@@ -11,7 +11,8 @@ const TRADES: usize = 560;
 
 pub fn commit_trades(mode: Mode) {
     let cluster = Cluster::start(4, mode);
-    let (trades, trader) = (cluster.trades(), cluster.user("trader"));
+    let trades = cluster.trades();
+    let trader = cluster.user("trader");
     let receipts = cluster.directory.path().join("receipts");
     let output = run(Command::new(binary())
         .args(["submit", "--as"])
@@ -64,10 +65,8 @@ pub fn commit_trades(mode: Mode) {
         let (status, theirs) =
             cluster.request(i, "admin", &format!("/v1/transactions/{id}/receipt"), &[]);
         assert_eq!(status, 200);
-        let (theirs, mine): (Value, Value) = (
-            serde_json::from_str(&theirs).expect("JSON"),
-            serde_json::from_str(&mine).expect("JSON"),
-        );
+        let theirs: Value = serde_json::from_str(&theirs).expect("JSON");
+        let mine: Value = serde_json::from_str(&mine).expect("JSON");
         for part in ["id", "height", "transaction", "inclusion", "result", "result_inclusion"] {
             assert_eq!(theirs[part], mine[part], "node {i}: {part}");
         }

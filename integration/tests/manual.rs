@@ -96,7 +96,8 @@ fn manual_shows_the_usual_way() {
 #[test]
 #[ignore = "full"]
 fn manual_gives_a_node_an_address_for_signing_in() {
-    let (mut cluster, port) = (Cluster::init(1, Mode::Bft), free_base_port(1).to_string());
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let port = free_base_port(1).to_string();
     let page = fs::read_to_string(root().join("node/docs/operate/sign-in.md")).expect("the page");
     let settings: String =
         page.split("```").filter_map(|block| block.strip_prefix("yaml\n")).collect();
@@ -272,10 +273,8 @@ fn manual_table_meets_its_type_and_loads_from_its_export() {
     assert!(type_in(&cluster, script).contains(record));
     let read =
         |name: &str| fs::read_to_string(cluster.directory.path().join(name)).expect("a file");
-    let (all, heading) = (
-        read("all.csv"),
-        "height,position,index,created,id,author,type,result,content,number,sent,lots",
-    );
+    let all = read("all.csv");
+    let heading = "height,position,index,created,id,author,type,result,content,number,sent,lots";
     assert!(all.starts_with(heading) && all.ends_with(",007,2024-01-31,\"L-1, L-2\"\n"), "{all}");
     assert_eq!((all.lines().count(), &all), (2, &read("found.csv")));
 }
@@ -341,7 +340,8 @@ fn manual_food_chain_takes_no_code() {
 #[test]
 #[ignore = "full"]
 fn manual_food_chain_is_summed_and_recalled_in_sql_psql_and_pandas() {
-    let (directory, server) = (tempfile::tempdir().expect("a directory"), Postgres::start());
+    let directory = tempfile::tempdir().expect("a directory");
+    let server = Postgres::start();
     let _nodes = [0, 1, 2, 3]
         .map(|node| PidFile(directory.path().join(format!("chain/node{node}/node.pid"))));
     let python = PathBuf::from(python()).with_file_name("");
@@ -445,8 +445,8 @@ fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
     let directory = tempfile::tempdir().expect("a directory");
     let _nodes = [0, 1, 2, 3, 4]
         .map(|node| PidFile(directory.path().join(format!("trade/node{node}/node.pid"))));
-    let (page, detach) =
-        ("node/docs/use/checks.md", format!("--detach --base-port {}", free_base_port(5)));
+    let page = "node/docs/use/checks.md";
+    let detach = format!("--detach --base-port {}", free_base_port(5));
     let text = fs::read_to_string(root().join(page)).expect("the page");
     let checks: String =
         text.split("```").filter_map(|block| block.strip_prefix("yaml\n")).collect();
@@ -599,7 +599,8 @@ fn manual_archive_brings_back_a_network_that_lost_all_disks() {
         "/v1/transactions/{}/attachments/invoice.txt",
         printed.lines().last().expect("an id")
     );
-    let (height, chain) = (cluster.wait_agreed(), cluster.chain(1));
+    let height = cluster.wait_agreed();
+    let chain = cluster.chain(1);
     let printed = type_in(&cluster, &marked("node/docs/operate/archive.md", ARCHIVE, &[]));
     assert!(printed.contains("ok: 1 private record and 1 attachment of Org01"), "{printed}");
     for node in 0..4 {

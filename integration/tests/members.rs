@@ -133,8 +133,8 @@ fn user_enrolment_and_certificate_take_two_commands() {
         "{code}: {said}"
     );
 
-    let (holder, public) =
-        (cluster.user("holder"), keygen(&cluster, &cluster.directory.path().join("token")));
+    let holder = cluster.user("holder");
+    let public = keygen(&cluster, &cluster.directory.path().join("token"));
     let at = holder.to_str().expect("UTF-8");
     let said = done(
         &cluster,

@@ -71,7 +71,8 @@ fn missing_proposer_is_not_waited_for_and_proposes_again_when_it_is_back() {
         (genesis.timeouts.propose_ms, genesis.timeouts.vote_ms) = (30_000, 30_000)
     });
     cluster.start_all();
-    let (trader, mut nonces) = (Author::of(&cluster, "trader"), 0..);
+    let trader = Author::of(&cluster, "trader");
+    let mut nonces = 0..;
     let mut all_have_a_turn = |cluster: &Cluster| {
         for nonce in nonces.by_ref().take(4) {
             let bytes = trader.sign(&trader.body(nonce, &json!(nonce)));

@@ -500,7 +500,8 @@ fn outsider_cannot_have_a_private_record_sent_to_itself() {
     let share = |nonce, record: &str, author: &str| {
         let author = Author::of(&cluster, author);
         let hash = |text: &str| text.parse().expect("a hash");
-        let (root, with) = (hash(root.as_str().expect("text")), "Org04".parse().expect("a name"));
+        let root = hash(root.as_str().expect("text"));
+        let with = "Org04".parse().expect("a name");
         let change = CustodyChange::Share(Share { record: hash(record), root, with });
         let body = Body {
             operation: Operation::Custody(change.into()),

@@ -232,7 +232,8 @@ fn loser_of_a_race_is_no_record(market: &Market) {
     let failed: Vec<&Value> =
         all.iter().filter(|one| one["result"]["status"] == "failed").collect();
     assert_eq!(failed.len(), 1, "{answer}");
-    let (id, height) = (failed[0]["id"].as_str().expect("an id"), &failed[0]["height"]);
+    let id = failed[0]["id"].as_str().expect("an id");
+    let height = &failed[0]["height"];
     assert!(
         market.0.get(0, &format!("/v1/blocks/{height}")).to_string().contains("the key is taken")
     );

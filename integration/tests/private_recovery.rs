@@ -168,7 +168,8 @@ fn node_with_an_old_or_empty_disk_gives_no_outdated_answer() {
         [0, 1].map(|number| format!("/v1/transactions/{}/private", attach(&cluster, number)));
     cluster.wait_agreed();
     cluster.kill_node(1);
-    let (data, snapshot) = (cluster.node(1).join("data"), cluster.node(1).join("snapshot"));
+    let data = cluster.node(1).join("data");
+    let snapshot = cluster.node(1).join("snapshot");
     run(Command::new("cp").arg("-a").args([&data, &snapshot]));
     cluster.start_node(1);
     cluster.wait_ready(1);
@@ -210,7 +211,8 @@ fn node_with_an_old_or_empty_disk_gives_no_outdated_answer() {
 fn record_follows_a_member_that_moved_twice_while_its_host_was_down() {
     let mut cluster = network();
     let join = |cluster: &Cluster, node: usize, flags: &str| {
-        let (host, url) = (format!("Org0{}", node + 1), cluster.api(node));
+        let host = format!("Org0{}", node + 1);
+        let url = cluster.api(node);
         for line in [
             format!(
                 "join network/genesis.yaml --organisation Farm --dir at{node} --hosted-by {host} \

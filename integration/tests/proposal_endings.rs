@@ -235,7 +235,8 @@ fn private_proposal_is_with_its_holders_and_destroyed_if_it_fails() {
 #[ignore = "full"]
 fn both_sides_are_told_why_a_proposal_ends_and_only_they_get_remarks() {
     let office = Office::start();
-    let (seller, buyer) = (Author::of(&office.0, SELLER), Author::of(&office.0, BUYER));
+    let seller = Author::of(&office.0, SELLER);
+    let buyer = Author::of(&office.0, BUYER);
     let propose = |body: Body| {
         let id: Hash = serde_json::from_value(
             office.propose(0, SELLER, &seller.sign(&body)).json()["id"].clone(),
@@ -265,8 +266,10 @@ fn both_sides_are_told_why_a_proposal_ends_and_only_they_get_remarks() {
             seller.body_of(nonce, &json!({"record": {"type": "order", "contents": [{"kg": 1}]}})),
         )
     };
-    let ((_, winner), (stale, _), (declined, _), (orphan, _)) =
-        (amendment(1), amendment(2), order(3), order(4));
+    let (_, winner) = amendment(1);
+    let (stale, _) = amendment(2);
+    let (declined, _) = order(3);
+    let (orphan, _) = order(4);
 
     assert_eq!(
         office.say((1, "admin-Org02"), &declined, NoteKind::Decline, "mine").problem(),
@@ -295,7 +298,8 @@ fn both_sides_are_told_why_a_proposal_ends_and_only_they_get_remarks() {
 #[ignore = "full"]
 fn replacement_is_shown_only_once_the_original_is_withdrawn_on_the_ledger() {
     let office = Office::start();
-    let (seller, buyer) = (Author::of(&office.0, SELLER), Author::of(&office.0, BUYER));
+    let seller = Author::of(&office.0, SELLER);
+    let buyer = Author::of(&office.0, BUYER);
     let seen = |id: &Hash| office.seen((2, BUYER), id);
     let propose = |kg: u64| {
         let body =
@@ -324,7 +328,8 @@ fn replacement_is_shown_only_once_the_original_is_withdrawn_on_the_ledger() {
     };
     // The author names a replacement, and withdraws nothing.
     let [committed, withdrawn] = [1, 3].map(|kg| {
-        let ((old, body), (new, _)) = (propose(kg), propose(kg + 1));
+        let (old, body) = propose(kg);
+        let (new, _) = propose(kg + 1);
         assert_eq!(office.say((2, SELLER), &old, NoteKind::Replace, &new.to_string()).status, 200);
         assert_eq!([&seen(&new)["replaces"], &seen(&old)["notes"]], [&Value::Null; 2]);
         office.ends(&old, "replaced", "a copy can be committed");

@@ -95,8 +95,10 @@ fn assert_webhook_arrives(cluster: &Cluster, mut minidlt: Command) {
 #[test]
 #[ignore = "full"]
 fn commands_webhooks_and_sign_in_go_through_the_proxy() {
-    let (mut cluster, port) = (Cluster::init(1, Mode::Bft), free_base_port(1));
-    let (provider, sign_in) = (port + 1, port + 2);
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let port = free_base_port(1);
+    let provider = port + 1;
+    let sign_in = port + 2;
     certify(&cluster);
     let _servers = (start_proxy(&cluster, port), start_provider(&cluster, provider));
     let variable = |password: &str| format!("HTTPS_PROXY=http://ann:{password}@127.0.0.1:{port}");

@@ -42,7 +42,8 @@ fn start(cluster: &mut Cluster, node: usize, indexes: &str) {
 
 /// Returns the transactions from all pages of an answer.
 fn ask(cluster: &Cluster, node: usize, question: &str) -> Vec<Value> {
-    let (mut found, mut after) = (Vec::new(), String::new());
+    let mut found = Vec::new();
+    let mut after = String::new();
     loop {
         let page = cluster.get(node, &format!("/v1/transactions?{question}{after}"));
         assert_eq!(page["partial"], false, "node {node}: {question}: {page}");
@@ -184,7 +185,9 @@ fn later(pause: Duration, first: Duration) -> Duration {
 fn killed_while_indexing(cluster: &mut Cluster) {
     const FIELDS: &str = "ISIN,number,group,at.place,date";
     cluster.stop_node(1);
-    let (mut pause, mut kills, mut seen) = (Duration::ZERO, 0, Vec::new());
+    let mut pause = Duration::ZERO;
+    let mut kills = 0;
+    let mut seen = Vec::new();
     loop {
         start(cluster, 1, FIELDS);
         // The first kill comes before the index is opened.
@@ -308,7 +311,8 @@ fn export_that_is_killed_continues_and_is_complete() {
     let mut kills = 0;
     for (at, words) in kinds.iter().enumerate() {
         let path = |name: &str| cluster.directory.path().join(format!("{name}{at}"));
-        let (whole, broken) = (path("whole"), path("broken"));
+        let whole = path("whole");
+        let broken = path("broken");
         let printed = run(&mut export(&cluster, 0, words, &whole));
         assert_eq!(printed.lines().count(), 1, "{printed}");
         let mut pause = Duration::ZERO;

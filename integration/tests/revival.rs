@@ -113,8 +113,8 @@ fn halted(mode: Mode, keys: &str, gone: &[usize]) -> Revival {
     for node in &left {
         assert_eq!(cluster.stop_node(*node), 0);
     }
-    let (genesis, successor) =
-        (cluster.network().join("genesis.yaml"), cluster.directory.path().join("successor.yaml"));
+    let genesis = cluster.network().join("genesis.yaml");
+    let successor = cluster.directory.path().join("successor.yaml");
     Revival { cluster, gone: gone.to_vec(), left, receipt, memory, members, genesis, successor }
 }
 
@@ -137,7 +137,8 @@ impl Revival {
     fn agree(&self) {
         let without: Vec<String> =
             self.gone.iter().map(|node| format!("node{node}@Org0{}", node + 1)).collect();
-        let (from, without) = (self.ledger(0), without.join(","));
+        let from = self.ledger(0);
+        let without = without.join(",");
         let made = done(
             &self.cluster,
             &[
@@ -198,7 +199,8 @@ impl Revival {
             "{unprepared}"
         );
         for node in self.left.clone() {
-            let (directory, from) = (self.cluster.node(node), self.ledger(node));
+            let directory = self.cluster.node(node);
+            let from = self.ledger(node);
             let said = done(&self.cluster, &[&"restore", &directory, &"--from", &from]);
             assert!(
                 said.contains(" has the chain up to block ") && !said.contains("--vote-from"),

@@ -72,7 +72,8 @@ fn new_network_begins_with_the_newest_rules_unless_older_ones_are_asked_for() {
 #[ignore = "full"]
 fn rules_in_force_can_be_adopted_in_every_way() {
     let cluster = Cluster::start(NODES, Mode::Bft);
-    let (adopt, endorsers) = (["rules", "adopt", "2"], ["admin-Org02", "admin-Org03"]);
+    let adopt = ["rules", "adopt", "2"];
+    let endorsers = ["admin-Org02", "admin-Org03"];
     let said = done(&cluster, "admin", &adopt);
     assert!(said.ends_with("of the rules is in force already: this changes nothing\n"), "{said}");
     // The second time, the ledger has a consent already.

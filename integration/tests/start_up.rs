@@ -18,8 +18,8 @@ const NODE: usize = 1;
 /// contains all `parts`.
 fn assert_refused_by(cluster: &Cluster, words: &[&str], what: &str, parts: &[&str]) {
     let output = output_within(program(words).arg("start").arg(cluster.node(NODE)), PATIENCE);
-    let (said, errors) =
-        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let said = String::from_utf8_lossy(&output.stdout);
+    let errors = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{what}: {errors}");
     assert_eq!(said, "", "{what}");
     assert_eq!(errors.lines().count(), 1, "{what}: one line says it all: {errors}");
@@ -88,7 +88,8 @@ fn ports_in_use(cluster: &Cluster) {
 }
 
 fn keys_that_cannot_be_used(cluster: &Cluster) {
-    let (node, key) = (cluster.node(NODE), cluster.node(NODE).join("node.key"));
+    let node = cluster.node(NODE);
+    let key = cluster.node(NODE).join("node.key");
     let named = [format!("key in {}: ", text(&node.join("config.yaml"))), text(&key)];
     let refused =
         |what: &str, why: &str| assert_refused(cluster, what, &[&named[0], &named[1], why]);
@@ -157,7 +158,8 @@ fn data_of_another(cluster: &mut Cluster) {
     }
     let own = data(cluster, NODE);
     let ledger = text(&own.join("ledger"));
-    let (ours, theirs) = (network(cluster), network(&other));
+    let ours = network(cluster);
+    let theirs = network(&other);
     replace(&own, &data(&other, NODE));
     assert_refused(cluster, "data of another network", &["data_dir: ", &ledger, &ours, &theirs]);
     replace(&own, &data(cluster, 0));

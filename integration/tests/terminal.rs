@@ -43,7 +43,8 @@ fn on_terminal(cluster: &Cluster, words: &str) -> String {
 fn control_characters_of_others_are_escaped_and_programs_get_the_same_values() {
     let mut cluster = Cluster::init_with(1, Mode::Bft, &["--keys", "ed25519"]);
     cluster.start_all();
-    let (path, record) = (|name| cluster.directory.path().join(name), json!({ "price": HOSTILE }));
+    let path = |name| cluster.directory.path().join(name);
+    let record = json!({ "price": HOSTILE });
     fs::write(path("record.json"), record.to_string()).expect("written");
     let submit = |how: &[&str]| {
         let said = done(&cluster, "trader", &[&["submit", "--wait", "record.json"], how].concat());

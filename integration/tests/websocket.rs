@@ -82,8 +82,8 @@ fn client(cluster: &Cluster, node: usize, last: u64, query: &str) -> Child {
 
 /// Splits the client's output into fields. Each line is a block.
 fn blocks(output: &Output, first: u64, last: u64) -> Vec<Vec<String>> {
-    let (text, errors) =
-        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let text = String::from_utf8_lossy(&output.stdout);
+    let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{errors}");
     let blocks: Vec<Vec<String>> =
         text.lines().map(|line| line.split(' ').map(str::to_owned).collect()).collect();

@@ -26,9 +26,11 @@ pub fn run<T: Send, E: Error + Send + 'static>(
     work: impl FnOnce(&Options<'_>) -> Result<T, E> + Send,
     failure: impl FnOnce(E) -> Failure,
 ) -> Result<T, Failure> {
-    let (signal, (working, mut ended)) = (&OnceLock::new(), oneshot::channel::<()>());
+    let signal = &OnceLock::new();
+    let (working, mut ended) = oneshot::channel::<()>();
     let work = move || {
-        let (_working, shown) = (working, RefCell::new(None));
+        let _working = working;
+        let shown = RefCell::new(None);
         let progress = &|progress| {
             show(&mut shown.borrow_mut(), progress);
             if signal.get().is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }

@@ -187,7 +187,9 @@ fn contract_line(NamedEntry { name, entry }: &NamedEntry<Contract>) -> String {
     let proposed = proposed.as_ref().map_or(version, |update| &update.version);
     let proposed =
         proposal.map(|id| format!("  version {proposed} is proposed by {id}")).unwrap_or_default();
-    let (standing, functions, policy) = (word(standing), names(&module.functions), json!(policy));
+    let standing = word(standing);
+    let functions = names(&module.functions);
+    let policy = json!(policy);
     format!(
         "{name}  {standing}  version {version}  {functions}  {policy}  revision \
          {revision}{proposed}"
@@ -326,7 +328,8 @@ mod tests {
             tally_since: None,
         };
         assert_eq!(type_line(&trade), "trade  suspended  no policy  revision 3");
-        let (id, author) = (genesis.id(), user.identity());
+        let id = genesis.id();
+        let author = user.identity();
         let mut keeper = json!({
             "name": "keeper",
             "version": "1.0",

@@ -23,7 +23,8 @@ use crate::say;
 
 /// Shown by `minidlt --help`.
 pub fn exit_codes() -> String {
-    let (failed, misused) = (End::Failed.code(), End::Misused.code());
+    let failed = End::Failed.code();
+    let misused = End::Misused.code();
     let [ctrl_c, hang_up, terminate] =
         [Signal::Interrupt, Signal::HangUp, Signal::Terminate].map(Signal::exit_code);
     format!(

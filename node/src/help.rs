@@ -23,8 +23,8 @@ pub fn groups(program: &Command) -> impl Iterator<Item = (&'static str, Vec<&Com
 pub fn grouped(program: Command) -> Command {
     let text =
         |text: Option<&clap::builder::StyledStr>| text.map(ToString::to_string).unwrap_or_default();
-    let (header, literal) =
-        (*program.get_styles().get_header(), *program.get_styles().get_literal());
+    let header = *program.get_styles().get_header();
+    let literal = *program.get_styles().get_literal();
     let width =
         program.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or_default();
     let about = text(program.get_about());

@@ -74,7 +74,8 @@ fn journal_reads_stderr() -> bool {
 }
 
 fn line(record: &Record<'_>, format: LogFormat, is_journal: bool) -> String {
-    let (level, now) = (record.level(), || time::rfc3339(time::now()));
+    let level = record.level();
+    let now = || time::rfc3339(time::now());
     // The journal adds the time itself, and reads the level from the beginning of a line
     // (SyslogLevelPrefix= in systemd.exec(5)). These are the priorities of syslog(3).
     let priority = match level {
@@ -143,8 +144,8 @@ impl VisitValue<'_> for Field {
 fn json(time: &str, record: &Record<'_>) -> String {
     let mut fields = Fields::default();
     record.key_values().visit(&mut fields).expect("no field is refused");
-    let (level, message) =
-        (record.level().as_str().to_lowercase(), cut(record.args(), MESSAGE_BYTES));
+    let level = record.level().as_str().to_lowercase();
+    let message = cut(record.args(), MESSAGE_BYTES);
     let event = Event { time, level, target: record.target(), message, fields };
     OneLine(serde_json::to_string(&event).expect("texts and numbers are JSON")).to_string()
 }
@@ -180,7 +181,8 @@ mod tests {
 
     #[test]
     fn json_event_is_one_bounded_line_in_which_text_stays_text() {
-        let (hostile, long) = ("\"}\n{\"level\":\"error\u{202e}\u{9b}", "€".repeat(9_000));
+        let hostile = "\"}\n{\"level\":\"error\u{202e}\u{9b}";
+        let long = "€".repeat(9_000);
         let fields: [(&str, kv::Value<'_>); 5] = [
             ("height", 7_u64.into()),
             ("contract", kv::Value::from_display(&17)),

@@ -159,8 +159,8 @@ mod tests {
         for command in
             Arguments::command().get_subcommands().filter(|command| !command.is_hide_set())
         {
-            let (name, about) =
-                (format!("  {} ", command.get_name()), command.get_about().unwrap().to_string());
+            let name = format!("  {} ", command.get_name());
+            let about = command.get_about().unwrap().to_string();
             let lines: Vec<&str> = help.lines().filter(|line| line.starts_with(&name)).collect();
             assert!(
                 matches!(lines[..], [line] if line.ends_with(&about) && line.len() <= 80),

@@ -15,7 +15,8 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// at the next line.
 #[expect(clippy::disallowed_methods, reason = "nothing is written")]
 pub async fn nobody_reads() {
-    let (out, gone) = (io::stdout(), PollFlags::POLLERR | PollFlags::POLLHUP);
+    let out = io::stdout();
+    let gone = PollFlags::POLLERR | PollFlags::POLLHUP;
     loop {
         sleep(LOOK_EVERY).await;
         let mut looked = [PollFd::new(out.as_fd(), PollFlags::empty())];

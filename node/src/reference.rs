@@ -29,7 +29,8 @@ pub fn page(program: Command) -> String {
     for (heading, commands) in help::groups(&program) {
         writeln!(page, "| {heading} | |\n|---|---|").unwrap();
         for command in commands {
-            let (name, purpose) = (command.get_name(), command.get_about().unwrap().to_string());
+            let name = command.get_name();
+            let purpose = command.get_about().unwrap().to_string();
             writeln!(page, "| [`{name}`](#minidlt-{name}) | {} |", cell(&purpose)).unwrap();
         }
         page.push('\n');

@@ -222,7 +222,8 @@ impl Namings {
         now: Timestamp,
     ) -> Vec<SignedNaming> {
         offered.retain(|one| {
-            let (Naming { user, changed, .. }, last) = (&one.naming, self.get(&one.naming.user));
+            let Naming { user, changed, .. } = &one.naming;
+            let last = self.get(&one.naming.user);
             // One of the far future could never be replaced.
             let latest = last
                 .map_or(now, |last| now.max(last.naming.changed))

@@ -216,7 +216,8 @@ impl Collection {
     /// Starts collecting for a transaction that has valid signatures and lacks nothing but
     /// endorsements.
     pub fn new(transaction: &SharedTransaction) -> Self {
-        let (submitted, transaction) = (transaction.clone(), Transaction::clone(transaction));
+        let submitted = transaction.clone();
+        let transaction = Transaction::clone(transaction);
         Self {
             submitted,
             transaction,
@@ -370,7 +371,8 @@ impl Collection {
             return endorsed
                 .map_or_else(Next::Unsatisfiable, |endorsed| Next::Complete(endorsed.into()));
         }
-        let (mut ask, mut hoped) = (Vec::new(), self.transaction.clone());
+        let mut ask = Vec::new();
+        let mut hoped = self.transaction.clone();
         for organisation in &peers_wanted(&self.transaction, registry) {
             let being = |is: fn(&PeerState) -> bool| {
                 peers_of(registry, organisation).find(|peer| self.asked.get(peer).is_some_and(is))
@@ -494,7 +496,8 @@ pub fn is_meetable_without(
     declined: &[&Identity],
     registry: &Registry,
 ) -> bool {
-    let (missing, mut hoped) = (transaction.missing_signers(registry), transaction.clone());
+    let missing = transaction.missing_signers(registry);
+    let mut hoped = transaction.clone();
     let helps = |user: &&Identity| {
         missing.iter().any(|(organisation, role)| {
             *organisation == user.organisation && registry.has_role(user, *role)

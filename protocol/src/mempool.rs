@@ -250,7 +250,8 @@ impl Mempool {
         transaction.check_time(now)?;
         let size = transaction.waiting_size();
         self.admits(&transaction.id, &transaction.author, size)?;
-        let (id, arrival) = (transaction.id, self.arrivals);
+        let id = transaction.id;
+        let arrival = self.arrivals;
         if transaction.needs_decision() {
             self.undecided.insert(arrival, transaction.clone());
         } else if transaction.decision().is_some() {
@@ -356,16 +357,16 @@ impl Mempool {
             .enumerate()
             .filter_map(|(at, line)| line.peek().map(|(since, _)| (0, *since, at)));
         let mut turns: BinaryHeap<_> = heads.map(Reverse).collect();
-        let (mut picked, mut load) = (Vec::new(), BlockUsage::default());
-        let (mut first, mut keepers) = (Vec::new(), BTreeSet::new());
+        let mut picked = Vec::new();
+        let mut load = BlockUsage::default();
+        let mut first = Vec::new();
+        let mut keepers = BTreeSet::new();
         while first.len() + picked.len() < MAX_BLOCK_TRANSACTIONS
             && let Some(Reverse((so_far, _, at))) = turns.pop()
         {
             let Some((_, transaction)) = lines[at].next() else { continue };
-            let (keeper, room) = (
-                &transaction.author.organisation,
-                MAX_BLOCK_TRANSACTIONS - first.len() - picked.len(),
-            );
+            let keeper = &transaction.author.organisation;
+            let room = MAX_BLOCK_TRANSACTIONS - first.len() - picked.len();
             let decided = match transaction
                 .decision()
                 .map(|_| self.decided_by(transaction, created, registry))

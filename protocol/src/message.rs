@@ -454,8 +454,8 @@ fn parts<'a>(
     timestamp: Timestamp,
     content: &'a [u8],
 ) -> Vec<Cow<'a, [u8]>> {
-    let (size, timestamp) =
-        ((content.len() as u64).to_be_bytes(), timestamp.millis().to_be_bytes());
+    let size = (content.len() as u64).to_be_bytes();
+    let timestamp = timestamp.millis().to_be_bytes();
     let head = [codec::encode(sender), codec::encode(recipient), size.into(), timestamp.into()];
     head.into_iter().map(Cow::Owned).chain([Cow::Borrowed(content)]).collect()
 }

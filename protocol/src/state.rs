@@ -100,7 +100,9 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         changed: Vec::new(),
         called: Vec::new(),
     };
-    let (mut outcomes, mut leaves, mut journal) = (Vec::new(), Vec::new(), Journal::new(registry));
+    let mut outcomes = Vec::new();
+    let mut leaves = Vec::new();
+    let mut journal = Journal::new(registry);
     for (transaction, position) in transactions.clone().zip(0..) {
         let outcome = match &transaction.effect {
             // Records do not change the state. Being in the block is their effect.

@@ -373,7 +373,8 @@ fn private(vectors: &mut Vectors, network: &Network) {
             PrivateEdit::Cancel { tag, replaces: 1 },
         ],
     );
-    let (head, block) = (Moment::LATEST, Moment { created: NOW, height: Height::new(7) });
+    let head = Moment::LATEST;
+    let block = Moment { created: NOW, height: Height::new(7) };
     let origin = Origin {
         author: &content.author,
         transaction: Hash::ZERO,
@@ -407,7 +408,8 @@ fn private(vectors: &mut Vectors, network: &Network) {
     );
     let network = Network::by_second_rules();
     let signed = network.private(private_record());
-    let (transaction, shared) = (TransactionBytes::from(&signed), network.shared(&signed));
+    let transaction = TransactionBytes::from(&signed);
+    let shared = network.shared(&signed);
     vectors.encoded(
         "private record, submitted",
         &WithContent { transaction: transaction.clone(), content: content.clone().into() },
@@ -435,7 +437,8 @@ fn private(vectors: &mut Vectors, network: &Network) {
     );
     let got = ProposalMessage::Got(vec![shared.bytes.clone()]);
     vectors.encoded("content, proposals got", &Content::Proposals(got));
-    let (created, by) = (shared.created, shared.author.clone());
+    let created = shared.created;
+    let by = shared.author.clone();
     let note =
         Note { created, by, kind: NoteKind::Decline, text: "zu früh".into(), replacement: None };
     let statement = note.statement(&network.id, &shared.id);
@@ -492,7 +495,8 @@ fn private_types(
         "private id, index 999",
         private_id(&Hash::from_bytes([0xc4; 32]), Some(999)).to_string(),
     );
-    let (holders, readers) = (vec!["/bank".into()], vec![name("Org04")]);
+    let holders = vec!["/bank".into()];
+    let readers = vec![name("Org04")];
     let accept =
         AcceptRecordType { name: name("trade"), organisation: name("Org01"), holders, readers };
     vectors.encoded("change, accept_record_type", &Change::AcceptRecordType(accept));
@@ -524,7 +528,8 @@ fn blocks(vectors: &mut Vectors) {
         &CompactBlock { header: block.header.clone(), leaves: block.leaves() },
     );
     let parsed = block.parse(&network.id).expect("it parses");
-    let (reader, engine) = (Arc::new(Unreadable), Engine::default());
+    let reader = Arc::new(Unreadable);
+    let engine = Engine::default();
     let execution = state::execute(
         &reader,
         &network.registry,
@@ -634,7 +639,9 @@ fn successor(vectors: &mut Vectors) {
 
 fn agreement(vectors: &mut Vectors) {
     let network = Network::bft();
-    let (height, round, block) = (Height::new(7), Round::new(2), Hash::from_bytes([0xb1; 32]));
+    let height = Height::new(7);
+    let round = Round::new(2);
+    let block = Hash::from_bytes([0xb1; 32]);
     let vote = |phase, block| Vote { phase, height, round, block };
     let signed_vote = |at: u8, vote: Vote| SignedVote {
         voter: node(at),
@@ -729,7 +736,9 @@ fn messages(vectors: &mut Vectors) {
     let binding = digest(Domain::Alive, &network.id, &[&exported]);
     vectors.text("alive, binding", binding.to_string());
     let alive = |binding| {
-        let (network, height, rules) = (network.id, Height::new(7), RulesVersion::FIRST);
+        let network = network.id;
+        let height = Height::new(7);
+        let rules = RulesVersion::FIRST;
         Alive { network, height, head: Hash::ZERO, binding, rules, program: None }
     };
     let by_second_rules = Alive { rules: RulesVersion::SECOND, ..alive(Some(binding)) };
@@ -787,7 +796,8 @@ fn messages(vectors: &mut Vectors) {
     }
     let naming =
         Naming { user: common::identity(TRADER.0), name: "Jörg".parse().ok(), changed: NOW };
-    let (naming, mut namings) = (naming.sign(&network.id, &node_key(0)), Namings::default());
+    let naming = naming.sign(&network.id, &node_key(0));
+    let mut namings = Namings::default();
     namings.put(naming.clone());
     let get = NameMessage::Get(vec![node(0).organisation]);
     for (name, message) in [

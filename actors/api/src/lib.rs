@@ -232,7 +232,8 @@ impl State {
         let Limits {
             requests, body_bytes, bodies_bytes, answers_bytes, waiters, subscribers, ..
         } = api.limits;
-        let (bodies, host) = (bodies_bytes / 1024, &api.me.organisation);
+        let bodies = bodies_bytes / 1024;
+        let host = &api.me.organisation;
         let private = Arc::new(PrivateRecords {
             me: api.me.clone(),
             members: api.members.clone(),
@@ -240,7 +241,8 @@ impl State {
             ledger: api.ledger.clone(),
             reading: api.private.clone(),
         });
-        let (mempool, endorsement) = (api.mempool.submit.clone(), api.endorsement.clone());
+        let mempool = api.mempool.submit.clone();
+        let endorsement = api.endorsement.clone();
         Self {
             gateway: Gateway { mempool, endorsement, private: private.clone() },
             private,

@@ -37,12 +37,14 @@ pub fn serve(
     sign_in: Arc<SignIn>,
     listener: TcpListener,
 ) -> io::Result<Server> {
-    let (limits, files) = (state.api.limits, sign_in.settings.certificate.clone());
+    let limits = state.api.limits;
+    let files = sign_in.settings.certificate.clone();
     let acceptor = files.map(|files| certificate::acceptor(files, state.api.metrics.clone()));
     actix_web::rt::spawn(expiry::follow(state.clone(), sign_in.clone()));
     actix_web::rt::spawn(expiry::follow_logins(state.clone(), sign_in.clone()));
 
-    let (connected, sources) = (state.clone(), Quotas::new(quota_of(SIGN_IN_CONNECTIONS)));
+    let connected = state.clone();
+    let sources = Quotas::new(quota_of(SIGN_IN_CONNECTIONS));
     let server = HttpServer::new(move || {
         panics::contain_thread();
         App::new()

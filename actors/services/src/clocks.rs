@@ -68,7 +68,8 @@ impl Clocks {
     }
 
     fn heard_at(&self, peer: &Identity, stamped: Timestamp, now: Timestamp, at: Instant) {
-        let (theirs, own) = (self.against_monotonic(stamped, at), self.against_monotonic(now, at));
+        let theirs = self.against_monotonic(stamped, at);
+        let own = self.against_monotonic(now, at);
         let mut all = self.measured.lock().unwrap_or_else(PoisonError::into_inner);
         let begin = |known| PeerClock { began: at, heard: at, most: theirs, known };
         let Some(measured) = all.get_mut(peer) else {
@@ -80,7 +81,8 @@ impl Clocks {
         if at.saturating_duration_since(measured.began) < WINDOW {
             return;
         }
-        let (before, ahead) = (measured.known.map(|before| before - own), measured.most - own);
+        let before = measured.known.map(|before| before - own);
+        let ahead = measured.most - own;
         *measured = begin(Some(measured.most));
         match (before.is_some_and(is_off), is_off(ahead)) {
             (false, true) => log::warn!(
@@ -125,7 +127,8 @@ impl Clocks {
         now: Timestamp,
         at: Instant,
     ) -> Option<Medians> {
-        let (own, count) = (self.against_monotonic(now, at), validators.len());
+        let own = self.against_monotonic(now, at);
+        let count = validators.len();
         let all = self.measured.lock().unwrap_or_else(PoisonError::into_inner);
         let is_fresh = |one: &&PeerClock| at.saturating_duration_since(one.heard) < FORGOTTEN_AFTER;
         // A message never seems newer than it is, so a newer one counts at once.

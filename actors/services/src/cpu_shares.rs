@@ -299,7 +299,8 @@ mod tests {
 
     #[test]
     fn used_cpu_share_refuses_only_the_costly_work_of_its_organisation() {
-        let (shares, flooder) = (CpuShares::default(), payer("Org01"));
+        let shares = CpuShares::default();
+        let flooder = payer("Org01");
         shares.charge(&flooder, 2 * CPU_BURST);
         let taken = |payer: &Payer| {
             [Weight::Light, Weight::Bulk, Weight::Heavy]
@@ -312,7 +313,9 @@ mod tests {
 
     #[test]
     fn repeated_proposal_costs_neither_its_author_nor_the_other_work_of_its_sender() {
-        let (shares, author, sender) = (CpuShares::default(), payer("Org01"), payer("Org02"));
+        let shares = CpuShares::default();
+        let author = payer("Org01");
+        let sender = payer("Org02");
         let who = || shares.payer_of_proposal(&Hash::ZERO, &author.organisation, &sender);
         assert_eq!(who(), Payer::relayed(&author.organisation));
         shares.note_checked_proposal(Hash::ZERO);
@@ -330,7 +333,8 @@ mod tests {
             (Weight::Bulk, Err(Refusal::CollectingFull), true),
             (Weight::Bulk, Ok(()), false),
         ] {
-            let (shares, payer) = (CpuShares::default(), payer("Org01"));
+            let shares = CpuShares::default();
+            let payer = payer("Org01");
             shares.charge(&payer, CPU_BURST);
             let settled = || shares.account(&payer, |account| account.settled);
             let before = settled();

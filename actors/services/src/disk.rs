@@ -88,7 +88,8 @@ impl DiskWatch {
     }
 
     fn warn(&mut self, reason: &'static str, what: &str) {
-        let (now, path) = (Instant::now(), self.directory.display());
+        let now = Instant::now();
+        let path = self.directory.display();
         if let Some(lasting) = self.trouble.notice(reason, now) {
             log::warn!(path:%; "the disk of {path}: {what}{lasting}");
             self.trouble.logged(reason, now);

@@ -93,7 +93,8 @@ impl RepeatedErrorLog {
 
     pub fn logged(&mut self, reason: &'static str, now: Instant) {
         let (lines, last) = self.logged.entry(reason).or_insert((0, now));
-        (*lines, *last) = (lines.saturating_add(1), now);
+        *lines = lines.saturating_add(1);
+        *last = now;
     }
 
     fn is_over(&self, now: Instant) -> bool {
@@ -150,8 +151,9 @@ mod tests {
 
     #[test]
     fn lasting_trouble_is_logged_once_for_each_reason_and_then_hourly() {
-        let (began, mut trouble, mut lines) =
-            (Instant::now(), RepeatedErrorLog::new(1), Vec::new());
+        let began = Instant::now();
+        let mut trouble = RepeatedErrorLog::new(1);
+        let mut lines = Vec::new();
         // Every half second for three hours. After ten minutes, the reason changes.
         for half_seconds in 0..3 * 7_200 {
             let now = began + Duration::from_millis(500 * half_seconds);

@@ -156,7 +156,8 @@ impl Members {
     /// The validators of the next two heights whose programs do not know these rules, as far as
     /// node `me` can tell.
     pub fn validators_without(&self, rules: RulesVersion, me: &Identity) -> BTreeSet<Identity> {
-        let (registry, next) = (self.registry(), self.heads.borrow().height.next());
+        let registry = self.registry();
+        let next = self.heads.borrow().height.next();
         let validators = [next, next.next()].map(|height| registry.validators_at(height).clone());
         let names =
             validators.iter().flat_map(|set| set.as_slice()).map(|validator| &validator.identity);

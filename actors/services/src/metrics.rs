@@ -239,7 +239,8 @@ pub fn set(gauge: &Gauge, value: u64) {
 
 /// Shows when a certificate expires. If there is none, the value is removed.
 pub fn certificate_gauge(metrics: &Metrics, certificate: &'static str, validity: Option<Validity>) {
-    let (family, label) = (&metrics.certificate_expires_seconds, Certificate { certificate });
+    let family = &metrics.certificate_expires_seconds;
+    let label = Certificate { certificate };
     match validity {
         Some(validity) => {
             family.get_or_create(&label).set(validity.seconds());

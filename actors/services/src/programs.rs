@@ -59,8 +59,8 @@ impl Programs {
         &self,
         validators: impl ExactSizeIterator<Item = &'a Identity>,
     ) -> Option<RulesVersion> {
-        let (count, all) =
-            (validators.len(), self.0.lock().unwrap_or_else(PoisonError::into_inner));
+        let count = validators.len();
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let newer = validators.filter_map(|one| all.get(one)).map(|program| program.in_force);
         let newer: Vec<RulesVersion> =
             newer.filter(|version| *version > RulesVersion::LATEST).collect();

@@ -110,7 +110,8 @@ impl Follower {
     /// Follows some decisions of the blocks that the vault has searched. Returns whether more can
     /// be followed at once.
     pub fn step(&mut self, searched: Height) -> bool {
-        let (vault, registry) = (self.vault.clone(), self.reader.registry());
+        let vault = self.vault.clone();
+        let registry = self.reader.registry();
         match vault
             .bookkeeping(&self.reader.state(), &registry, |books| self.follow_all(books, searched))
         {
@@ -188,7 +189,8 @@ impl Follower {
         keeper: &Name,
         searched: Height,
     ) -> Result<bool, Failure> {
-        let (began, last) = (Instant::now(), KeeperEntry::read(books.ledger, keeper)?.decisions);
+        let began = Instant::now();
+        let last = KeeperEntry::read(books.ledger, keeper)?.decisions;
         for number in books.position(keeper)?.decisions + 1..=last {
             if began.elapsed() > STEP {
                 if self.reported.elapsed() > REPORT_EVERY {

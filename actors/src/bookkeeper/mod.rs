@@ -125,7 +125,8 @@ impl Bookkeeper {
     }
 
     async fn work(&mut self) -> Result<(), MailboxError> {
-        let (mut searched, mut tick) = (self.links.vault.searched(), tokio::time::Instant::now());
+        let mut searched = self.links.vault.searched();
+        let mut tick = tokio::time::Instant::now();
         let mut follower = Follower::new(
             self.links.reader.clone(),
             self.links.vault.clone(),
@@ -159,13 +160,15 @@ impl Bookkeeper {
     /// A small record can cause a large extract, so what was endorsed within a quota waits once
     /// that is exceeded.
     async fn decide(&mut self, over_quota: &BTreeSet<Name>) -> Result<(), MailboxError> {
-        let (registry, own) = (self.links.reader.registry(), &self.me.organisation);
+        let registry = self.links.reader.registry();
+        let own = &self.me.organisation;
         let is_peer =
             registry.active_node(&self.me).is_some_and(|node| node.roles.contains(&NodeRole::Peer));
         if !is_peer || registry.books.values().all(|book| book.keeper.as_ref() != Some(own)) {
             return Ok(());
         }
-        let (mut waiting, now) = (self.waiting().await?, self.links.members.ledger_clock().now);
+        let mut waiting = self.waiting().await?;
+        let now = self.links.members.ledger_clock().now;
         waiting.retain(|one| one.check_time(now).is_ok() && one.keeper(&registry) == Some(own));
         let mut waiting = self.without_incomplete_groups(waiting, now).await;
         let is_under_way = self.is_under_way(&waiting);
@@ -189,8 +192,9 @@ impl Bookkeeper {
         });
         let groups = self.groups.clone();
         let candidates = waiting.clone();
-        let (vault, reader, me) =
-            (self.links.vault.clone(), self.links.reader.clone(), self.me.clone());
+        let vault = self.links.vault.clone();
+        let reader = self.links.reader.clone();
+        let me = self.me.clone();
         let round = blocking::or_stop(move || -> Result<Round, StateError> {
             // The Mempool learns of a block after the Bookkeeper may have.
             let committed = reader.contain(&Vec::from_iter(waiting.iter().map(|one| one.id)));
@@ -253,7 +257,8 @@ impl Bookkeeper {
     fn is_under_way(&mut self, waiting: &[SharedTransaction]) -> bool {
         let Some(own) = self.under_way.take() else { return false };
         let keeper = KeeperEntry::read(&*self.links.reader.state(), &self.me.organisation);
-        let (ids, now) = (BTreeSet::from_iter(waiting.iter().map(|one| &one.id)), Instant::now());
+        let ids = BTreeSet::from_iter(waiting.iter().map(|one| &one.id));
+        let now = Instant::now();
         if keeper.unwrap_or_else(|error| fatal::stop(error)).last != own.follows {
             if self.links.reader.contains(&own.id).unwrap_or_else(|error| fatal::stop(error)) {
                 self.turns.committed(&own.served, now);
@@ -275,7 +280,8 @@ impl Bookkeeper {
         served: BTreeSet<Name>,
         now: Timestamp,
     ) -> Result<(), MailboxError> {
-        let (own, expires) = (&self.me.organisation, now.plus_millis(DECISION_LIFETIME_MILLIS));
+        let own = &self.me.organisation;
+        let expires = now.plus_millis(DECISION_LIFETIME_MILLIS);
         let operation = Operation::Decide(decision.clone().into());
         let signed =
             self.links.signer.send(SignOperation { operation, created: now, expires }).await?;
@@ -321,7 +327,8 @@ impl Bookkeeper {
 
     /// Asks for the contents that are lacking, and sets the metrics.
     async fn look_around(&mut self, follower: &Follower) -> Result<(), MailboxError> {
-        let (mut waiting, peers) = (self.waiting().await?, self.links.peers.send(GetPeers).await?);
+        let mut waiting = self.waiting().await?;
+        let peers = self.links.peers.send(GetPeers).await?;
         let first = waiting.first().map(|one| one.id);
         self.oldest = self.oldest.filter(|(id, _)| waiting.iter().any(|one| one.id == *id));
         self.oldest = self.oldest.or(first.map(|id| (id, Instant::now())));

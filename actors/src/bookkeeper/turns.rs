@@ -68,7 +68,9 @@ mod tests {
         let names = |text: &str| {
             BTreeSet::from_iter(text.split(' ').map(|name| name.parse::<Name>().unwrap()))
         };
-        let (mut turns, all, now) = (Turns::default(), names("Bad Good Other"), Instant::now());
+        let mut turns = Turns::default();
+        let all = names("Bad Good Other");
+        let now = Instant::now();
         let mut served = Vec::new();
         for _ in 0..6 {
             let next = turns.next(&all, now);

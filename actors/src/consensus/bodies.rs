@@ -152,8 +152,8 @@ mod tests {
     /// Otherwise, a node on a slow network would refuse every block after some rounds.
     #[test]
     fn block_of_a_later_round_takes_the_place_of_an_earlier_one() {
-        let (mut bodies, hash) =
-            (Bodies::default(), |round: u32| Hash::from_bytes([round as u8; 32]));
+        let mut bodies = Bodies::default();
+        let hash = |round: u32| Hash::from_bytes([round as u8; 32]);
         for round in 1..=40 {
             bodies.want(hash(round), Round::new(round), who("node0"));
             assert!(bodies.offer(hash(round), &who("node0"), block(1, round.into())), "{round}");

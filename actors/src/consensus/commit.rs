@@ -44,7 +44,8 @@ impl Consensus {
         self.end_watch(ctx);
         self.cancel_timers(ctx);
         self.cancel_seal(ctx);
-        let (agreement, began) = (self.end_turn(), Instant::now());
+        let agreement = self.end_turn();
+        let began = Instant::now();
         let edits = block.transactions.iter().map(|transaction| transaction.edit_count()).sum();
         let committed = self.links.store.send(Commit(Arc::new(block))).into_actor(self).map(
             move |answer, actor, ctx| {
@@ -131,7 +132,8 @@ impl Consensus {
         ctx: &mut Context<Self>,
     ) {
         let known = block.block.header.height <= self.head.height;
-        let (height, lineage) = (self.height(), self.links.reader.lineage());
+        let height = self.height();
+        let lineage = self.links.reader.lineage();
         // Sync may no longer wait for the answer.
         let _given_up = match DecidedBlock::certified(
             block,

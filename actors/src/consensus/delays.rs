@@ -71,10 +71,13 @@ mod tests {
     /// Four validators take turns for ten minutes, of which `most` may be skipped. Returns the
     /// seconds of each one's rounds, and how many turns were skipped.
     fn run(most: usize, millis: impl Fn(usize) -> u64) -> ([u64; 4], usize) {
-        let (mut delays, began, mut spent, mut skipped) =
-            (Delays::default(), Instant::now(), [Duration::ZERO; 4], 0);
+        let mut delays = Delays::default();
+        let began = Instant::now();
+        let mut spent = [Duration::ZERO; 4];
+        let mut skipped = 0;
         let names = [0, 1, 2, 3].map(|at| format!("node{at}@Org").parse::<Identity>().unwrap());
-        let (mut now, mut turn) = (began, 0);
+        let mut now = began;
+        let mut turn = 0;
         while now - began < Duration::from_secs(600) {
             let slow = delays.slowest(|_| true, most, now);
             assert!(slow.len() <= most);
@@ -82,7 +85,8 @@ mod tests {
                 skipped += 1;
             } else {
                 let took = Duration::from_millis(millis(turn));
-                (now, spent[turn % 4]) = (now + took, spent[turn % 4] + took);
+                now = now + took;
+                spent[turn % 4] = spent[turn % 4] + took;
                 delays.add(&names[turn % 4], took, USUAL, now);
             }
             turn += 1;

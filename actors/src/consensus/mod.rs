@@ -175,7 +175,8 @@ impl Consensus {
         log: (Height, Vec<Vec<u8>>),
         metrics: Arc<Metrics>,
     ) -> Self {
-        let (head, registry) = (links.reader.head(), links.reader.registry());
+        let head = links.reader.head();
+        let registry = links.reader.registry();
         Self {
             me,
             keys,

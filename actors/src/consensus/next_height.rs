@@ -94,7 +94,8 @@ pub mod tests {
 
     fn vote(height: u64, round: u32) -> CheckedConsensus {
         let key = SecretKey::from_bytes(&[1; 32]).unwrap();
-        let (voter, network) = (who("node0"), Hash::ZERO);
+        let voter = who("node0");
+        let network = Hash::ZERO;
         let validators = ValidatorSet::new(
             ConsensusMode::Bft,
             vec![Validator { identity: voter.clone(), key: key.public_key() }],
@@ -131,7 +132,8 @@ pub mod tests {
 
     #[test]
     fn early_messages_are_limited_for_each_sender() {
-        let (mut early, now) = (EarlyMessages::default(), Height::new(4));
+        let mut early = EarlyMessages::default();
+        let now = Height::new(4);
         for round in 0..1_000 {
             early.keep(now, &who("byzantine"), vote(5, round));
             early.keep(now, &who("byzantine"), vote(6, round));
@@ -149,7 +151,8 @@ pub mod tests {
 
     #[test]
     fn early_blocks_leave_room_for_votes() {
-        let (mut early, now) = (EarlyMessages::default(), Height::new(4));
+        let mut early = EarlyMessages::default();
+        let now = Height::new(4);
         (0..10).for_each(|at| early.keep(now, &who("byzantine"), body(5, at)));
         early.keep(now, &who("byzantine"), vote(5, 0));
         assert_eq!(early.take(Height::new(5)).len(), MAX_BODIES_PER_SENDER + 1);

@@ -100,7 +100,8 @@ impl Consensus {
 
     fn send_body(&mut self, block: &Hash) {
         let Some(Body { block, .. }) = self.bodies.get(block) else { return };
-        let (content, registry) = (ConsensusContent::Body(block.clone()), self.registry.clone());
+        let content = ConsensusContent::Body(block.clone());
+        let registry = self.registry.clone();
         if block.header.rules == registry.rules {
             return self.publish(To::All, Class::Proposal, content);
         }

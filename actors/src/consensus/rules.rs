@@ -46,7 +46,8 @@ impl Consensus {
     /// The newest version on which the members have agreed, if it may come in force with the next
     /// block.
     pub(super) fn coming_rules(&self) -> Option<RulesVersion> {
-        let (height, members) = (self.height(), &self.links.members);
+        let height = self.height();
+        let members = &self.links.members;
         let agreed = self
             .registry
             .agreed_rules()

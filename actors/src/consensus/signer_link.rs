@@ -71,7 +71,8 @@ pub fn restore(
             Ok(LogRecord::Core(entry)) => log.push(entry),
             Ok(LogRecord::Block(block)) => match verify(&block, network, registry) {
                 Ok(transactions) => {
-                    let (header, leaves) = (block.header.clone(), block.leaves());
+                    let header = block.header.clone();
+                    let leaves = block.leaves();
                     let block = CompactBlock { header, leaves };
                     bodies.complete(block.header.hash(network), Body { block, transactions });
                 }
@@ -126,7 +127,8 @@ impl SignerClient {
         // Entries of an earlier height that are still here led to no vote and no message. They are
         // not needed.
         if self.log.height != height {
-            (self.log, self.gathered_bytes) = (Entries { height, entries: Vec::new() }, 0);
+            self.log = Entries { height, entries: Vec::new() };
+            self.gathered_bytes = 0;
         }
         let entry = match record {
             LogRecord::Core(_) => codec::encode(record),

@@ -42,7 +42,8 @@ impl Consensus {
     pub(super) fn watch_round(&mut self, ctx: &mut Context<Self>) {
         let (Some(core), Some(watch)) = (&self.core, &mut self.watch) else { return };
         if core.round() != watch.round() {
-            let (now, round) = (clock::now(), core.round());
+            let now = clock::now();
+            let round = core.round();
             if watch.has_waited(now) {
                 watch.look(core.missing(watch.round()), now);
             }
@@ -74,7 +75,8 @@ impl Consensus {
 
     /// Returns how long it took. `None` if this node took no part in it.
     pub(super) fn end_turn(&mut self) -> Option<Duration> {
-        let (Turn { proposer, began, proposed }, now) = (self.turn.take()?, Instant::now());
+        let Turn { proposer, began, proposed } = self.turn.take()?;
+        let now = Instant::now();
         if self.skips_slow
             && let Some(usual) = self.block_times.usual()
         {
@@ -84,7 +86,8 @@ impl Consensus {
     }
 
     pub(super) fn tell_absent(&mut self, ctx: &mut Context<Self>) {
-        let (mut absent, validators) = (self.attendance.absent(self.height()), self.validators());
+        let mut absent = self.attendance.absent(self.height());
+        let validators = self.validators();
         let is_present = |one: &Identity| validators.get(one).is_some() && !absent.contains(one);
         let present =
             validators.as_slice().iter().filter(|one| !absent.contains(&one.identity)).count();

@@ -74,7 +74,8 @@ impl Consensus {
         {
             return;
         }
-        let (height, block) = (self.height(), block.clone());
+        let height = self.height();
+        let block = block.clone();
         let assemble =
             ReassembleBlock { hash, block: block.clone(), from: wanted.proposer.clone() };
         let assembled =

@@ -75,7 +75,9 @@ impl Watch {
     /// The next round begins.
     pub fn enter(&mut self, round: Round, now: Timestamp) {
         self.go_on(now);
-        (self.round, self.entered, self.looked) = (round, now, None);
+        self.round = round;
+        self.entered = now;
+        self.looked = None;
     }
 
     /// Extends the last entry until now, if its validators were still missing at the last check.

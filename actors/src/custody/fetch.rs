@@ -146,7 +146,8 @@ impl Custody {
             return;
         }
         self.fetching.last += 1;
-        let (number, now) = (self.fetching.last, Instant::now());
+        let number = self.fetching.last;
+        let now = Instant::now();
         let fetch = Fetch {
             number,
             from,
@@ -242,7 +243,9 @@ impl Custody {
         ctx: &mut Context<Self>,
     ) {
         let Some(fetch) = self.under_way(id, number) else { return };
-        let (pieces, bytes, id) = (std::mem::take(&mut fetch.arrived), fetch.bytes, *id);
+        let pieces = std::mem::take(&mut fetch.arrived);
+        let bytes = fetch.bytes;
+        let id = *id;
         if pieces.is_empty() && bytes > 0 {
             fetch.incoming = Some(incoming);
             let peer = fetch.from.clone();
@@ -301,10 +304,14 @@ impl Custody {
         let upto = fetch.pieces().min((fetch.next / PIECES_AT_ONCE + 1) * PIECES_AT_ONCE);
         // Asking once more gives the node no more time.
         if upto > fetch.owed {
-            (fetch.owed, fetch.since) = (upto, Instant::now());
+            fetch.owed = upto;
+            fetch.since = Instant::now();
         }
-        (fetch.asked, fetch.heard) = (upto, Instant::now());
-        let (record, attachment, from) = (id.record, id.root, fetch.next);
+        fetch.asked = upto;
+        fetch.heard = Instant::now();
+        let record = id.record;
+        let attachment = id.root;
+        let from = fetch.next;
         self.send(peer.clone(), PrivateMessage::GetPieces { record, attachment, from }, ctx);
     }
 }

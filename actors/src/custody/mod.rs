@@ -182,7 +182,8 @@ impl Custody {
             }
             Ok(pieces)
         });
-        let (signer, receiver) = (self.links.signer.clone(), peer.clone());
+        let signer = self.links.signer.clone();
+        let receiver = peer.clone();
         let sent = async move {
             let mut throttle = Throttle::default();
             for (number, bytes) in found.await {
@@ -190,7 +191,8 @@ impl Custody {
                 let bytes = bytes.into();
                 let piece =
                     PrivateMessage::Piece { record: id.record, attachment: id.root, number, bytes };
-                let (recipient, content) = (To::One(receiver.clone()), Content::Private(piece));
+                let recipient = To::One(receiver.clone());
+                let content = Content::Private(piece);
                 // The Signer ends only when the node does.
                 let _ended =
                     signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
@@ -243,7 +245,8 @@ async fn follow(replicator: Rc<Replicator>, metrics: Arc<Metrics>) {
     loop {
         let head = heads.borrow_and_update().clone();
         let progress = worker.blocking(move |worker| worker.search(reached, written, &head)).await;
-        (reached, written) = (progress.reached, progress.written);
+        reached = progress.reached;
+        written = progress.written;
         if !progress.found.is_empty() {
             let found = progress.found.clone();
             holds_private =

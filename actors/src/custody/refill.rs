@@ -24,7 +24,8 @@ impl Refill {
         reader: Reader,
         mut searched: impl FnMut(Height),
     ) -> Result<Self, DiskError> {
-        let (organisation, head) = (settings.identity.organisation.clone(), reader.head());
+        let organisation = settings.identity.organisation.clone();
+        let head = reader.head();
         let vault = open_vault(
             &settings.data_dir,
             &organisation,
@@ -38,7 +39,8 @@ impl Refill {
         // At least once: a member may have moved here, which restarts the search.
         loop {
             let progress = worker.search(reached, written, &head)?;
-            (reached, written) = (progress.reached, progress.written);
+            reached = progress.reached;
+            written = progress.written;
             searched(reached);
             if progress.is_at_head {
                 break;

@@ -238,7 +238,8 @@ mod tests {
     fn run(schedule: &mut Schedule) -> BTreeMap<String, usize> {
         let mut asked = BTreeMap::new();
         while let Some(request) = schedule.next_request() {
-            let (name, count) = (request.peer.organisation.to_string(), request.needs.len());
+            let name = request.peer.organisation.to_string();
+            let count = request.needs.len();
             let answer = match name.as_str() {
                 "Silent" => None,
                 "Empty" | "Wiped" => Some(Answer::default()),

@@ -60,7 +60,8 @@ impl Worker {
                 "hosted members have moved, so the ledger is searched again for their private \
                  records"
             );
-            (reached, written) = (Height::GENESIS, Height::GENESIS);
+            reached = Height::GENESIS;
+            written = Height::GENESIS;
         }
         let mut events = Vec::new();
         if self.reader.registry().rules < PrivateRecord::SINCE {

@@ -61,7 +61,9 @@ impl Custody {
         let asker = peer.organisation.clone();
         let found = self.undecided().into_actor(self).then(move |waiting, actor, _| {
             let found = actor.worker.blocking(move |worker| {
-                let (registry, mut found, mut bytes) = (worker.members.registry(), Vec::new(), 0);
+                let registry = worker.members.registry();
+                let mut found = Vec::new();
+                let mut bytes = 0;
                 for transaction in ids.iter().filter_map(|id| waiting.get(id)) {
                     let ids = transaction.contents_for(&asker);
                     let contents = worker

@@ -100,7 +100,8 @@ impl Worker {
         let Some((_, bytes)) = self.reader.transaction(id)? else { return Ok(None) };
         let (signed, body) = open(bytes.as_slice())
             .map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
-        let (documents, by) = (body.documents(|| *id), body.author.organisation);
+        let documents = body.documents(|| *id);
+        let by = body.author.organisation;
         Ok(documents.and_then(|content| content.root().ok()).map(|root| {
             let holders =
                 signed.endorsements.into_iter().map(|one| one.endorser.organisation).collect();
@@ -267,7 +268,8 @@ impl Worker {
 
     /// Keeps the contents that are lacking and have the root on the ledger.
     pub fn keep(&self, got: Vec<(Hash, PrivateContent)>) -> Result<ContentCounts, DiskError> {
-        let (mut fitting, mut bad) = (Vec::new(), 0);
+        let mut fitting = Vec::new();
+        let mut bad = 0;
         for (record, content) in got {
             match self
                 .committed(&record)?

@@ -137,7 +137,8 @@ impl Handler<Collect> for Endorsement {
             transactions.iter().filter(|one| one.is_batch()).map(|one| one.records()).sum();
         let until = Instant::now()
             + within.min(self.limits.collect + TIME_PER_ROW * rows.min(MAX_BATCH_RECORDS) as u32);
-        let (mut rooms, mut fit) = (Vec::new(), Vec::new());
+        let mut rooms = Vec::new();
+        let mut fit = Vec::new();
         let refused: Vec<Option<Refusal>> = transactions
             .into_iter()
             .map(|transaction| {
@@ -176,7 +177,9 @@ impl Endorsement {
         ctx: &mut Context<Self>,
     ) -> Vec<impl Future<Output = Outcome> + use<>> {
         let registry = self.links.members.registry();
-        let (mut answers, mut changed, mut waited) = (Vec::new(), Vec::new(), Vec::new());
+        let mut answers = Vec::new();
+        let mut changed = Vec::new();
+        let mut waited = Vec::new();
         for transaction in transactions {
             let (answer, answered) = oneshot::channel();
             waited.push(transaction.id);
@@ -190,7 +193,8 @@ impl Endorsement {
                 }
                 Entry::Vacant(free) => {
                     changed.push(transaction.id);
-                    let (caller, collection) = (caller.clone(), Collection::new(&transaction));
+                    let caller = caller.clone();
+                    let collection = Collection::new(&transaction);
                     free.insert(OpenCollection {
                         transaction,
                         collection,
@@ -222,12 +226,13 @@ impl Endorsement {
         let Some(under_way) = self.collecting.by_id.get_mut(id).filter(|one| !one.handed_on) else {
             return;
         };
-        let (me, connected) = (&self.me, &self.connected);
+        let me = &self.me;
+        let connected = &self.connected;
         let can_be_asked = |peer: &Identity| peer == me || connected.contains(peer);
         match under_way.collection.next(registry, me, can_be_asked) {
             Next::Ask(peers) => {
-                let (caller, transaction) =
-                    (under_way.caller.clone(), under_way.transaction.clone());
+                let caller = under_way.caller.clone();
+                let transaction = under_way.transaction.clone();
                 for peer in peers {
                     let Some(outbox) = self.outbox(&peer) else {
                         self.collecting.own.push(transaction.clone());
@@ -413,7 +418,8 @@ impl Endorsement {
 
     /// Answers everybody whose deadline has passed, with what is missing.
     fn time_is_over(&mut self, ids: &[Hash], ctx: &mut Context<Self>) {
-        let (now, registry) = (Instant::now(), self.links.members.registry());
+        let now = Instant::now();
+        let registry = self.links.members.registry();
         for id in ids {
             let Some(under_way) = self.collecting.by_id.get_mut(id).filter(|one| !one.handed_on)
             else {

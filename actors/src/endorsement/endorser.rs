@@ -54,7 +54,8 @@ impl Endorsement {
         ctx: &mut Context<Self>,
     ) -> ResponseActFuture<Self, ()> {
         // The gateway must be one through which the author may submit.
-        let (owner, peer) = (Owner::Peer(gateway.clone()), gateway.clone());
+        let owner = Owner::Peer(gateway.clone());
+        let peer = gateway.clone();
         let mut amount = Amount::of(&transactions);
         let checked = self.checking.check(&owner, &transactions, Some(&gateway)).into_actor(self);
         let with_it = contents.iter().map(|content| content.size()).sum();
@@ -112,7 +113,9 @@ impl Endorsement {
         transactions: Vec<Candidate>,
     ) -> ResponseActFuture<Self, Vec<Answer>> {
         let registry = self.links.members.registry();
-        let (mut answers, mut willing, mut holding) = (Vec::new(), Vec::new(), Vec::new());
+        let mut answers = Vec::new();
+        let mut willing = Vec::new();
+        let mut holding = Vec::new();
         let find = self.links.contents.find_record.clone();
         let type_of =
             |record: &Hash| find(record).unwrap_or_else(|error| fatal::stop(error))?.record_type;
@@ -159,7 +162,8 @@ impl Endorsement {
     }
 
     fn sign(&self, willing: Vec<SharedTransaction>) -> ResponseActFuture<Self, Vec<Answer>> {
-        let (signing, signer) = (self.signing.clone(), self.links.sign.clone());
+        let signing = self.signing.clone();
+        let signer = self.links.sign.clone();
         let members = self.links.members.clone();
         let signed = async move {
             let mut answers = Vec::new();

@@ -97,13 +97,16 @@ impl ContentStore {
         if holding.is_empty() {
             return Vec::new();
         }
-        let (vault, state, is_alone) = (self.vault.clone(), self.state.clone(), holding.len() == 1);
+        let vault = self.vault.clone();
+        let state = self.state.clone();
+        let is_alone = holding.len() == 1;
         let payer = Payer::relayed(&gateway.organisation);
         let kept = blocking(move || keep(&vault, &state, &members, &payer, holding)).await;
         let mut held = Vec::new();
         for (ids, transaction, mut result) in kept {
             if result.as_ref().is_err_and(is_attachment_missing) {
-                let (vault, by) = (self.vault.clone(), transaction.author.organisation.clone());
+                let vault = self.vault.clone();
+                let by = transaction.author.organisation.clone();
                 let fetch = fetch_attachments(
                     self.custody.clone(),
                     vault.clone(),
@@ -141,7 +144,8 @@ fn keep(
     let registry = &members.registry();
     let not_here =
         || Reason::new("private-not-held", "the content of the private record is not here");
-    let (mut new, mut checked) = (Vec::new(), Vec::new());
+    let mut new = Vec::new();
+    let mut checked = Vec::new();
     for (ids, transaction, content) in holding {
         if content.is_none() && vault.checks.has(&transaction.id, registry) {
             checked.push((ids, transaction, Ok(())));

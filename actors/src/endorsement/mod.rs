@@ -180,7 +180,8 @@ impl Endorsement {
     /// Sets the time limit for the answers to the batch that was just handed to the Signer.
     fn await_answers(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
         let Some(outbox) = self.outboxes.get(peer) else { return };
-        let (asked, peer): (Vec<Hash>, _) = (outbox.last_proposed().to_vec(), peer.clone());
+        let asked: Vec<Hash> = outbox.last_proposed().to_vec();
+        let peer = peer.clone();
         ctx.run_later(self.limits.answer, move |actor, ctx| {
             actor.answers_are_due(&peer, &asked, ctx)
         });

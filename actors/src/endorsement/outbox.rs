@@ -50,7 +50,9 @@ impl<T, S> Proposals<T, S> {
         size: impl Fn(&S) -> usize,
         wanted: impl Fn(&Hash) -> bool,
     ) -> (Vec<Hash>, Vec<S>) {
-        let (mut ids, mut batch, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let mut ids = Vec::new();
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         while batch.len() < MAX_PROPOSED {
             let Some((id, transaction)) = self.pop(&ready, &wanted) else { break };
             bytes += size(&transaction);
@@ -132,7 +134,8 @@ impl Outbox {
     fn plain(&mut self, wanted: impl Fn(&Hash) -> bool) -> Option<EndorsementContent> {
         let (ids, batch) =
             self.proposals.next(Some, |transaction| transaction.as_slice().len(), wanted);
-        (self.proposed, self.was_private) = (ids, false);
+        self.proposed = ids;
+        self.was_private = false;
         (!batch.is_empty()).then_some(EndorsementContent::Propose(batch))
     }
 
@@ -145,7 +148,8 @@ impl Outbox {
             read(&ids).map(|content| WithContent { transaction, content })
         };
         let (ids, batch) = self.private.next(ready, WithContent::size, wanted);
-        (self.proposed, self.was_private) = (ids, true);
+        self.proposed = ids;
+        self.was_private = true;
         (!batch.is_empty()).then_some(EndorsementContent::ProposePrivate(batch))
     }
 
@@ -182,8 +186,8 @@ mod tests {
 
     #[test]
     fn outbox_makes_one_bounded_batch_at_a_time() {
-        let (one, other): (Identity, Identity) =
-            ("one@Org0".parse().unwrap(), "other@Org0".parse().unwrap());
+        let one: Identity = "one@Org0".parse().unwrap();
+        let other: Identity = "other@Org0".parse().unwrap();
         let mut outbox = Outbox::default();
         for n in 0..5 {
             let (id, bytes) = transaction(n, MAX_PROPOSED_BYTES / 2);

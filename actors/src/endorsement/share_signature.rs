@@ -21,8 +21,9 @@ use crate::mailbox::answer_of;
 impl Endorsement {
     /// Signs a share that has all endorsements which its policies ask for, and hands it on.
     pub(super) fn countersign(&self, share: SharedTransaction, ctx: &mut Context<Self>) {
-        let (signing, signer, signed) =
-            (self.signing.clone(), self.links.sign.clone(), vec![share.clone()]);
+        let signing = self.signing.clone();
+        let signer = self.links.sign.clone();
+        let signed = vec![share.clone()];
         let signatures = async move {
             let _turn = signing.acquire().await;
             answer_of(signer.send(SignEndorsements(signed)).await, "signer")

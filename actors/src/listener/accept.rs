@@ -106,7 +106,8 @@ pub async fn accept(
                 continue;
             }
         };
-        let (handshaker, to) = (handshaker.clone(), to.clone());
+        let handshaker = handshaker.clone();
+        let to = to.clone();
         actix_rt::spawn(async move {
             let result = panics::contain_future(handshaker.accept(tcp, address)).await;
             let result =

@@ -58,7 +58,8 @@ pub fn follow<'a>(
     learnt: &watch::Sender<AddressBook>,
     addresses: impl Iterator<Item = (&'a Identity, &'a str)>,
 ) -> Vec<(Identity, String)> {
-    let (mut known, mut names) = (AddressBook::default(), Vec::new());
+    let mut known = AddressBook::default();
+    let mut names = Vec::new();
     for (node, address) in addresses {
         match address.parse() {
             Ok(address) => known.learn(node, Ok(vec![address])),
@@ -119,8 +120,8 @@ mod tests {
 
     #[actix_rt::test]
     async fn addresses_of_host_names_are_known_after_a_lookup() {
-        let (nodes, addresses) =
-            ([0, 1, 2].map(node), ["127.0.0.2:7", "localhost:8", "no such name"]);
+        let nodes = [0, 1, 2].map(node);
+        let addresses = ["127.0.0.2:7", "localhost:8", "no such name"];
         let known = Arc::new(watch::Sender::new(AddressBook::default()));
         let names = follow(&known, nodes.iter().zip(addresses));
         assert_eq!(names.len(), 2);

@@ -171,7 +171,8 @@ impl Listener {
             .count();
         let places =
             Places::new(limits.handshakes(others), limits.half_open_enrolled, learnt.subscribe());
-        let (refusals, to) = (Refusals::new(metrics.clone()), ctx.address().recipient());
+        let refusals = Refusals::new(metrics.clone());
+        let to = ctx.address().recipient();
         let accept = accept::accept(listening, handshaker.clone(), places, refusals, to);
         let accepting = actix_rt::spawn(accept);
         let looking_up = actix_rt::spawn(addresses::look_up(vec![], learnt.clone()));
@@ -183,7 +184,8 @@ impl Listener {
 
     /// Follows each change of who is enrolled. With `outgoing`, it follows each new head, too.
     fn await_changes(&mut self, ctx: &mut Context<Self>) {
-        let (mut members, outgoing) = (self.settings.members.clone(), self.outgoing);
+        let mut members = self.settings.members.clone();
+        let outgoing = self.outgoing;
         let changed = async move { members.changed(outgoing).await.map(|()| members) };
         let followed = changed.into_actor(self).map(|changed, listener, ctx| {
             // `None` means that the node is stopping.
@@ -200,7 +202,8 @@ impl Listener {
     fn follow(&mut self, ctx: &mut Context<Self>) {
         let Phase::Running { learnt, looking_up, names, .. } = &mut self.phase else { return };
         let Settings { me, members, tls, .. } = &self.settings;
-        let (registry, height) = (members.peers(), members.head().height.next());
+        let registry = members.peers();
+        let height = members.head().height.next();
         let heard = |node: &Identity| registry.accepted_node(node, height).is_some();
         // By its own ledger, this node may be suspended or not enrolled yet. The ledgers of the
         // others may be newer and say otherwise. Only a revocation is final.
@@ -326,8 +329,11 @@ impl Listener {
             other.dialling = false;
             return;
         }
-        let (known, handshaker, listener) = (learnt.subscribe(), handshaker.clone(), ctx.address());
-        let (node, failed) = (other.node.clone(), other.attempts_failed);
+        let known = learnt.subscribe();
+        let handshaker = handshaker.clone();
+        let listener = ctx.address();
+        let node = other.node.clone();
+        let failed = other.attempts_failed;
         actix_rt::spawn(async move {
             let dialled =
                 panics::contain_future(dial::dial(&handshaker, &node, known, failed)).await;
@@ -346,7 +352,8 @@ impl Listener {
 
     /// Takes a connection after its handshake.
     fn established(&mut self, established: Connection, route: PeerRoute, ctx: &mut Context<Self>) {
-        let (peer, address) = (established.peer.clone(), established.address);
+        let peer = established.peer.clone();
+        let address = established.address;
         let is_ours = route != PeerRoute::Inbound;
         let is_regular = is_ours == self.dials(&peer);
         let rank = Rank { is_regular, began: established.began };
@@ -393,8 +400,9 @@ impl Listener {
             log::info!(peer:%, address:%; "connected with {peer} at {address}");
             if is_ours && !is_regular {
                 // Its own attempt may be under way, for example if this node has just started.
-                let (id, peer, wait) =
-                    (self.sessions_started, peer.clone(), limits.handshake + limits.found_within);
+                let id = self.sessions_started;
+                let peer = peer.clone();
+                let wait = limits.handshake + limits.found_within;
                 ctx.run_later(wait, move |listener, _| listener.tell_to_move(&peer, id));
             }
         }

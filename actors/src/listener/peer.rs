@@ -66,8 +66,10 @@ impl PeerEntry {
 
     /// Takes a new session. Returns the one that it replaces.
     pub fn connected(&mut self, session: Session, route: PeerRoute) -> Option<Session> {
-        (self.since, self.route) = (Instant::now(), route);
-        (self.last_error, self.turned_away) = (None, false);
+        self.since = Instant::now();
+        self.route = route;
+        self.last_error = None;
+        self.turned_away = false;
         self.session.replace(session)
     }
 

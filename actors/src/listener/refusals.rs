@@ -40,13 +40,14 @@ impl Refusals {
     /// Counts a refusal, and logs it within the limits of its kind and source. `who` is `None` if
     /// the system could not accept a connection.
     pub fn tell(&mut self, who: Option<SocketAddr>, why: &DisconnectReason) {
-        let (kind, now) = (why.kind(), Instant::now());
+        let kind = why.kind();
+        let now = Instant::now();
         count(&self.metrics.connections_refused, kind);
         if self.sources.len() >= SOURCES {
             self.sources.clear();
         }
-        let (source, text) =
-            (who.map(|address| Source::from(address.ip())), OneLine(why).to_string());
+        let source = who.map(|address| Source::from(address.ip()));
+        let text = OneLine(why).to_string();
         let mut hasher = DefaultHasher::new();
         text.hash(&mut hasher);
         let trouble = self

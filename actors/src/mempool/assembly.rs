@@ -153,7 +153,8 @@ impl Mempool {
     fn ask_for_deferred(&mut self, ctx: &mut Context<Self>) {
         let Some(assembling) = &mut self.assembling else { return };
         assembling.timer = Some(Self::ask_later(ASK_AGAIN - CHECKING_GRACE, ctx));
-        let (whom, deferred) = (To::One(assembling.from.clone()), assembling.deferred.take());
+        let whom = To::One(assembling.from.clone());
+        let deferred = assembling.deferred.take();
         self.ask(whom, deferred.into_iter().flatten().collect());
     }
 
@@ -194,7 +195,8 @@ impl Mempool {
         if let Some(assembling) =
             self.assembling.as_mut().filter(|assembling| assembling.hash == *block)
         {
-            let (mut wanted, network) = (transactions, self.links.reader.lineage().network());
+            let mut wanted = transactions;
+            let network = self.links.reader.lineage().network();
             wanted.retain(|bytes| {
                 let leaf = merkle::leaf_hash(bytes.as_slice());
                 let is_wanted =
@@ -245,7 +247,8 @@ impl Mempool {
             count(&self.metrics.messages_refused, ASKED_TOO_SOON);
             return Box::pin(fut::ready(()));
         }
-        let (mut transactions, mut bytes) = (Vec::new(), 0);
+        let mut transactions = Vec::new();
+        let mut bytes = 0;
         let leaves: BTreeSet<Hash> = leaves.into_iter().take(MAX_BLOCK_TRANSACTIONS).collect();
         for transaction in leaves.iter().filter_map(|leaf| self.find(leaf)) {
             bytes += transaction.size();
@@ -258,8 +261,9 @@ impl Mempool {
             return Box::pin(fut::ready(()));
         }
         self.answering.insert(peer.clone());
-        let (network, me, to) =
-            (self.links.reader.network(), self.me.clone(), To::One(peer.clone()));
+        let network = self.links.reader.network();
+        let me = self.me.clone();
+        let to = To::One(peer.clone());
         // Votes would wait if the Signer encoded and hashed it.
         let prepared = spawn_blocking(move || {
             let content = Content::Pool(PoolContent::Got { block, transactions });
@@ -308,7 +312,9 @@ impl Handler<ReassembleBlock> for Mempool {
             return Box::pin(std::future::ready(Some(found.into_iter().flatten().collect())));
         }
         let timer = Some(ctx.run_later(GRACE, |actor, ctx| actor.ask_for_missing(ASK_AGAIN, ctx)));
-        let (created, replies, asked) = (header.created, vec![reply], false);
+        let created = header.created;
+        let replies = vec![reply];
+        let asked = false;
         let bytes = found.iter().flatten().map(|transaction| transaction.size() as u64).sum();
         self.assembling = Some(PartialBlock {
             hash,

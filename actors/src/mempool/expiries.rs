@@ -60,7 +60,8 @@ impl Expiries {
         let Height { created, proposer, now, stalls, fetched } = height;
         self.stalls.extend(stalls);
         if created > self.created {
-            (self.created, self.moved_by) = (created, Some(proposer));
+            self.created = created;
+            self.moved_by = Some(proposer);
         }
         let unseen = fetched || self.fetched;
         let ahead_millis = created.millis().saturating_sub(now.millis());
@@ -135,7 +136,9 @@ mod tests {
     fn expired_by_a_fast_clock_names_its_proposer() {
         let mut dumped = Expiries::new(T(1_000));
         let mut end = |created, now, who: &str, expired: u64| {
-            let (created, now, proposer) = (T(created), T(now), who.parse().unwrap());
+            let created = T(created);
+            let now = T(now);
+            let proposer = who.parse().unwrap();
             let height = Height { created, now, proposer, stalls: vec![], fetched: false };
             dumped.add(height, [(id(expired), T(expired))].into_iter());
             cause_of(&dumped, expired)

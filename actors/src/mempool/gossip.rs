@@ -40,7 +40,8 @@ impl Mempool {
         if self.stamping || self.outbox.is_empty() {
             return;
         }
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         while let Some(transaction) = self.outbox.pop() {
             bytes += transaction.as_slice().len();
             batch.push(transaction);

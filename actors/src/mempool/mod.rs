@@ -168,12 +168,14 @@ impl Mempool {
         transactions: &[TransactionBytes],
     ) -> ResponseActFuture<Self, CheckResults> {
         let gateway = matches!(owner, Owner::User(_)).then(|| self.me.clone());
-        let (amount, began) = (Amount::of(transactions), self.links.reader.head().height);
+        let amount = Amount::of(transactions);
+        let began = self.links.reader.head().height;
         let checked = self.checking.check(&owner, transactions, gateway.as_ref());
         Box::pin(checked.into_actor(self).map(move |mut checked, actor, _| {
             actor.checking.ended(&owner, amount);
             actor.refuse_committed_since(began, &mut checked);
-            let (shares, payer) = (actor.links.members.cpu_shares(), owner.payer());
+            let shares = actor.links.members.cpu_shares();
+            let payer = owner.payer();
             let prepaid = |one: SharedTransaction| match one.module_bytes() > 0
                 && actor.pool.get(&one.id).is_none()
             {

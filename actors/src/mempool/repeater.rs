@@ -54,7 +54,8 @@ impl Mempool {
         if self.stamping {
             return;
         }
-        let (now, mut bytes) = (Instant::now(), 0);
+        let now = Instant::now();
+        let mut bytes = 0;
         while bytes < GOSSIP_BYTES
             && let Some((id, waited)) = self.repeating.next(now)
         {
@@ -89,7 +90,8 @@ impl Handler<PeerChanged> for Mempool {
             !self.repeating.connected.iter().any(|other| validators.get(other).is_some());
         self.repeating.connected.insert(peer.clone());
         if is_first && validators.get(&peer).is_some() {
-            let (now, waiting) = (Instant::now(), std::mem::take(&mut self.repeating.due));
+            let now = Instant::now();
+            let waiting = std::mem::take(&mut self.repeating.due);
             self.repeating.due =
                 waiting.into_keys().map(|(_, id)| ((now, id), REPEAT_AFTER)).collect();
             self.repeat_gossip(ctx);

@@ -119,7 +119,8 @@ impl Proposals {
     fn sent(&self, peer: &Identity, message: ProposalMessage) -> impl Future<Output = ()> + use<> {
         // The first release would close the connection.
         let understands = self.knows(peer, RulesVersion::SECOND);
-        let (recipient, content) = (To::One(peer.clone()), Content::Proposals(message));
+        let recipient = To::One(peer.clone());
+        let content = Content::Proposals(message);
         let signer = self.links.signer.clone();
         async move {
             if understands {
@@ -269,7 +270,8 @@ impl Proposals {
         else {
             return self.refuse(UNASKED_PROPOSAL);
         };
-        let (inbox, mut asked) = (&self.links.inbox, mem::take(&mut exchange.asked));
+        let inbox = &self.links.inbox;
+        let mut asked = mem::take(&mut exchange.asked);
         let arrivals =
             copies.into_iter().filter_map(|copy| refuse_on_panic(|| Arrival::of(copy, inbox)).ok());
         let arrivals: Vec<Arrival> = arrivals.filter(|arrival| asked.remove(&arrival.id)).collect();
@@ -326,7 +328,8 @@ impl Proposals {
         };
         let Some((id, contents)) = exchange.incomplete.pop_first() else { return };
         exchange.is_fetching = true;
-        let (inbox, peer) = (self.links.inbox.clone(), peer.clone());
+        let inbox = self.links.inbox.clone();
+        let peer = peer.clone();
         let fetched = fetch_attachments(
             self.links.custody.clone(),
             inbox.vault.clone(),
@@ -368,7 +371,8 @@ impl Arrival {
 
 /// `verified` has a result for each arrival that is new.
 fn merge(inbox: &Inbox, from: &Name, arrivals: Vec<Arrival>, verified: CheckResults) -> Remainder {
-    let (mut verified, mut remainder) = (verified.into_iter(), Remainder::default());
+    let mut verified = verified.into_iter();
+    let mut remainder = Remainder::default();
     for Arrival { id, bare, endorsements, copy } in arrivals {
         let bare = bare.and_then(|_| verified.next()).transpose();
         let content = bare.iter().flatten().next().map(|bare| (id, inbox.contents_of(bare)));

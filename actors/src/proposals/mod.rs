@@ -88,7 +88,8 @@ impl Proposals {
     pub fn new(links: Links, metrics: Arc<Metrics>) -> Self {
         let checking =
             CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Proposed);
-        let (connected, complete) = (BTreeMap::new(), BTreeSet::new());
+        let connected = BTreeMap::new();
+        let complete = BTreeSet::new();
         Self { links, metrics, checking, connected, told: 0, reminded: None, complete }
     }
 
@@ -99,8 +100,8 @@ impl Proposals {
         transactions: &[TransactionBytes],
         keep: impl FnOnce(&Inbox, CheckResults) -> T + Send + 'static,
     ) -> ResponseActFuture<Self, T> {
-        let (checked, amount) =
-            (self.checking.check(&owner, transactions, None), Amount::of(transactions));
+        let checked = self.checking.check(&owner, transactions, None);
+        let amount = Amount::of(transactions);
         let inbox = self.links.inbox.clone();
         let kept = async move {
             let checked = checked.await;
@@ -118,8 +119,8 @@ impl Proposals {
         (mut changes, mut heads): (watch::Receiver<Changes>, watch::Receiver<Head>),
         ctx: &mut Context<Self>,
     ) {
-        let (inbox, complete) =
-            (self.links.inbox.clone(), Vec::from_iter(self.complete.iter().copied()));
+        let inbox = self.links.inbox.clone();
+        let complete = Vec::from_iter(self.complete.iter().copied());
         let news = async move {
             let changed = tokio::select! {
                 changed = changes.changed() => changed,
@@ -159,8 +160,10 @@ impl Proposals {
     /// Submits a complete proposal. All nodes may try: only the author's gateways succeed.
     fn submit(&mut self, proposal: SharedTransaction, ctx: &mut Context<Self>) {
         self.complete.insert(proposal.id);
-        let (id, caller) = (proposal.id, proposal.author.clone());
-        let (mempool, endorsement) = (self.links.mempool.clone(), self.links.endorsement.clone());
+        let id = proposal.id;
+        let caller = proposal.author.clone();
+        let mempool = self.links.mempool.clone();
+        let endorsement = self.links.endorsement.clone();
         let inbox = self.links.inbox.clone();
         let submitted = async move {
             let submit =
@@ -210,8 +213,10 @@ impl Proposals {
 /// Reviews all proposals after blocks and changes, in a small part of the time. Ends when there are
 /// no more blocks.
 async fn review(inbox: Arc<Inbox>, mut progress: watch::Receiver<Progress>) -> Option<()> {
-    let (mut changes, mut heads) = (inbox.store.changes(), inbox.members.heads());
-    let (mut depth, mut looked) = (Depth::Vault, Instant::now());
+    let mut changes = inbox.store.changes();
+    let mut heads = inbox.members.heads();
+    let mut depth = Depth::Vault;
+    let mut looked = Instant::now();
     loop {
         progress.wait_for(|now| *now == Progress::CaughtUp).await.map(drop).ok()?;
         let began = Instant::now();
@@ -226,7 +231,8 @@ async fn review(inbox: Arc<Inbox>, mut progress: watch::Receiver<Progress>) -> O
             changed = changes.changed() => changed.ok().map(|()| Depth::Contents)?,
         };
         if looked.elapsed() >= LOOK_EVERY {
-            (depth, looked) = (Depth::Vault, Instant::now());
+            depth = Depth::Vault;
+            looked = Instant::now();
         }
     }
 }

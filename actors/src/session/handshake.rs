@@ -196,8 +196,8 @@ impl Handshaker {
         tcp: TcpStream,
         progress: Arc<Progress>,
     ) -> Result<Connection, DisconnectReason> {
-        let (address, began) =
-            (tcp.peer_addr().map_err(DisconnectReason::Unreachable)?, Instant::now());
+        let address = tcp.peer_addr().map_err(DisconnectReason::Unreachable)?;
+        let began = Instant::now();
         let tls = self.tls.now();
         let mut stream = stream(&tls, tcp, &progress)?;
         let connected = Pin::new(&mut stream).connect().await;
@@ -274,7 +274,8 @@ impl Handshaker {
         binding: Hash,
         knows: RulesVersion,
     ) -> Result<Bytes, DisconnectReason> {
-        let (network, head) = (self.network, self.members.head());
+        let network = self.network;
+        let head = self.members.head();
         let rules = if knows.is_first() { knows } else { self.members.registry().rules };
         let program = if knows.is_first() { None } else { env!("CARGO_PKG_VERSION").parse().ok() };
         let alive = Alive {
@@ -321,8 +322,10 @@ impl Handshaker {
     /// Refuses a peer if one of the two programs does not know the rules of the other's ledger. If
     /// it is this program, and enough validators say so, the node stops.
     fn check_rules(&self, peer: &Identity, program: Program) -> Result<(), DisconnectReason> {
-        let (programs, in_force) = (self.members.programs(), self.members.registry().rules);
-        let (knows, theirs) = (program.knows, program.in_force);
+        let programs = self.members.programs();
+        let in_force = self.members.registry().rules;
+        let knows = program.knows;
+        let theirs = program.in_force;
         programs.heard(peer.clone(), program);
         let validators = self.members.validators();
         if let Some(version) =

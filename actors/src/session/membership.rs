@@ -123,7 +123,8 @@ impl ProofRequest<'_> {
         content: Vec<u8>,
         place: Arc<Place>,
     ) -> Result<ProvenMembers, DisconnectReason> {
-        let (network, known) = (self.network, self.members.newest().1);
+        let network = self.network;
+        let known = self.members.newest().1;
         let checked = spawn_blocking(move || {
             let proven_members =
                 panics::contain(|| decode_membership_proof(&content)?.verify(&network, &known));

@@ -123,7 +123,8 @@ impl Session {
         let queue = Arc::new(Queue::new(surroundings.bounds));
         let height = Arc::new(AtomicU64::new(alive.height.get()));
         let (close, closed) = oneshot::channel();
-        let (ended, metrics) = (surroundings.ended.clone(), surroundings.metrics.clone());
+        let ended = surroundings.ended.clone();
+        let metrics = surroundings.metrics.clone();
         let (renewed, validity) = watch::channel(Validity::of_chain(&certificate).ok());
         let receiving = ReadLoop {
             renewed,
@@ -247,7 +248,8 @@ impl ReadLoop {
     }
 
     async fn deliver(&mut self, opened: CheckedContent) -> Result<(), DisconnectReason> {
-        let (peer, routes) = (self.peer.clone(), &self.surroundings.routes);
+        let peer = self.peer.clone();
+        let routes = &self.surroundings.routes;
         match opened {
             CheckedContent::Ahead => {}
             CheckedContent::Renewed(validity) => drop(self.renewed.send_replace(Some(validity))),

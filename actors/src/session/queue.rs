@@ -158,7 +158,8 @@ mod tests {
         {
             push(class, name);
         }
-        let (soon, late) = (Instant::now(), Instant::now() + 2 * MAX_SYNC_DELAY);
+        let soon = Instant::now();
+        let late = Instant::now() + 2 * MAX_SYNC_DELAY;
         assert_eq!(
             [soon, late, late].map(|now| queue.pop_at(now, |_| {}).unwrap()),
             ["t1", "s", "t2"]

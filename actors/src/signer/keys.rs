@@ -196,7 +196,8 @@ impl Keys {
     /// in its entry is in no file.
     pub fn look(&mut self) -> bool {
         let registry = self.members.peers();
-        let (wanted, mut faults) = (self.wanted(&registry), String::new());
+        let wanted = self.wanted(&registry);
+        let mut faults = String::new();
         for key in &wanted {
             if self.find(key).is_none() {
                 self.look_for(key).unwrap_or_else(|error| faults = format!(". {error}"));

@@ -89,7 +89,8 @@ impl Signer {
         outgoing: actix::Recipient<OutgoingFrame>,
     ) -> Result<Self, VoteLogError> {
         let (journal, records) = VoteLog::open(directory)?.unzip();
-        let (mut guard, mut found) = (Guard::default(), Vec::new());
+        let mut guard = Guard::default();
+        let mut found = Vec::new();
         for record in records.unwrap_or_default() {
             match record {
                 Record::Vote(signed) => {

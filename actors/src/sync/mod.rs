@@ -226,7 +226,8 @@ impl Sync {
             self.head = head.height;
             let (next, coming) = validators(&self.members);
             if *next != *self.validators || *coming != *self.coming {
-                (self.validators, self.coming) = (next.clone(), coming.clone());
+                self.validators = next.clone();
+                self.coming = coming.clone();
                 self.feed(
                     Input::ValidatorSet {
                         next: ValidatorSet::clone(&next),
@@ -252,7 +253,8 @@ impl Sync {
 
     /// Finds out whether this node is behind, for all who ask.
     fn compare_heights(&mut self) {
-        let (height, others) = (self.head, self.rules.height_of_others().max(self.head));
+        let height = self.head;
+        let others = self.rules.height_of_others().max(self.head);
         let lacking = others.get() - height.get();
         self.metrics.blocks_behind.set(i64::try_from(lacking).unwrap_or(i64::MAX));
         self.metrics.validator.set(i64::from(self.validators.get(&self.me).is_some()));
@@ -272,7 +274,8 @@ impl Sync {
 
     /// Both sets of rules get all inputs, and differ only in when this node votes.
     fn ask_rules(&mut self, input: Input) -> Vec<Output> {
-        let (now, chain) = (self.started.elapsed(), OwnChain(&self.links.reader));
+        let now = self.started.elapsed();
+        let chain = OwnChain(&self.links.reader);
         if let Some(unclaimed) = &mut self.unclaimed {
             unclaimed.step(now, input.clone(), &chain);
         }
@@ -284,7 +287,8 @@ impl Sync {
         match output {
             Output::BroadcastAlive => {
                 let head = self.links.reader.head();
-                let (network, height) = (self.links.reader.network(), head.height);
+                let network = self.links.reader.network();
+                let height = head.height;
                 let rules = RulesVersion::FIRST;
                 let alive =
                     Alive { network, height, head: head.hash, binding: None, rules, program: None };

@@ -173,7 +173,10 @@ pub fn answer(sync: &mut Sync, peer: Identity, question: PeerRequest, ctx: &mut 
 
 fn read_and_send(sync: &Sync, peer: Identity, question: PeerRequest, ctx: &mut Context<Sync>) {
     let Server { reader, me, signer, .. } = &sync.serving;
-    let (reader, me, signer, asking) = (reader.clone(), me.clone(), signer.clone(), peer.clone());
+    let reader = reader.clone();
+    let me = me.clone();
+    let signer = signer.clone();
+    let asking = peer.clone();
     let at_hand = sync.serving.at_hand(question);
     let answered = async move {
         let to = asking.clone();

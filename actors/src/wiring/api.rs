@@ -139,7 +139,8 @@ fn verify_all(reader: Reader, scratch: PathBuf) -> api::VerifyChain {
     // Left if the node ended during a check.
     let _usually_none = fs::remove_dir_all(&scratch);
     Arc::new(move || {
-        let (height, all) = (reader.head().height, verify::Options::default());
+        let height = reader.head().height;
+        let all = verify::Options::default();
         let threads = NonZeroUsize::new(all.threads.get() / 2).unwrap_or(NonZeroUsize::MIN);
         let options =
             verify::Options { threads, scratch: ScratchSpace::Temporary(scratch.clone()), ..all };

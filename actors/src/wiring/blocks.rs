@@ -224,8 +224,10 @@ async fn start_consensus(
         proposal: signer.clone().recipient(),
         publish: signer.clone().recipient(),
     };
-    let (me, held) = (node.me.clone(), network.held.clone());
-    let (timeouts, metrics) = (timeouts(&node.genesis.timeouts), node.metrics.clone());
+    let me = node.me.clone();
+    let held = network.held.clone();
+    let timeouts = timeouts(&node.genesis.timeouts);
+    let metrics = node.metrics.clone();
     // The core is not `Send`, so this actor must be made on the thread where it runs.
     Ok(Consensus::start_in_arbiter(&arbiters.consensus.handle(), move |_| {
         Consensus::new((me, held), timeouts, links, signer_links, log, metrics)
@@ -268,8 +270,9 @@ fn start_sync(
         head: BlockId { height: head.height, block: head.hash },
         recovered_at: node.reader.lineage().recovered_at(),
     };
-    let (data_dir, seen_fork, metrics) =
-        (node.data_dir.clone(), seen_fork.clone(), node.metrics.clone());
+    let data_dir = node.data_dir.clone();
+    let seen_fork = seen_fork.clone();
+    let metrics = node.metrics.clone();
     let sync = Sync::new(settings, *vote_from, links, data_dir, seen_fork, metrics);
     Sync::start_in_arbiter(&arbiters.network.handle(), |_| sync)
 }

@@ -68,7 +68,8 @@ pub fn start(node: &Node, arbiters: &Arbiters, settings: Settings) -> Result<Net
     let keys = Keys::new(node.me.clone(), key, key_files, node.members.clone());
     let held = keys.held();
     let (signer, vote_from) = open_signer(node, keys, &listener, vote_from)?;
-    let (record, seen_fork) = (signer.record(), fork::load_of(&node.data_dir, &node.network)?);
+    let record = signer.record();
+    let seen_fork = fork::load_of(&node.data_dir, &node.network)?;
     let next = node.reader.head().height.next();
     match record {
         VoteRecord::Kept(from) if next < from => log::warn!(

@@ -19,7 +19,8 @@ mod tests {
     #[test]
     #[ignore = "ci"]
     fn files_within_the_bound_are_opened_once() {
-        let (directory, mut options) = (tempfile::tempdir().unwrap(), Options::default());
+        let directory = tempfile::tempdir().unwrap();
+        let mut options = Options::default();
         options.create_if_missing(true);
         options.set_disable_auto_compactions(true);
         options.enable_statistics();

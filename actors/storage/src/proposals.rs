@@ -72,7 +72,8 @@ impl ProposalStore {
         let failed = |reason| ProposalsError { path: directory.clone(), reason };
         fs::create_dir_all(&directory).map_err(failed)?;
         let sealer = Sealer::open(&directory, wrapping).map_err(failed)?;
-        let (mut proposals, mut loaded) = (Proposals::default(), Vec::new());
+        let mut proposals = Proposals::default();
+        let mut loaded = Vec::new();
         for path in own_files(&directory, |name| name.parse::<Hash>().is_ok()).map_err(failed)? {
             // An error of the disk says nothing about the proposal.
             let bytes =
@@ -154,7 +155,8 @@ impl ProposalStore {
     pub fn get_by_prefix(&self, id: &Hash) -> Option<Arc<Proposal>> {
         let mut lowest = *id.as_bytes();
         lowest[ID_PREFIX_BYTES..].fill(0);
-        let (lowest, proposals) = (Hash::from_bytes(lowest), self.now());
+        let lowest = Hash::from_bytes(lowest);
+        let proposals = self.now();
         let found = proposals.get(&lowest).or_else(|| proposals.after(Some(lowest)).next());
         found
             .filter(|found| found.id().as_bytes().starts_with(&id.as_bytes()[..ID_PREFIX_BYTES]))

@@ -68,8 +68,11 @@ pub fn take_over(
     options: &Options<'_>,
 ) -> Result<Option<Succession>, RestoreError> {
     let Some(predecessor) = genesis.continued() else { return Ok(None) };
-    let (_lock, lineage, is_own) = (lock(data_dir)?, Lineage::of(genesis), its_own(from, data_dir));
-    let (network, ledger) = (network_of(from)?, data_dir.join(LEDGER));
+    let _lock = lock(data_dir)?;
+    let lineage = Lineage::of(genesis);
+    let is_own = its_own(from, data_dir);
+    let network = network_of(from)?;
+    let ledger = data_dir.join(LEDGER);
     let Some((its_genesis, last)) =
         genesis.of_network(&network).filter(|_| lineage.has_been(&network))
     else {
@@ -81,7 +84,9 @@ pub fn take_over(
         .is_some_and(|fork| lineage.recoveries().iter().any(|one| fork.is_of(&one.before)));
     let open_at =
         |at: &Path| open(Settings::new(at.to_owned(), Arc::new(its_genesis.clone()), node.clone()));
-    let (chain, mut kept, mut is_new) = (kept_at(data_dir, predecessor), None, false);
+    let chain = kept_at(data_dir, predecessor);
+    let mut kept = None;
+    let mut is_new = false;
     let height = match (last, is_own) {
         (None, false) => return Ok(None),
         // An earlier run got this far.

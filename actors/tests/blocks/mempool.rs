@@ -136,7 +136,8 @@ impl World {
         // then.
         Box::leak(Box::new(reader.clone()));
         let meanwhile = Meanwhile::default();
-        let (look, then) = (are_committed(reader.clone()), meanwhile.clone());
+        let look = are_committed(reader.clone());
+        let then = meanwhile.clone();
         let are_committed = Arc::new(move |ids: &[Hash]| {
             let answer = look(ids);
             if let Some(happens) = then.lock().unwrap().take() {
@@ -251,7 +252,8 @@ async fn pending_transaction_is_forgotten_when_the_key_of_an_endorsing_node_is_r
 async fn withdrawn_signature_gets_into_no_block_and_a_needless_one_stops_nothing() {
     let network = Network::of(Genesis { rules: RulesVersion::FOURTH, ..genesis("test") }.into());
     let mut world = World::of(network, None, Compiler::new(Arc::default()));
-    let (now, mut withdrawals) = (world.now(), Vec::new());
+    let now = world.now();
+    let mut withdrawals = Vec::new();
     let [ended, waiting, later] = [TRADER, BROKER, BROKER].map(|by| {
         let plain = world.network.transaction(&now);
         let withdrawal =
@@ -420,8 +422,8 @@ async fn transaction_committed_during_its_check_is_not_pooled() {
     let mut world = World::start(None);
     let now = world.now();
     let transaction = world.network.transaction(&now);
-    let (writer, block) =
-        (world.writer.clone(), Arc::new(world.network.decide(&now, vec![transaction.clone()])));
+    let writer = world.writer.clone();
+    let block = Arc::new(world.network.decide(&now, vec![transaction.clone()]));
     *world.meanwhile.lock().unwrap() = Some(Box::new(move || {
         writer.lock().unwrap().commit(&block).unwrap();
     }));
@@ -445,7 +447,8 @@ async fn proposed_block_takes_no_more_bytes_than_a_block_may_have() {
     assert!((1..all.len()).contains(&fit), "{fit}");
     let (leaves, transactions) = all.iter().map(|one| (one.leaf, one.bytes.clone())).unzip();
     let block = world.network.decide(&now, all);
-    let (hash, header) = (block.hash, block.header);
+    let hash = block.hash;
+    let header = block.header;
     let assemble =
         ReassembleBlock { hash, block: CompactBlock { header, leaves }, from: identity(1) };
     let assembled = world.mempool.send(assemble);
@@ -477,14 +480,17 @@ async fn contract_that_does_not_compile_is_not_pooled() {
     };
     // No module is known that is accepted but does not compile. So the engine gets other bytes
     // under the hash of this one.
-    let (good, bad, engine) = (module("good"), module("bad"), Arc::new(Engine::default()));
+    let good = module("good");
+    let bad = module("bad");
+    let engine = Arc::new(Engine::default());
     engine.check(bad.hash(), b"no module").unwrap();
     let mut world = World::with(None, Compiler::new(engine));
     let now = world.now();
     let mut deploy = |name: &str, module| {
         let policy =
             Policy::Leaf { organisation: "Org01".parse().unwrap(), role: Role::Admin.into() };
-        let (name, version) = (name.parse().unwrap(), "1".parse().unwrap());
+        let name = name.parse().unwrap();
+        let version = "1".parse().unwrap();
         let deploy = ContractChange::Deploy(Deploy {
             name,
             version,
@@ -495,7 +501,8 @@ async fn contract_that_does_not_compile_is_not_pooled() {
         });
         world.network.signed(&now, ADMIN, Operation::Contract(deploy.into()))
     };
-    let (good, bad) = (deploy("good", good), deploy("bad", bad));
+    let good = deploy("good", good);
+    let bad = deploy("bad", bad);
     assert_eq!(world.submit(&good).await, Ok(good.id));
     let refused = world.submit(&bad).await.unwrap_err();
     assert_eq!(refused.kind(), "bad-module");
@@ -511,7 +518,8 @@ async fn transaction_that_lacks_endorsements_comes_back_verified() {
         .into();
     let policy =
         Policy::Leaf { organisation: "Org01".parse().unwrap(), role: Role::Submitter.into() };
-    let (name, version) = ("keeper".parse().unwrap(), "1".parse().unwrap());
+    let name = "keeper".parse().unwrap();
+    let version = "1".parse().unwrap();
     let deploy = ContractChange::Deploy(Deploy {
         name,
         version,
@@ -666,7 +674,8 @@ async fn node_gets_one_answer_with_transactions_at_a_time() {
 async fn resubmitted_payment_is_pending_or_committed_despite_a_shortfall() {
     let network = Network::of(crate::cash::with_cash(genesis("test")).into());
     let mut world = World::of(network, None, Compiler::new(Arc::default()));
-    let (now, edit) = (world.now(), crate::cash::moving("pay", "Org01/own", "EUR", "5"));
+    let now = world.now();
+    let edit = crate::cash::moving("pay", "Org01/own", "EUR", "5");
     let payment = world.network.signed(&now, TRADER, Operation::Revise(vec![edit]));
     assert_eq!(world.submit(&payment).await.unwrap_err().kind(), "shortfall");
     let verified = Arc::new(payment.clone().verify(&world.reader.registry()).unwrap());
@@ -687,7 +696,8 @@ async fn gossiped_transaction_is_fetched_only_if_its_check_takes_long() {
     *world.meanwhile.lock().unwrap() = Some(Box::new(move || _ = stuck.recv()));
     let content = PoolContent::Gossip(vec![gossiped.bytes.clone()]);
     world.mempool.send(FromPeer { peer: identity(2), content }).await.unwrap();
-    let (leaves, next) = (vec![missing.leaf, gossiped.leaf], world.network.next(&now, 0));
+    let leaves = vec![missing.leaf, gossiped.leaf];
+    let next = world.network.next(&now, 0);
     let block = CompactBlock { header: next.header, leaves: leaves.clone() };
     let _assembling =
         world.mempool.send(ReassembleBlock { hash: next.hash, block, from: identity(1) });

@@ -123,7 +123,8 @@ struct Node {
 
 impl Node {
     fn start(me: u8, refusals: impl Into<VecDeque<Refusal>>) -> Self {
-        let (directory, network) = (TempDir::new().unwrap(), Network::new());
+        let directory = TempDir::new().unwrap();
+        let network = Network::new();
         drop(VoteLog::begin_at(directory.path(), Height::GENESIS).unwrap());
         let (writer, reader) = network.open(&directory.path().join("ledger")).unwrap();
         let (sender, submitted) = mpsc::unbounded_channel();
@@ -243,7 +244,8 @@ async fn equivocation_found_by_the_core_is_reported() {
 #[actix_rt::test]
 async fn equivocation_of_a_validator_has_one_report_at_a_time() {
     let mut node = Node::start(FIRST, []);
-    let (lie, other) = (node.network.lie(1, 1), node.network.lie(2, 1));
+    let lie = node.network.lie(1, 1);
+    let other = node.network.lie(2, 1);
     node.report(lie.clone()).await;
     node.report(lie.clone()).await;
     let report = node.transaction().await;
@@ -264,7 +266,8 @@ async fn equivocation_of_a_validator_has_one_report_at_a_time() {
 #[actix_rt::test]
 async fn equivocation_on_the_ledger_is_not_reported_again() {
     let mut node = Node::start(SECOND, []);
-    let (recorded, not_recorded) = (node.network.lie(1, 1), node.network.lie(2, 1));
+    let recorded = node.network.lie(1, 1);
+    let not_recorded = node.network.lie(2, 1);
     node.report(recorded.clone()).await;
     node.report(not_recorded.clone()).await;
     node.commit_report(recorded.clone());
@@ -299,7 +302,8 @@ async fn equivocation_report_is_retried_if_the_mempool_is_full() {
 
 #[test]
 fn evidence_against_the_node_itself_warns_its_operator() {
-    let (dir, network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let network = Network::new();
     let (_writer, reader) = network.open(dir.path()).unwrap();
     let report = network.report(&reader.head(), 0, network.lie(3, 1));
     let id = report.id;

@@ -14,7 +14,8 @@ use crate::support::Network;
 
 #[test]
 fn store_replies_to_a_commit_after_readers_see_the_block() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (writer, reader) = network.open(dir.path()).unwrap();
     actix_rt::System::new().block_on(async {
         let store = Store::new(writer).start();

@@ -175,7 +175,8 @@ impl World {
             writer.commit(block).unwrap();
         }
         let (sender, heard) = mpsc::unbounded_channel();
-        let (head, (next, coming)) = (reader.head(), validators(&Members::of(&reader)));
+        let head = reader.head();
+        let (next, coming) = validators(&Members::of(&reader));
         let settings = Settings {
             recovered_at: reader.lineage().recovered_at(),
             me: identity(me),
@@ -199,7 +200,8 @@ impl World {
             progress: watch::channel(Progress::Unknown).0,
             absences: watch::channel(Default::default()).0,
         };
-        let (metrics, data_dir) = (Arc::new(Metrics::new()), directory.path().to_owned());
+        let metrics = Arc::new(Metrics::new());
+        let data_dir = directory.path().to_owned();
         let seen = fork::load_of(&data_dir, &reader.network()).unwrap();
         let sync = Sync::new(settings, vote_from, links, data_dir, seen, metrics.clone()).start();
         Self { sync, heard, reader, metrics, directory }
@@ -268,7 +270,8 @@ impl World {
 
 /// A chain with this many blocks, made by another node.
 fn chain(blocks: usize) -> Vec<DecidedBlock> {
-    let (directory, mut network) = (tempdir().unwrap(), Network::new());
+    let directory = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(directory.path()).unwrap();
     network.grow(&mut writer, &reader, blocks, 2)
 }
@@ -299,7 +302,8 @@ fn blocks(chain: &[DecidedBlock], from: u64) -> SyncContent {
 
 /// What a peer claims without proof.
 fn alive(reader: &Reader) -> SyncContent {
-    let (network, Head { height, hash: head, .. }) = (reader.network(), reader.head());
+    let network = reader.network();
+    let Head { height, hash: head, .. } = reader.head();
     SyncContent::Alive(Alive {
         network,
         height,
@@ -450,7 +454,8 @@ async fn sync_ignores_blocks_that_are_out_of_order() {
 
 /// A block of another chain at this height, certified by the same validators.
 fn forked(chain: &[DecidedBlock], height: usize) -> DecidedBlock {
-    let (directory, mut network) = (tempdir().unwrap(), Network::new());
+    let directory = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(directory.path()).unwrap();
     for block in &chain[..height - 1] {
         writer.commit(block).unwrap();
@@ -513,7 +518,8 @@ async fn fork_is_proven_after_blocks_of_another_chain_arrive() {
     let mut world = World::start(tempdir().unwrap(), &chain, 5, KEPT);
     // The peer is ahead on its own chain, so its head alone cannot be compared.
     let after = {
-        let (directory, mut network) = (tempdir().unwrap(), Network::new());
+        let directory = tempdir().unwrap();
+        let mut network = Network::new();
         let (mut writer, reader) = network.open(directory.path()).unwrap();
         for block in chain[..4].iter().chain([&fork]) {
             writer.commit(block).unwrap();

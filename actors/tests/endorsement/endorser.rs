@@ -68,8 +68,8 @@ async fn endorsing_signs_only_valid_transactions() {
     // The author may submit through node 0, but not through node 2, which proposes this.
     let not_theirs = until(&mut world, false, |world| world.change(AUTHOR));
     let impossible = until(&mut world, false, |world| world.change_of(OTHER, Some(7)));
-    let (good_id, ids) =
-        (world.id(&good), [&committed, &not_theirs, &impossible].map(|one| world.id(one)));
+    let good_id = world.id(&good);
+    let ids = [&committed, &not_theirs, &impossible].map(|one| world.id(one));
     let answers =
         propose(&mut world, vec![committed, vec![0xff].into(), good, not_theirs, impossible]).await;
     assert_eq!(answers.len(), 4, "of what has no id nothing is said");

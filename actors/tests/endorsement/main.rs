@@ -104,7 +104,8 @@ async fn endorsement_is_asked_of_the_next_peer_after_silence() {
     let transaction = world.change(AUTHOR);
     let id = world.id(&transaction);
     let answer = world.collect(vec![transaction], PATIENCE);
-    let (first, second) = (world.proposed_to(1).await, world.proposed_to(1).await);
+    let first = world.proposed_to(1).await;
+    let second = world.proposed_to(1).await;
     assert_ne!(first, second);
     world.endorse(&first[0], id).await;
     assert_eq!(world.submitted().await, first);
@@ -155,7 +156,8 @@ async fn endorsement_deadline_is_limited_by_the_node() {
 async fn endorsement_that_is_invalid_is_counted_and_ignored() {
     let mut world = World::new(Options { policy: peer(1), ..Options::default() }).await;
     let transaction = world.change(AUTHOR);
-    let (id, other) = (world.id(&transaction), Hash::from_bytes([9; 32]));
+    let id = world.id(&transaction);
+    let other = Hash::from_bytes([9; 32]);
     let answer = world.collect(vec![transaction], PATIENCE);
     let byzantine = world.proposed_to(1).await.remove(0);
     let unasked =
@@ -300,7 +302,8 @@ async fn endorsement_requests_are_batched_and_limited_for_each_user() {
     let mut world = World::new(Options { policy: peer(2), ..Options::default() }).await;
     let transactions: Vec<_> = (0..=SHARE).map(|_| world.change(AUTHOR)).collect();
     let answer = world.collect(transactions, PATIENCE);
-    let (mut proposed, mut messages) = (Vec::new(), 0);
+    let mut proposed = Vec::new();
+    let mut messages = 0;
     while proposed.len() < SHARE {
         let (to, transactions) = world.proposed().await;
         assert_eq!(to, node(4));

@@ -80,7 +80,8 @@ async fn private_record_is_sent_only_where_the_ledger_lets_it_be_shared() {
     for (holders, is_sent) in [(["Org0", "Org1"], true), (["Org1", "Org2"], false)] {
         let holders = holders.map(|name| name.parse().unwrap()).into();
         let mut world = world(Some(PrivateRecord { holders, ..on_ledger.clone() })).await;
-        let (by, expires) = ("Org0".parse().unwrap(), Timestamp::from_millis(u64::MAX));
+        let by = "Org0".parse().unwrap();
+        let expires = Timestamp::from_millis(u64::MAX);
         world.vault.keep(&[New { id, by, expires, content: content.clone() }]).unwrap();
         // Whoever asks for the endorsement has checked nothing.
         let transaction = share(&mut world, AUTHOR, (RECORD, id.root), "Org2");

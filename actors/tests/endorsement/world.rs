@@ -245,12 +245,14 @@ impl World {
     pub async fn new(options: Options) -> Self {
         let Options { policy, endorse, limits, committed, verifiers, record } = options;
         let genesis = genesis();
-        let (network, mut registry) = (genesis.id(), genesis.registry());
+        let network = genesis.id();
+        let mut registry = genesis.registry();
         registry.put(Entry::Policy(name(policies::POLICIES), PolicyEntry { policy, revision: 0 }));
         let (registries, registry) = watch::channel(Arc::new(registry));
         let (head_sender, head) = watch::channel(head());
         let members = Members::new(head, registry);
-        let (metrics, refusals) = (Arc::new(Metrics::new()), Arc::new(Mutex::default()));
+        let metrics = Arc::new(Metrics::new());
+        let refusals = Arc::new(Mutex::default());
         let (sender, sent) = mpsc::unbounded_channel();
         let mock = Mock {
             sent: sender,

@@ -22,7 +22,8 @@ use crate::{
 #[actix_rt::test]
 async fn moved_node_dials_nodes_that_do_not_find_it() {
     let mut network = Network::new(3);
-    let (mut zero, mut one) = (network.start(0, limits()).await, network.start(1, limits()).await);
+    let mut zero = network.start(0, limits()).await;
+    let mut one = network.start(1, limits()).await;
     zero.hear_change(1, true).await;
     network.move_node(2);
     let mut two =
@@ -45,14 +46,16 @@ struct DialFixture {
 
 impl DialFixture {
     async fn new() -> Self {
-        let (mut network, two) = (Network::new(3), TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let mut network = Network::new(3);
+        let two = TcpListener::bind("127.0.0.1:0").await.unwrap();
         network.genesis.nodes[2].address = two.local_addr().unwrap().to_string();
         Self { network, two }
     }
 
     /// Does the handshake with node 1, which has dialled.
     async fn accept(&self) -> Raw {
-        let (id, (tcp, _)) = (self.network.id(), self.two.accept().await.unwrap());
+        let id = self.network.id();
+        let (tcp, _) = self.two.accept().await.unwrap();
         let context =
             tls::peer_context(&self.network.credentials(2), &self.network.authority()).unwrap();
         let mut stream = SslStream::new(Ssl::new(&context).unwrap(), tcp).unwrap();

@@ -35,7 +35,8 @@ impl Ca {
     }
 
     fn make(common_name: &str, organisation: &str, issuer: Option<&Self>) -> Self {
-        let (own_name, key) = (name(common_name, organisation), key());
+        let own_name = name(common_name, organisation);
+        let key = key();
         let mut builder = builder(common_name, organisation, &key);
         builder
             .set_issuer_name(issuer.map_or(&*own_name, |issuer| issuer.certificate.subject_name()))

@@ -273,7 +273,8 @@ impl Network {
     pub async fn start(&mut self, n: usize, limits: Limits) -> TestNode {
         let socket =
             self.sockets[n].take().unwrap_or_else(|| TcpListener::bind(self.address(n)).unwrap());
-        let (metrics, network) = (Arc::new(Metrics::new()), self.id());
+        let metrics = Arc::new(Metrics::new());
+        let network = self.id();
         let tls = self.tls(n, metrics.clone());
         let (head_sender, head) = watch::channel(head(height(n)));
         let (registries, registry) = watch::channel(Arc::new(self.registry()));

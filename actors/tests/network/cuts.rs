@@ -142,7 +142,8 @@ async fn slow_link_does_not_end_a_session_with_a_large_frame() {
     let patient = Limits { idle: PATIENCE, ..limits };
     let (mut relay, zero, mut one) = two([patient, limits]).await;
     relay.set(Link::Slow).await;
-    let (since, large) = (Instant::now(), vec![7; LARGE]);
+    let since = Instant::now();
+    let large = vec![7; LARGE];
     zero.sign_message(Recipient::One(identity(1)), Class::Transactions, gossip(&large)).await;
     one.hear(|heard| {
         matches!(

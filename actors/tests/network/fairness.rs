@@ -47,8 +47,11 @@ impl Flooder {
     fn start(network: &Arc<Network>, content: &Content) -> Self {
         let frame =
             stamped(network.id(), identity(FLOODER), Recipient::All, content, &key(FLOODER));
-        let (sent, stop) = (Arc::<AtomicUsize>::default(), Arc::<AtomicBool>::default());
-        let (network, counted, stopped) = (network.clone(), sent.clone(), stop.clone());
+        let sent = Arc::<AtomicUsize>::default();
+        let stop = Arc::<AtomicBool>::default();
+        let network = network.clone();
+        let counted = sent.clone();
+        let stopped = stop.clone();
         let thread = thread::spawn(move || {
             actix_rt::System::new().block_on(async move {
                 let mut raw = Raw::join(&network, FLOODER, VICTIM).await;

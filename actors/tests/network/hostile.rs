@@ -103,11 +103,14 @@ async fn handshake_without_a_certificate_or_with_old_tls_is_refused() {
 #[actix_rt::test]
 async fn handshake_with_an_invalid_message_is_refused() {
     let (network, mut victim) = victim().await;
-    let (id, me, to) = (network.id(), identity(0), Recipient::One(identity(1)));
+    let id = network.id();
+    let me = identity(0);
+    let to = Recipient::One(identity(1));
     let other = Hash::from_bytes([5; 32]);
     let late = clock::now().minus_millis(31_000);
     type Make<'a> = Box<dyn Fn(Hash) -> Vec<u8> + 'a>;
-    let (me, to) = (&me, &to);
+    let me = &me;
+    let to = &to;
     let cases: Vec<(&str, Make)> = vec![
         (
             "other-network",
@@ -170,7 +173,8 @@ async fn handshake_through_a_man_in_the_middle_is_refused() {
     let middle = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let real = network.address(1).to_owned();
     network.genesis.nodes[1].address = middle.local_addr().unwrap().to_string();
-    let (id, authority) = (network.id(), network.authority());
+    let id = network.id();
+    let authority = network.authority();
     let zero = network.start(0, limits()).await;
     let mut one = network.start(1, limits()).await;
 
@@ -215,7 +219,8 @@ async fn handshake_through_a_man_in_the_middle_is_refused() {
 #[actix_rt::test]
 async fn invalid_messages_are_ignored_until_there_are_too_many() {
     let (network, mut victim) = victim().await;
-    let (id, me) = (network.id(), identity(0));
+    let id = network.id();
+    let me = identity(0);
     let mut raw = Raw::join(&network, 0, 1).await;
     victim.hear_change(0, true).await;
     let to_all = |content: &Content, n| stamped(id, me.clone(), Recipient::All, content, &key(n));

@@ -38,7 +38,9 @@ fn introduction_at(network: &Network, block: u64, zero: PublicKey) -> Membership
     let mut now: Genesis = network.genesis.clone();
     now.nodes[0].public_key = zero;
     let update = update(&Empty, 0, &genesis_writes(&now)).unwrap();
-    let (id, height, round) = (network.id(), Height::new(block + 1), Round::ZERO);
+    let id = network.id();
+    let height = Height::new(block + 1);
+    let round = Round::ZERO;
     let header = Header {
         height,
         round,
@@ -80,7 +82,8 @@ struct Zero {
 
 impl Zero {
     async fn dial(network: &Network) -> Self {
-        let (id, credentials) = (network.id(), network.credentials(0));
+        let id = network.id();
+        let credentials = network.credentials(0);
         let raw = Raw::connect(network.address(1), &credentials, &network.authority(), id).await;
         let mut zero = Self { raw, id };
         zero.raw.receive().await.expect("the other's Alive");
@@ -183,7 +186,8 @@ async fn membership_proof_that_does_not_come_ends_the_handshake() {
     silent.raw.closed().await;
     one.refused_connection("bad-signature").await;
     // Made before, because there is little time for a proof.
-    let (to, long) = (Recipient::One(identity(1)), gossip(&vec![0; 1 << 20]));
+    let to = Recipient::One(identity(1));
+    let long = gossip(&vec![0; 1 << 20]);
     let long = stamped(network.id(), identity(0), to, &long, &new_key());
     let mut talking = Zero::dial(&network).await;
     for _ in 0..=8 {
@@ -200,7 +204,8 @@ async fn membership_proof_is_asked_only_of_nodes_that_are_ahead() {
     let mut network = Network::new(10);
     let nine = network.start(9, limits()).await;
     nine.head.send_replace(cluster::head(9));
-    let (id, credentials) = (network.id(), network.credentials(0));
+    let id = network.id();
+    let credentials = network.credentials(0);
     let mut raw = Raw::connect(network.address(9), &credentials, &network.authority(), id).await;
     let content = alive(id, Some(raw.binding));
     raw.send(&stamped(id, identity(0), Recipient::One(identity(9)), &content, &new_key())).await;

@@ -105,7 +105,8 @@ fn binding(ssl: &SslRef, network: Hash) -> Hash {
 }
 
 pub fn alive(network: Hash, binding: Option<Hash>) -> Content {
-    let (height, rules) = (Height::new(7), RulesVersion::FIRST);
+    let height = Height::new(7);
+    let rules = RulesVersion::FIRST;
     let alive = Alive { network, height, head: Hash::ZERO, binding, rules, program: None };
     Content::Sync(SyncContent::Alive(alive))
 }

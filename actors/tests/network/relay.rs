@@ -67,8 +67,9 @@ impl Relay {
     pub fn to(target: &str) -> Self {
         let socket = listen(SocketAddr::from(([127, 0, 0, 1], 0)));
         let address = socket.local_addr().unwrap();
-        let (target, link, taken) =
-            (target.to_owned(), watch::Sender::new(Link::Good), Arc::new(Notify::new()));
+        let target = target.to_owned();
+        let link = watch::Sender::new(Link::Good);
+        let taken = Arc::new(Notify::new());
         let serving =
             Some(actix_rt::spawn(serve(socket, target.clone(), link.subscribe(), taken.clone())));
         Self { address, target, link, serving, taken, filler: None }
@@ -146,7 +147,8 @@ async fn serve(
 }
 
 async fn forward(near: TcpStream, far: TcpStream, link: watch::Receiver<Link>) {
-    let ((from_near, to_near), (from_far, to_far)) = (near.into_split(), far.into_split());
+    let (from_near, to_near) = near.into_split();
+    let (from_far, to_far) = far.into_split();
     let both = async {
         tokio::join!(
             pump(from_near, to_far, link.clone(), Way::There),

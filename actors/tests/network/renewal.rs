@@ -118,8 +118,9 @@ async fn replaced_ca_is_trusted_until_the_overlap_ends() {
         one.hear_change(0, false).await;
     }
     let refused = |credentials: Credentials| {
-        let (address, authority, id) =
-            (network.address(1).to_owned(), network.authority(), network.id());
+        let address = network.address(1).to_owned();
+        let authority = network.authority();
+        let id = network.id();
         async move { Raw::connect(&address, &credentials, &authority, id).await.closed().await }
     };
     refused(Ca::new("Org0").issue("node0", "Org0")).await;
@@ -197,7 +198,8 @@ async fn renewed_certificate_is_shown_by_the_api() {
 #[test]
 fn expiring_certificate_is_logged_once_a_day() {
     let network = Network::new(2);
-    let (live, files) = (network.tls(1, Arc::new(Metrics::new())), Files::new());
+    let live = network.tls(1, Arc::new(Metrics::new()));
+    let files = Files::new();
     let mut renewal = Renewal::new(files.files.clone(), live.clone());
     let start = Instant::now();
     let mut said = |hours: u64, until: i64| {
@@ -242,7 +244,8 @@ impl Files {
 #[test]
 fn renewed_certificate_is_used_only_if_it_is_valid() {
     let network = Network::new(2);
-    let (live, files) = (network.tls(1, Arc::new(Metrics::new())), Files::new());
+    let live = network.tls(1, Arc::new(Metrics::new()));
+    let files = Files::new();
     let mut renewal = Renewal::new(files.files.clone(), live.clone());
     let shown = || live.now().certificate().map(|own| own.to_der().unwrap());
     let first = network.credentials(1);
@@ -305,7 +308,8 @@ fn renewed_certificate_is_used_only_if_it_is_valid() {
 #[test]
 fn expiring_certificate_is_logged_with_the_command_to_renew_it() {
     let network = Network::new(2);
-    let (live, files) = (network.tls(1, Arc::new(Metrics::new())), Files::new());
+    let live = network.tls(1, Arc::new(Metrics::new()));
+    let files = Files::new();
     let renewal = Renewal::new(files.files.clone(), live.clone());
     let of = |which: &str| {
         renewal.lapses().into_iter().find_map(|(found, lapse)| (found == which).then_some(lapse))
@@ -344,7 +348,8 @@ fn expiring_certificate_is_logged_with_the_command_to_renew_it() {
 #[test]
 fn node_that_others_turn_away_uses_a_certificate_of_a_ca_that_it_does_not_know() {
     let network = Network::new(2);
-    let (live, files) = (network.tls(1, Arc::new(Metrics::new())), Files::new());
+    let live = network.tls(1, Arc::new(Metrics::new()));
+    let files = Files::new();
     let mut renewal = Renewal::new(files.files.clone(), live.clone());
     files.write(&network.cas[0].issue("node1", "Org1"));
     assert!(matches!(renewal.look(false), RenewalOutcome::Refused(_)));
@@ -357,9 +362,10 @@ fn node_that_others_turn_away_uses_a_certificate_of_a_ca_that_it_does_not_know()
 #[test]
 fn renewal_names_no_directory_of_a_ca_that_was_replaced() {
     let network = Network::new(2);
-    let (live, mut files) = (network.tls(1, Arc::new(Metrics::new())), Files::new());
-    let (above, directory) =
-        (files.directory.path().to_owned(), files.directory.path().join("organisations/Org1"));
+    let live = network.tls(1, Arc::new(Metrics::new()));
+    let mut files = Files::new();
+    let above = files.directory.path().to_owned();
+    let directory = files.directory.path().join("organisations/Org1");
     files.files.directory = above.join("node1");
     fs::create_dir_all(&directory).unwrap();
     fs::write(directory.join("ca.crt"), network.cas[1].pem()).unwrap();
@@ -373,7 +379,8 @@ fn renewal_names_no_directory_of_a_ca_that_was_replaced() {
             .find(|(which, _)| *which == "own")
             .map(|(_, lapse)| format!("{lapse:?}"))
     };
-    let (directory, before) = (directory.display().to_string(), said().unwrap());
+    let directory = directory.display().to_string();
+    let before = said().unwrap();
     assert!(before.contains(&format!("--ca {directory}")), "{before}");
 
     let next = Ca::new("Org1");

@@ -171,7 +171,8 @@ impl Course {
     }
 
     async fn greet(&mut self) {
-        let (id, to) = (self.network.id(), Recipient::One(identity(VICTIM)));
+        let id = self.network.id();
+        let to = Recipient::One(identity(VICTIM));
         let alive = alive(id, Some(self.connection.binding));
         self.connection.send(&stamped(id, identity(PEER), to, &alive, &key(PEER))).await;
         self.connection.reader.next().await.expect("the other's Alive");
@@ -182,7 +183,9 @@ impl Course {
 
     fn make(&mut self, frame: Frame) -> (Vec<u8>, Fate) {
         self.number += 1;
-        let (id, me, to) = (self.network.id(), identity(PEER), Recipient::All);
+        let id = self.network.id();
+        let me = identity(PEER);
+        let to = Recipient::All;
         let said = vote(id, PEER, &key(PEER));
         let sound = |content: &Content| stamped(id, me.clone(), to.clone(), content, &key(PEER));
         let changed = |change: &dyn Fn(&mut Message)| {
@@ -209,7 +212,8 @@ impl Course {
             _ => None,
         };
         if let Some(content) = content {
-            let (bytes, heard) = (sound(&content), heard_of(&self.network, content));
+            let bytes = sound(&content);
+            let heard = heard_of(&self.network, content);
             self.model.sent.push((bytes.clone(), heard.clone()));
             return (bytes, Fate::Heard(Box::new(heard)));
         }
@@ -378,7 +382,8 @@ impl Course {
 
     /// Makes a connection that does not become a session, beside the current session.
     async fn stranger(&mut self) {
-        let (id, to) = (self.network.id(), Recipient::One(identity(VICTIM)));
+        let id = self.network.id();
+        let to = Recipient::One(identity(VICTIM));
         let refused = self.victim.metrics.clone();
         let before = count_of(&refused.connections_refused, "other-binding");
         let mut stranger = Connection::open(&self.network).await;

@@ -148,15 +148,17 @@ impl Fixture {
         phase: Phase,
         block: Option<u8>,
     ) -> Option<Signature> {
-        let (height, round) = (Height::new(height), Round::new(round));
+        let height = Height::new(height);
+        let round = Round::new(round);
         let block = block.map(|byte| Hash::from_bytes([byte; 32]));
         let vote = Vote { phase, height, round, block };
         self.signer.send(SignVote { before: self.logged.take(), vote }).await.unwrap()
     }
 
     async fn propose(&self, height: u64, round: u32, block: u8) -> Option<Signature> {
-        let (height, round, block) =
-            (Height::new(height), Round::new(round), Hash::from_bytes([block; 32]));
+        let height = Height::new(height);
+        let round = Round::new(round);
+        let block = Hash::from_bytes([block; 32]);
         let proposal = Proposal { height, round, polka_round: None, block };
         self.signer.send(SignProposal { before: self.logged.take(), proposal }).await.unwrap()
     }
@@ -230,7 +232,8 @@ impl Fixture {
             self.signer.send(SignFrame { recipient: Recipient::All, content }).await.unwrap();
         let entry = Node { public_key: key, ..node(0, "127.0.0.1:1".into()) };
         let registry = Registry::new(ConsensusMode::Bft, [Entry::Node(entry)]);
-        let (me, sender) = (identity(1), identity(0));
+        let me = identity(1);
+        let sender = identity(0);
         Message::open(
             &frame.unwrap(),
             &NETWORK,
@@ -259,7 +262,8 @@ impl Fixture {
 
 /// Writes a new key to a file. Returns its public part.
 fn write_key(directory: &TempDir, name: &str) -> PublicKey {
-    let (made, path) = (generate_key().unwrap(), directory.path().join(name));
+    let made = generate_key().unwrap();
+    let path = directory.path().join(name);
     fs::write(&path, made.pem).unwrap();
     fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).unwrap();
     made.public_key
@@ -267,7 +271,8 @@ fn write_key(directory: &TempDir, name: &str) -> PublicKey {
 
 /// A node whose key is in a file, as on a real node.
 fn open_fixture_with_file() -> (Fixture, PublicKey) {
-    let (directory, ledger) = (new_node(), Ledger::new());
+    let directory = new_node();
+    let ledger = Ledger::new();
     let key = write_key(&directory, "node.key");
     ledger.replace_key(0, key, None);
     (open_fixture_beside(ledger, directory), key)
@@ -338,7 +343,8 @@ async fn signer_does_not_vote_until_it_has_the_new_key() {
 #[actix_rt::test]
 async fn signer_signs_votes_once_unless_an_old_program_is_connected() {
     let mut fixture = open_fixture(new_node());
-    let (old, programs) = (identity(2), fixture.ledger.members.programs().clone());
+    let old = identity(2);
+    let programs = fixture.ledger.members.programs().clone();
     let program = |knows| Program { knows, in_force: RulesVersion::FIRST, version: None };
     programs.heard(identity(1), program(RulesVersion::SECOND));
     assert!(!fixture.publish().await);

@@ -174,7 +174,8 @@ impl RecordEvent {
         rules: &KeyRules,
         (transaction, position, body): (Hash, u64, &Body),
     ) -> Option<Self> {
-        let (own, json) = (&body.author.organisation, |content: &Content| content.to_json().ok());
+        let own = &body.author.organisation;
+        let json = |content: &Content| content.to_json().ok();
         let id = edit.id(rules, own).ok()?;
         let changes = match edit.before.as_ref().zip(edit.content.as_ref()) {
             Some((before, after)) => changes(&json(before)?, &json(after)?),

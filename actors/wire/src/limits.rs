@@ -242,7 +242,8 @@ mod tests {
         ];
         for value in longest {
             let many = vec![value; 1_000];
-            let (text, bytes) = (json!(many).to_string().len(), codec::encode(&many).len());
+            let text = json!(many).to_string().len();
+            let bytes = codec::encode(&many).len();
             assert!(
                 text <= TEXT_PER_BYTE * bytes,
                 "{}: {text} characters of {bytes} bytes",

@@ -126,7 +126,8 @@ impl fmt::Display for Disk {
             0..10 => format!("{} MiB", bytes >> 20),
             gibibytes => format!("{gibibytes} GiB"),
         };
-        let (free, total) = (size(self.free_bytes), size(self.total_bytes));
+        let free = size(self.free_bytes);
+        let total = size(self.total_bytes);
         match self.short {
             true => write!(
                 f,

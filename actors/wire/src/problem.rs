@@ -65,7 +65,8 @@ pub struct Problem {
 
 impl Problem {
     pub fn new(kind: ProblemKind, detail: String) -> Self {
-        let (uri, title) = (format!("{PREFIX}{}", kind.name()), kind.title().into());
+        let uri = format!("{PREFIX}{}", kind.name());
+        let title = kind.title().into();
         Self { uri, title, status: kind.status(), detail, ..Self::default() }
     }
 

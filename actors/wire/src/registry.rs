@@ -24,7 +24,8 @@ pub(crate) const PROOF: &str =
     "With `proof=true`: the proof of it, or that there is none, to be kept byte for byte.";
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let (member, name) = ("`NAME@ORGANISATION`.", "Its name.");
+    let member = "`NAME@ORGANISATION`.";
+    let name = "Its name.";
     let introduction = Endpoint::new(
         "getIntroduction",
         "GET /v1/introduction",
@@ -251,7 +252,8 @@ impl<T: JsonSchema> JsonSchema for NamedEntry<T> {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let (entry, mut name) = (generator.subschema_for::<T>(), generator.subschema_for::<Name>());
+        let entry = generator.subschema_for::<T>();
+        let mut name = generator.subschema_for::<Name>();
         name.insert("description".into(), "In lists.".into());
         generator.definitions_mut()[&*T::schema_name()]["properties"]["name"] = name.into();
         json_schema!({ "allOf": [entry, { "type": "object", "required": ["name"] }] })

@@ -130,8 +130,8 @@ impl From<&transaction::SignedTransaction> for SignedTransaction {
             endorser: one.endorser.clone(),
             signature: STANDARD.encode(one.signature.as_bytes()),
         });
-        let (body, signature) =
-            (STANDARD.encode(&signed.body), STANDARD.encode(signed.signature.as_bytes()));
+        let body = STANDARD.encode(&signed.body);
+        let signature = STANDARD.encode(signed.signature.as_bytes());
         Self { body, signature, endorsements: endorsements.collect() }
     }
 }

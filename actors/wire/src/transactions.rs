@@ -311,13 +311,15 @@ pub struct HeldContent {
 impl HeldContent {
     /// The same revision as an edit. `None` if the record has no key.
     pub fn into_edit(self, private: &PrivateRecord) -> Option<Edit> {
-        let (keyed, record_type) = (private.keyed?, private.record_type.clone()?);
+        let keyed = private.keyed?;
+        let record_type = private.record_type.clone()?;
         let (before, content) = match keyed {
             PrivateEdit::Cancel { .. } => (Some(self.content.record), None),
             PrivateEdit::Amend { .. } => (self.before, Some(self.content.record)),
             _ => (None, Some(self.content.record)),
         };
-        let (owner, documents) = (self.owner, self.content.attachments);
+        let owner = self.owner;
+        let documents = self.content.attachments;
         Some(Edit {
             record_type,
             owner,

@@ -86,7 +86,9 @@ pub fn number_spans(bytes: &[u8]) -> impl Iterator<Item = Range<usize>> {
 
 /// How often each of these signs stands outside strings. That tells the cost of parsing beforehand.
 pub fn count<const N: usize>(bytes: &[u8], signs: [u8; N]) -> [usize; N] {
-    let (text, mut counts, mut at) = (as_utf_8(bytes), [0; N], 0);
+    let text = as_utf_8(bytes);
+    let mut counts = [0; N];
+    let mut at = 0;
     while let Some(byte) = text.get(at) {
         if let Some(nth) = signs.iter().position(|sign| sign == byte) {
             counts[nth] += 1;

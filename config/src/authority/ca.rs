@@ -76,10 +76,11 @@ impl Ca {
         if !marked_as_ca(&certificate.to_der()?) {
             return Err(CaFault::NotMarked);
         }
-        let (server, client) = (Purpose::Server, Purpose::Client);
+        let server = Purpose::Server;
+        let client = Purpose::Client;
         let dated = X509VerifyFlags::empty();
-        let (server, client) =
-            (store_for(&certificate, server, dated)?, store_for(&certificate, client, dated)?);
+        let server = store_for(&certificate, server, dated)?;
+        let client = store_for(&certificate, client, dated)?;
         Ok(Self { certificate, server, client })
     }
 
@@ -89,7 +90,8 @@ impl Ca {
         if !may_issue(&self.certificate.to_der()?) {
             return Err(CaFault::MayNotIssue);
         }
-        let (until, now) = (self.certificate.not_after(), Asn1Time::days_from_now(0)?);
+        let until = self.certificate.not_after();
+        let now = Asn1Time::days_from_now(0)?;
         if *until < *now { Err(CaFault::Expired(until.to_string())) } else { Ok(()) }
     }
 
@@ -146,7 +148,8 @@ fn only_certificate(pem: &[u8]) -> Result<X509, CaFault> {
 }
 
 fn objection(store: &X509Store, chain: &Chain) -> Result<Option<String>, ErrorStack> {
-    let (mut between, mut context) = (Stack::<X509>::new()?, X509StoreContext::new()?);
+    let mut between = Stack::<X509>::new()?;
+    let mut context = X509StoreContext::new()?;
     chain.intermediates.iter().try_for_each(|one| between.push(one.clone()))?;
     context.init(store, &chain.leaf, &between, |context| {
         let verified = context.verify_cert()?;

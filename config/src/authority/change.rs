@@ -172,7 +172,8 @@ mod tests {
 
     /// A CA certificate with this `keyUsage`.
     fn for_use(usage: &KeyUsage) -> String {
-        let (key, other) = (tls_key(), Authority::new("Org01"));
+        let key = tls_key();
+        let other = Authority::new("Org01");
         let mut builder = X509::builder().unwrap();
         builder.set_subject_name(other.certificate.subject_name()).unwrap();
         builder.set_issuer_name(other.certificate.subject_name()).unwrap();

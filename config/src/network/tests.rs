@@ -32,7 +32,8 @@ fn local_network_has_the_documented_ports_and_users() {
 #[test]
 fn joining_organisation_has_a_node_and_an_admin() {
     let joining = |host: &str, base_port| {
-        let (network, organisation) = ("minidlt".parse().unwrap(), "Org05".parse().unwrap());
+        let network = "minidlt".parse().unwrap();
+        let organisation = "Org05".parse().unwrap();
         Network::joining(Newcomer { network, nodes: 4, organisation, host: host.into(), base_port })
     };
     let network = joining("ledger.org05.example", 3441).unwrap();

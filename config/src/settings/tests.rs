@@ -615,7 +615,8 @@ fn genesis_needs_a_valid_ca_for_each_organisation() {
         if copies {
             let twin = genesis.organisations[0].clone();
             genesis.organisations.push(Organisation { name: "Org02".parse().unwrap(), ..twin });
-            let (admin, key) = (genesis.users[0].clone(), generate_key().unwrap().public_key);
+            let admin = genesis.users[0].clone();
+            let key = generate_key().unwrap().public_key;
             genesis.users.push(User {
                 organisation: "Org02".parse().unwrap(),
                 public_key: key,

@@ -95,8 +95,8 @@ impl TlsFiles {
         key: &PKeyRef<Private>,
     ) -> Result<Vec<Step<'_>>, ReplaceError> {
         let passphrase = self.passphrase()?;
-        let (certificate, key) =
-            (certificate.into().to_pem()?, pkcs8::encode(key, passphrase.as_ref())?);
+        let certificate = certificate.into().to_pem()?;
+        let key = pkcs8::encode(key, passphrase.as_ref())?;
         let private = |bytes| Step { path: &self.key, bytes, mode: PRIVATE_FILE };
         if self.certificate == self.key {
             return Ok(vec![private([certificate, key].concat())]);

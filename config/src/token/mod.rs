@@ -72,8 +72,8 @@ pub fn close_all() {
 
 impl Token for TokenKey {
     fn sign(&self, inputs: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, NotSigned> {
-        let (mut failure, kind) =
-            (self.failure.lock().unwrap_or_else(PoisonError::into_inner), self.kind);
+        let mut failure = self.failure.lock().unwrap_or_else(PoisonError::into_inner);
+        let kind = self.kind;
         let sign =
             move |module: &mut Module, uri: &Uri| sign_with_retry(module, uri, kind, &inputs);
         let signed = match &*failure {
@@ -128,7 +128,9 @@ fn call<T: Send + 'static>(
     action: impl FnOnce(&mut Module, &Uri) -> Result<T, TokenError> + Send + 'static,
 ) -> Result<T, TokenError> {
     static CALLER: Mutex<()> = Mutex::new(());
-    let (_turn, uri, (answer, answered)) = (CALLER.lock(), uri.clone(), mpsc::sync_channel(1));
+    let _turn = CALLER.lock();
+    let uri = uri.clone();
+    let (answer, answered) = mpsc::sync_channel(1);
     let run = move || {
         let mut modules = match MODULES.try_lock() {
             Ok(modules) => modules,

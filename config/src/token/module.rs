@@ -122,10 +122,8 @@ impl Module {
         let shares = inputs.chunks(inputs.len().div_ceil(sessions.len()).max(1));
         let mut shares = sessions.iter_mut().zip(shares);
         thread::scope(|scope| {
-            let (first, others) = (
-                shares.next(),
-                Vec::from_iter(shares.map(|share| scope.spawn(move || sign(share)))),
-            );
+            let first = shares.next();
+            let others = Vec::from_iter(shares.map(|share| scope.spawn(move || sign(share))));
             let others =
                 others.into_iter().map(|thread| thread.join().unwrap_or(Err(TokenError::Silent)));
             Ok(first.map(sign).into_iter().chain(others).collect::<Result<Vec<_>, _>>()?.concat())
@@ -233,8 +231,8 @@ impl Module {
             }
         }
         let matching = |slot: Slot| {
-            let (token, reader) =
-                (self.library.get_token_info(slot).ok()?, self.library.get_slot_info(slot).ok()?);
+            let token = self.library.get_token_info(slot).ok()?;
+            let reader = self.library.get_slot_info(slot).ok()?;
             let has = [
                 ("token", token.label()),
                 ("manufacturer", token.manufacturer_id()),

@@ -143,7 +143,8 @@ fn find_gaps(node: usize, chain: &[Value], verdict: &mut Verdict) {
         }
     }
     for pair in chain.windows(2) {
-        let (before, block) = (&pair[0], &pair[1]);
+        let before = &pair[0];
+        let block = &pair[1];
         if block["previous"] != before["hash"] || !before["hash"].is_string() {
             verdict.others.push(format!(
                 "node {node}: block {} does not follow the one before",

@@ -44,9 +44,11 @@ fn certified(bytes: &[u8], follows: bool) {
     let root = merkle::root(&certified.block.leaves());
     let header = &mut certified.block.header;
     if follows {
-        (header.height, header.previous, header.created) =
-            (head.height.next(), head.hash, header.created.max(head.created));
-        (header.results_root, header.state_root) = (head.results_root, head.state_root);
+        header.height = head.height.next();
+        header.previous = head.hash;
+        header.created = header.created.max(head.created);
+        header.results_root = head.results_root;
+        header.state_root = head.state_root;
         let proposer =
             NETWORK.validators.proposer(header.height, header.round).expect("there are voters");
         header.proposer = proposer.identity.clone();
@@ -72,7 +74,8 @@ fn certified(bytes: &[u8], follows: bool) {
     // An accepted block can be executed and shown.
     let header = &decided.header;
     let transactions = decided.transactions.iter().map(|transaction| &***transaction);
-    let (none, engine) = (Arc::new(Empty), Engine::default());
+    let none = Arc::new(Empty);
+    let engine = Engine::default();
     let execution = state::execute(&none, &NETWORK.registry, head, header, transactions, &engine)
         .expect("there is nothing to be damaged");
     assert_eq!(execution.outcomes.len(), count);

@@ -28,14 +28,16 @@ pub fn run(bytes: &[u8]) {
     let source = lines.next().unwrap_or_default();
     let [schema, record] = [SCHEMA, RECORD]
         .map(|usual| serde_json::from_str(lines.next().unwrap_or(usual)).unwrap_or_default());
-    let (shape, content) = (&Shape::of(&schema), Content::from_json(&record));
+    let shape = &Shape::of(&schema);
+    let content = Content::from_json(&record);
     let refs = [Reference { field: "t", shape: Some(shape) }];
     let rule = match Rule::compile(source, shape, &refs, &mut |_| Err("no patterns".into())) {
         Ok(rule) => rule,
         Err(error) => return assert!(error.position <= source.chars().count() + 1, "{error}"),
     };
     let Ok(content) = content.in_place() else { return };
-    let (record, now) = (Record { content, shape }, Timestamp::from_millis(NOW_MILLIS));
+    let record = Record { content, shape };
+    let now = Timestamp::from_millis(NOW_MILLIS);
     let input = Input { record, old: Some(content), refs: &[("t", Referenced::One(record))], now };
     let allowed = rule.fuel(3 * size(content)).min(1 << 20);
     let mut left = allowed;

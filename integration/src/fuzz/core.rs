@@ -153,8 +153,9 @@ impl RunningCore {
     }
 
     fn meet(&mut self, [what, who, about]: Event) {
-        let (voter, round, block) =
-            (1 + who % 3, Round::new(u32::from(who / 4 % 8)), block_of(about));
+        let voter = 1 + who % 3;
+        let round = Round::new(u32::from(who / 4 % 8));
+        let block = block_of(about);
         let message = |wire| messages(wire).map(Input::Message);
         let input = match what % 11 {
             0 | 1 => {
@@ -259,10 +260,12 @@ impl RunningCore {
 
     /// Restarts the core from its log. The signer keeps its state.
     fn crash(&mut self) {
-        let (decided, log) = (self.decided, self.log.clone());
+        let decided = self.decided;
+        let log = self.log.clone();
         let (core, outputs) =
             Core::start(settings(), log, &mut self.keys).expect("its own log can be read");
-        (self.core, self.decided) = (core, false);
+        self.core = core;
+        self.decided = false;
         self.timers.clear();
         self.asked.clear();
         self.build.clear();

@@ -16,7 +16,8 @@ pub fn run(bytes: &[u8]) {
         assert!(!error.to_string().contains('\n'), "an error is one line: {error}");
         return;
     }
-    let (id, registry) = (genesis.id(), genesis.registry());
+    let id = genesis.id();
+    let registry = genesis.registry();
     let validators = registry.orderers();
     assert!(validators.quorum() >= 1 && validators.quorum() <= validators.as_slice().len());
     let (head, _) = genesis_head(&genesis).expect("a genesis that passes has a state");

@@ -48,7 +48,9 @@ pub fn run(bytes: &[u8]) {
 }
 
 fn open(frame: &[u8]) -> Result<Content, MessageError> {
-    let (network, me, sender) = (&*NETWORK, node(ME), node(SENDER));
+    let network = &*NETWORK;
+    let me = node(ME);
+    let sender = node(SENDER);
     let opened = bounded(frame.len(), || {
         Message::open(
             frame,
@@ -84,7 +86,8 @@ fn frame(bytes: &[u8]) {
 
 /// Signs a message with this content as the sender. The content need not be valid.
 fn sign(recipient: Recipient, timestamp: u64, content: &[u8]) -> Message {
-    let (sender, size) = (node(SENDER), content.len() as u64);
+    let sender = node(SENDER);
+    let size = content.len() as u64;
     let parts = [
         codec::encode(&sender),
         codec::encode(&recipient),
@@ -195,7 +198,8 @@ fn verify(wire: ConsensusMessage) {
     let validators = NETWORK.validators.as_slice().len();
     match verified.get() {
         ConsensusMessage::Proposal(signed) => {
-            let (height, round) = (signed.proposal.height, signed.proposal.round);
+            let height = signed.proposal.height;
+            let round = signed.proposal.round;
             let proposer = NETWORK.validators.proposer(height, round).expect("there are voters");
             assert_eq!(signed.proposer, proposer.identity);
             assert!(signed.proposal.polka_round.is_none_or(|polka| polka < round));

@@ -59,7 +59,8 @@ pub fn message() -> Vec<Vec<u8>> {
 
 /// Bodies that change members, organisations or policies.
 fn changes() -> Vec<Vec<u8>> {
-    let (public_key, gateways) = (key(30).public_key(), [node(0)]);
+    let public_key = key(30).public_key();
+    let gateways = [node(0)];
     let changes = [
         json!({ "enrol_user": {
             "user": identity("new@Org01"),
@@ -189,7 +190,13 @@ pub fn json() -> Vec<Vec<u8>> {
 /// Three inputs: a block is proposed, accepted and decided; a round fails and the next one decides;
 /// the node crashes after each event.
 pub fn core() -> Vec<Vec<u8>> {
-    let (prevote, precommit, proposal, timeout, body, built, crash) = (0, 1, 2, 5, 7, 8, 10);
+    let prevote = 0;
+    let precommit = 1;
+    let proposal = 2;
+    let timeout = 5;
+    let body = 7;
+    let built = 8;
+    let crash = 10;
     let decided = |round: u8| {
         let by = |voter: u8| voter + 4 * round;
         let block = 5;

@@ -44,7 +44,8 @@ impl Net {
     /// Creates a network for this number of nodes. Returns the reason if this machine does not
     /// permit that.
     pub fn new(nodes: usize) -> Result<Self, String> {
-        let (mut places, mut devices) = (Vec::new(), Vec::new());
+        let mut places = Vec::new();
+        let mut devices = Vec::new();
         for place in 0..=nodes {
             let (namespace, device) = Namespace::new(Self::address(place))?;
             places.push(namespace);

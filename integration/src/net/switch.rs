@@ -170,7 +170,8 @@ impl Forwarder {
     }
 
     fn pass(&mut self, from: usize, to: usize, link: Link, packet: &[u8]) {
-        let (now, direction) = (Instant::now(), self.direction(from, to));
+        let now = Instant::now();
+        let direction = self.direction(from, to);
         let mut due = now + link.delay;
         if let Some(rate) = link.bytes_per_second {
             let sent = self.free_at[direction].max(now)

@@ -81,7 +81,8 @@ fn rows(code: &Code, source: &Source) -> Vec<[String; 3]> {
         }
     }
     for constant in source.constants() {
-        let (text, link) = (comment(&constant.attrs), format!("[`{}`]", constant.ident));
+        let text = comment(&constant.attrs);
+        let link = format!("[`{}`]", constant.ident);
         let is_listed =
             source.path.contains("/limits") && matches!(constant.vis, Visibility::Public(_));
         let is_told_by_another =

@@ -22,7 +22,8 @@ pub fn page(code: &Code) -> String {
     let flags: Vec<_> =
         flags.map(|flag| format!("`{}`", minidlt_config::Flags::name(&name_of(flag)))).collect();
     let mut user = json!(UserFile::new("user@Org".parse().expect("an identity"), Vec::new()));
-    (user["identity"], user["nodes"]) = (Value::Null, Value::Null);
+    user["identity"] = Value::Null;
+    user["nodes"] = Value::Null;
     format!(
         "# Settings\n\nAll keys of the files of a node, a user, a new network and a record type. A \
          dot in a key means nesting. [Configure a node](../operate/settings.md) shows the usual \
@@ -74,9 +75,10 @@ fn keys(
     field: &Field,
     defaults: &Value,
 ) -> Vec<[String; 3]> {
-    let (key, default) = (format!("{above}{}", name_of(field)), &defaults[name_of(field)]);
-    let (meaning, below) =
-        (code.prose(source, &field.attrs), source.structure(&innermost(&field.ty)));
+    let key = format!("{above}{}", name_of(field));
+    let default = &defaults[name_of(field)];
+    let meaning = code.prose(source, &field.attrs);
+    let below = source.structure(&innermost(&field.ty));
     assert!(!meaning.is_empty() || below.is_some(), "{}: {key} needs a comment", source.path);
     let shown = match default {
         Value::Null | Value::Object(_) if is_optional(field) => "optional".to_owned(),

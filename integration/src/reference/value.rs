@@ -60,8 +60,8 @@ impl Code {
                 self.number(source, &constant.expr)
             }
             Expr::Binary(both) => {
-                let (left, right) =
-                    (self.number(source, &both.left), self.number(source, &both.right));
+                let left = self.number(source, &both.left);
+                let right = self.number(source, &both.right);
                 match both.op {
                     BinOp::Add(_) => left + right,
                     BinOp::Mul(_) => left * right,

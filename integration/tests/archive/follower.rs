@@ -37,9 +37,11 @@ pub fn liar(cluster: &Cluster, lie: impl Fn(&str, &mut Vec<u8>) + Send + 'static
     let mut tls = SslAcceptor::mozilla_modern_v5(SslMethod::tls_server()).unwrap();
     tls.set_certificate_chain_file(cluster.node(0).join("tls.crt")).unwrap();
     tls.set_private_key_file(cluster.node(0).join("tls.key"), SslFiletype::PEM).unwrap();
-    let (tls, port) = (tls.build(), free_base_port(1));
+    let tls = tls.build();
+    let port = free_base_port(1);
     let listener = TcpListener::bind(("127.0.0.1", port)).unwrap();
-    let (user, node) = (cluster.user("trader"), cluster.api(0));
+    let user = cluster.user("trader");
+    let node = cluster.api(0);
     thread::spawn(move || {
         for mut stream in listener.incoming().filter_map(|stream| tls.accept(stream.ok()?).ok()) {
             let head = BufReader::new(&mut stream)
@@ -61,7 +63,8 @@ pub fn liar(cluster: &Cluster, lie: impl Fn(&str, &mut Vec<u8>) + Send + 'static
                 "tls.key",
             ]);
             let answer = curl.arg(format!("{node}{path}")).current_dir(&user).output().unwrap();
-            let (mut body, code) = (answer.stdout, String::from_utf8(answer.stderr).unwrap());
+            let mut body = answer.stdout;
+            let code = String::from_utf8(answer.stderr).unwrap();
             lie(path, &mut body);
             let head = format!(
                 "HTTP/1.1 {code} X\r\nconnection: close\r\ncontent-length: {}\r\n\r\n",

@@ -38,9 +38,7 @@ fn archive_of_the_first_format_is_read_and_written_alike() {
 
     rewrite(&at("archive"), &at("forged"), Some(1));
     let output = program(&[]).arg("verify").arg(at("forged")).output().unwrap();
-    let (said, expected) = (
-        String::from_utf8_lossy(&output.stderr),
-        format!("{}: height 1: the results", pinned[0].0),
-    );
+    let said = String::from_utf8_lossy(&output.stderr);
+    let expected = format!("{}: height 1: the results", pinned[0].0);
     assert!(output.status.code() == Some(1) && said.contains(&expected), "{said}");
 }

@@ -178,7 +178,8 @@ fn archive_goes_on_across_a_recovery() {
     let genesis = cluster.network().join("genesis.yaml");
     fs::copy(place(&cluster, "next.yaml"), genesis).unwrap();
     commit_one(&cluster, 0, 3);
-    let (height, network) = (cluster.wait_agreed(), cluster.genesis().id());
+    let height = cluster.wait_agreed();
+    let network = cluster.genesis().id();
     save(&cluster, 0, &format!("the network was recovered after block {last}, as {network}"));
     expect(&cluster, None, "verify backup --genesis backup/genesis-0.yaml", 2, "does not continue");
     let [newest, away] = ["backup/genesis-1.yaml", "away.yaml"].map(|name| place(&cluster, name));

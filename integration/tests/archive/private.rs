@@ -55,8 +55,8 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
     // More than one piece.
     let scan: Vec<u8> = (0..(16 << 20) + 5_u32).map(|at| (at % 251) as u8).collect();
     fs::write(here.join("scan.bin"), &scan).unwrap();
-    let (attached, purged) =
-        (submit(&cluster, "attached", " --attach scan.bin"), submit(&cluster, "purged", ""));
+    let attached = submit(&cluster, "attached", " --attach scan.bin");
+    let purged = submit(&cluster, "purged", "");
     submit(&cluster, "D-1", " --type deal");
     fs::write(here.join("batch.csv"), "number,note\nD-2,early\nD-3,overdue\n").unwrap();
     let batch = "submit batch.csv --type deal --private-to Org01 --records-per-transaction 2";

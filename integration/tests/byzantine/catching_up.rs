@@ -101,7 +101,8 @@ impl Lie {
 
     /// Returns the answer to a request for blocks from height 1 on. `chain` is the valid chain.
     fn answer(self, network: &Hash, chain: &[CertifiedBlock]) -> Option<SyncContent> {
-        let (from, mut blocks) = (Height::new(1), chain.to_vec());
+        let from = Height::new(1);
+        let mut blocks = chain.to_vec();
         let first = blocks.first_mut()?;
         match self {
             Self::ChangedTransaction => {
@@ -142,7 +143,8 @@ pub fn lie(cluster: &mut Cluster, load: &Load) {
         cluster.start_node(VICTIM);
         byzantine.has_lied();
         OTHERS.into_iter().for_each(|node| cluster.resume_node(node));
-        let (since, there) = (Instant::now(), cluster.height(MODEL));
+        let since = Instant::now();
+        let there = cluster.height(MODEL);
         cluster.wait_answers(VICTIM);
         until(&format!("it catches up in spite of {lie:?}"), || cluster.height(VICTIM) >= there);
         let took = since.elapsed();
@@ -189,7 +191,8 @@ struct Validator {
 
 impl Validator {
     fn start(byzantine: ByzantineNode) -> Self {
-        let (orders, (lied, lies)) = (Arc::new(Orders::default()), channel());
+        let orders = Arc::new(Orders::default());
+        let (lied, lies) = channel();
         let mut mind =
             Mind { byzantine, orders: orders.clone(), lied, chain: Vec::new(), standing: None };
         Self { orders, lies, thread: thread::spawn(move || mind.go_on()) }
@@ -308,7 +311,8 @@ impl Mind {
     fn made_up(&self, mut shown: CertifiedHeader, height: Height) -> CertifiedHeader {
         shown.header.height = height;
         shown.hash = shown.header.hash(&self.byzantine.network);
-        (shown.certificate.height, shown.certificate.block) = (height, shown.hash);
+        shown.certificate.height = height;
+        shown.certificate.block = shown.hash;
         shown
     }
 

@@ -60,8 +60,9 @@ impl ByzantineNode {
             .map(|route| Some(Line::open(route, &hand_on).expect("a session")))
             .collect();
         let names: Vec<_> = genesis.nodes.iter().map(|node| node.identity()).collect();
-        let (network, validators, me) =
-            (genesis.id(), genesis.registry().orderers(), names[BYZANTINE].clone());
+        let network = genesis.id();
+        let validators = genesis.registry().orderers();
+        let me = names[BYZANTINE].clone();
         Self { network, validators, me, names, routes, lines, hand_on, heard }
     }
 
@@ -200,8 +201,9 @@ impl ByzantineNode {
     /// votes in a round that is never reached. Returns its next turn, unless that may have begun
     /// before all nodes heard this.
     fn attend(&self, head: Height) -> Option<Height> {
-        let (network, height, rules) =
-            (self.network, Height::new(head.get() + 1_000), RulesVersion::FIRST);
+        let network = self.network;
+        let height = Height::new(head.get() + 1_000);
+        let rules = RulesVersion::FIRST;
         self.sync_to_all(&SyncContent::Alive(Alive {
             network,
             height,

@@ -178,8 +178,8 @@ fn lies(turn: &Turn, pen: &mut Pen, admin: &mut Pen, committed: &TransactionByte
         Report::Logged("its round is 4"),
         sound(),
         &|o| {
-            (o.block.header.round, o.block.header.created) =
-                (Round::new(4), turn.head.block.header.created);
+            o.block.header.round = Round::new(4);
+            o.block.header.created = turn.head.block.header.created;
         },
     );
     tell("a transaction twice", refused("invalid-block"), sound(), &|o| {
@@ -206,8 +206,8 @@ fn lies(turn: &Turn, pen: &mut Pen, admin: &mut Pen, committed: &TransactionByte
     let body = Body { author: nobody, ..pen.body() };
     let unknown = pen.sign(&body);
     with("an unknown author", "gossip-unknown-author", unknown);
-    let (begun, over) =
-        (turn.header.created.minus_millis(1_000), turn.header.created.minus_millis(1));
+    let begun = turn.header.created.minus_millis(1_000);
+    let over = turn.header.created.minus_millis(1);
     let body = Body { created: begun, expires: over, ..pen.body() };
     let expired = pen.sign(&body);
     with("an expired transaction", "gossip-expired-transaction", expired);
@@ -279,7 +279,8 @@ fn changes_that_fail(cluster: &Cluster, byzantine: &ByzantineNode, admin: &mut P
 }
 
 fn propose(byzantine: &ByzantineNode, to: usize, offer: &Offer) {
-    let (height, round) = (turn_of(offer), Round::ZERO);
+    let height = turn_of(offer);
+    let round = Round::ZERO;
     let block = offer.block.header.hash(&byzantine.network);
     let proposal =
         byzantine.route(to).proposal(Proposal { height, round, polka_round: None, block });
@@ -331,7 +332,8 @@ fn decided(byzantine: &ByzantineNode, offers: &[Offer]) -> CertifiedHeader {
 /// Returns when the block was created that was committed instead.
 fn not_committed(byzantine: &ByzantineNode, what: &str, offers: &[Offer]) -> Timestamp {
     let decided = decided(byzantine, offers);
-    let (header, certificate) = (&decided.header, &decided.certificate);
+    let header = &decided.header;
+    let certificate = &decided.certificate;
     assert!(
         header.proposer != byzantine.me && certificate.round > Round::ZERO,
         "{what} was committed: {header:?}"
@@ -394,14 +396,16 @@ fn proposes_two(cluster: &Cluster, counts: &Counts, byzantine: &ByzantineNode, p
 #[ignore = "full"]
 fn block_of_another_round_waits_for_its_polka() {
     let (mut cluster, _load) = honest_three();
-    let (byzantine, [node, second, third]) = (ByzantineNode::among(&cluster), HONEST);
+    let byzantine = ByzantineNode::among(&cluster);
+    let [node, second, third] = HONEST;
     let mut pen = Pen { author: Author::of(&cluster, "trader"), nonce: 1 << 48 };
     let mut offer = Offer::of(&byzantine.turn(), vec![pen.transaction()]);
     // Alone, the node stays in this round.
     [second, third].into_iter().for_each(|other| cluster.kill_node(other));
     offer.block.header.round = Round::new(4);
-    let (height, round, block) =
-        (turn_of(&offer), Round::ZERO, offer.block.header.hash(&byzantine.network));
+    let height = turn_of(&offer);
+    let round = Round::ZERO;
+    let block = offer.block.header.hash(&byzantine.network);
     // A node fetches the transactions only if it accepts the header.
     let is_fetch = |heard: Delivery| {
         matches!(

@@ -78,7 +78,8 @@ fn made_up(
 /// Makes the header's hash and certificate fit, but not the signatures.
 fn named(byzantine: &ByzantineNode, mut shown: CertifiedHeader) -> CertifiedHeader {
     shown.hash = shown.header.hash(&byzantine.network);
-    (shown.certificate.height, shown.certificate.block) = (shown.header.height, shown.hash);
+    shown.certificate.height = shown.header.height;
+    shown.certificate.block = shown.hash;
     shown
 }
 

@@ -56,8 +56,11 @@ fn forged(
     genuine: &[SignedVote; 2],
 ) -> Vec<(&'static str, ConsensusMessage)> {
     let [one, two] = genuine;
-    let (vote, route) = (&one.vote, byzantine.route(HONEST[0]));
-    let (height, round, block) = (vote.height, vote.round, vote.block.expect("it is for a block"));
+    let vote = &one.vote;
+    let route = byzantine.route(HONEST[0]);
+    let height = vote.height;
+    let round = vote.round;
+    let block = vote.block.expect("it is for a block");
     let mine = route.vote(vote.clone());
     let third = HONEST
         .map(|node| byzantine.name(node))

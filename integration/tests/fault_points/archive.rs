@@ -32,7 +32,8 @@ fn fault_while_archiving_loses_nothing() {
     copy(&archive, &before);
     let height = fill_a_segment(&cluster);
     assert!(run(disk.program(None)).status.success());
-    let (changes, whole) = (disk.changes(), segments(&archive));
+    let changes = disk.changes();
+    let whole = segments(&archive);
     assert!(
         changes.iter().any(|change| change.call == "unlink"),
         "recent blocks go into a segment: {changes:?}"

@@ -55,7 +55,8 @@ fn points(changes: &[Change], everyday: usize) -> Vec<(usize, Fault)> {
             .filter(move |fault| fault.suits(change))
             .map(move |fault| (at, fault))
     });
-    let (mut points, mut random) = (Vec::from_iter(all), Random::seeded());
+    let mut points = Vec::from_iter(all);
+    let mut random = Random::seeded();
     while points.len() > most(everyday) {
         points.swap_remove(random.below(points.len()));
     }
@@ -191,8 +192,10 @@ impl Tally {
     }
 
     fn tell(&self, what: &str, course: &Course) {
-        let (lives, changes) = (self.0.values().sum::<usize>(), course.changes.len());
-        let (start, stop) = (course.ready, changes - course.stopping);
+        let lives = self.0.values().sum::<usize>();
+        let changes = course.changes.len();
+        let start = course.ready;
+        let stop = changes - course.stopping;
         println!(
             "{what}: {lives} lives with a fault; one without changes files {changes} times, \
              {start} of them"

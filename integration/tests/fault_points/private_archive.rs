@@ -85,7 +85,8 @@ fn fault_while_archiving_private_records_loses_none() {
 #[ignore = "full"]
 fn fault_while_restoring_private_records_loses_none() {
     let mut cluster = start_holder();
-    let (here, node) = (cluster.directory.path().to_owned(), cluster.node(0));
+    let here = cluster.directory.path().to_owned();
+    let node = cluster.node(0);
     let disk = match Disk::under(&node.join("data")) {
         Ok(disk) => disk,
         Err(why) => return not_run("faults while restoring private records", &why),
@@ -131,7 +132,8 @@ fn fault_while_restoring_private_records_loses_none() {
 #[ignore = "full"]
 fn fault_while_changing_the_wrapping_key_loses_no_record() {
     let mut cluster = start_holder();
-    let (here, data) = (cluster.directory.path().to_owned(), cluster.node(0).join("data"));
+    let here = cluster.directory.path().to_owned();
+    let data = cluster.node(0).join("data");
     let disk = match Disk::under(&data) {
         Ok(disk) => disk,
         Err(why) => return not_run("faults while changing the wrapping key", &why),
@@ -157,7 +159,8 @@ fn fault_while_changing_the_wrapping_key_loses_no_record() {
             .output()
             .unwrap()
     };
-    let (output, changes) = (wrap(disk.program(None)), disk.changes());
+    let output = wrap(disk.program(None));
+    let changes = disk.changes();
     let last = changes
         .iter()
         .rposition(|change| change.path.contains(".replaced"))

@@ -57,7 +57,8 @@ fn of_pruning(changes: &[Change]) -> Option<std::ops::RangeInclusive<usize>> {
 #[ignore = "full"]
 fn single_node_answers_the_same_after_any_disk_fault_while_it_prunes() {
     let mut cluster = Cluster::init(1, Mode::Bft);
-    let (data, saved) = (cluster.node(0).join("data"), cluster.directory.path().join("saved"));
+    let data = cluster.node(0).join("data");
+    let saved = cluster.directory.path().join("saved");
     let disk = match Disk::under(&data) {
         Ok(disk) => disk,
         Err(why) => return not_run("faults while a node prunes", &why),
@@ -99,8 +100,9 @@ fn single_node_answers_the_same_after_any_disk_fault_while_it_prunes() {
     let points = of_pruning(&changes).expect("it has pruned").flat_map(faults);
     let points =
         points.filter(|(at, fault)| fault.suits(&changes[*at])).map(|(at, fault)| (at + 1, fault));
-    let (mut points, mut random, mut tally) =
-        (Vec::from_iter(points), Random::seeded(), Tally::default());
+    let mut points = Vec::from_iter(points);
+    let mut random = Random::seeded();
+    let mut tally = Tally::default();
     // The first is a kill at the pruner's write.
     while points.len() > most(POINTS) {
         points.swap_remove(1 + random.below(points.len() - 1));

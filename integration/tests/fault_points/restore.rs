@@ -18,8 +18,10 @@ const POINTS: usize = 8;
 #[ignore = "full"]
 fn restore_can_be_repeated_after_any_disk_fault() {
     let mut cluster = Cluster::start(1, Mode::Bft);
-    let (node, copy) = (cluster.node(0), cluster.directory.path().join("copy"));
-    let (data, ledger) = (node.join("data"), node.join("data/ledger"));
+    let node = cluster.node(0);
+    let copy = cluster.directory.path().join("copy");
+    let data = node.join("data");
+    let ledger = node.join("data/ledger");
     let disk = match Disk::under(&data) {
         Ok(disk) => disk,
         Err(why) => return not_run("faults while a ledger is restored", &why),

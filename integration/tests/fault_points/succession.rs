@@ -26,7 +26,8 @@ const POINTS_OF_START: usize = 1;
 fn recovery_loses_nothing_after_any_disk_fault() {
     // With these rules, it also leaves a copy for earlier releases.
     let mut cluster = Cluster::init_with(1, Mode::Bft, &["--rules", "2"]);
-    let (node, genesis) = (cluster.node(0), cluster.network().join("genesis.yaml"));
+    let node = cluster.node(0);
+    let genesis = cluster.network().join("genesis.yaml");
     let [next, halted, handed_over] =
         ["next.yaml", "halted", "handed-over"].map(|name| cluster.directory.path().join(name));
     let data = node.join("data");
@@ -91,7 +92,8 @@ fn recovery_loses_nothing_after_any_disk_fault() {
 
     copy(&handed_over, &data);
     start(&mut cluster, 0, &disk, None);
-    let (changes, mut tally) = (disk.changes(), Tally::default());
+    let changes = disk.changes();
+    let mut tally = Tally::default();
     assert_eq!(cluster.stop_node(0), 0);
     for point in points(&changes, POINTS_OF_START) {
         let log = cluster.log(0).len();

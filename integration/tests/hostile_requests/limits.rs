@@ -179,7 +179,8 @@ struct Site {
 
 impl Site {
     fn start() -> Self {
-        let (mut cluster, sign_in) = (Cluster::init(2, Mode::Bft), free_base_port(1));
+        let mut cluster = Cluster::init(2, Mode::Bft);
+        let sign_in = free_base_port(1);
         cluster.configure(0, &format!("sign_in: {{address: '127.0.0.1:{sign_in}'}}\n"));
         cluster.start_all();
         let spinner =
@@ -223,7 +224,8 @@ impl Site {
 
     /// Sends ten times the limit, with its length told, and in a chunk.
     fn too_large(&self, paths: &[&str], limit: usize) {
-        let (size, kind) = (10 * limit, "Content-Type: application/json\r\n");
+        let size = 10 * limit;
+        let kind = "Content-Type: application/json\r\n";
         for path in paths {
             let told = head("POST", path, &format!("{kind}Content-Length: {size}\r\n"));
             assert_eq!(self.sending(told).status(), Some(413), "{path}");
@@ -296,7 +298,8 @@ fn refused(cluster: &Cluster) -> usize {
 /// Submits bodies that never come. The node takes the caller's share of them, and refuses all
 /// others.
 fn takes_a_share(cluster: &Cluster, share: usize, query: &str) {
-    let (before, admin) = (refused(cluster), Credentials::of(&cluster.user("admin")));
+    let before = refused(cluster);
+    let admin = Credentials::of(&cluster.user("admin"));
     let request = announcing(1).replace(SUBMIT, &format!("{SUBMIT}{query}"));
     let send = |_| sending(cluster.api_port(0), &admin, &request);
     let _under_way: Vec<Wire> = (0..=share).map(send).collect();
@@ -541,8 +544,8 @@ fn limits_hold_at_ten_times_their_size() {
 
 /// The answer of the admin's node to each of these bodies, one after the other.
 fn post_each(site: &Site, path: &str, bodies: impl Iterator<Item = String>) -> Vec<(u16, String)> {
-    let (mut client, head) =
-        (Client::new(&site.cluster, 0, "admin"), format!("POST {path} HTTP/1.1\r\n"));
+    let mut client = Client::new(&site.cluster, 0, "admin");
+    let head = format!("POST {path} HTTP/1.1\r\n");
     bodies
         .map(|body| client.request(&head, body.as_bytes(), PATIENCE).expect("an answer"))
         .collect()

@@ -242,12 +242,16 @@ impl Attack {
         };
         let mut is_taken =
             wire.send(at_once) && trickle.iter().all(|byte| trickled(byte, &mut wire));
-        let (began, mut sent, mut number) = (Instant::now(), 0, 0);
+        let began = Instant::now();
+        let mut sent = 0;
+        let mut number = 0;
         while let Some(flood) =
             self.flood.filter(|_| is_taken && sent < FLOOD_BYTES && began.elapsed() < FLOOD_TIME)
         {
             let more = flood(number);
-            (is_taken, sent, number) = (wire.send(&more), sent + more.len(), number + 1);
+            is_taken = wire.send(&more);
+            sent = sent + more.len();
+            number = number + 1;
         }
         // A node need not look at what comes on a connection that is closed already.
         let _whatever = wire.within(Duration::from_millis(50)).status();
@@ -257,7 +261,8 @@ impl Attack {
 #[test]
 #[ignore = "full"]
 fn no_port_speaks_http2() {
-    let (mut cluster, sign_in) = (Cluster::init(1, Mode::Bft), free_base_port(1));
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let sign_in = free_base_port(1);
     cluster.configure(0, &format!("sign_in: {{address: '127.0.0.1:{sign_in}'}}\n"));
     cluster.start_all();
     for port in [cluster.health_port(0), sign_in] {
@@ -276,11 +281,13 @@ fn nothing_that_is_sent_to_a_port_harms_the_node() {
     cluster.kill_node(IMPERSONATED);
     let load =
         Load::start(&cluster, Plan { through: &[1, 2, VICTIM], per_second: 10, ..Plan::default() });
-    let (mut random, cap) = (Random::seeded(), cluster.peak_memory(VICTIM) + GROWTH);
+    let mut random = Random::seeded();
+    let cap = cluster.peak_memory(VICTIM) + GROWTH;
     let mut attacks = floods();
     attacks.extend((0..knob("TEST_ATTACKS", 25)).map(|_| chosen(&mut random)));
     for (number, attack) in attacks.iter().enumerate() {
-        let (slowly, victim) = (random.below(4) == 0, &cluster);
+        let slowly = random.below(4) == 0;
+        let victim = &cluster;
         thread::scope(|scope| {
             ENTRANCES
                 .map(|entrance| drop(scope.spawn(move || attack.send(victim, entrance, slowly))))

@@ -70,7 +70,8 @@ impl Wire {
 
     /// Reads the head of an answer of HTTP/1.1. `None` if something else comes, or nothing.
     pub fn status(&mut self) -> Option<u16> {
-        let (mut head, mut byte) = (Vec::new(), [0]);
+        let mut head = Vec::new();
+        let mut byte = [0];
         while !head.ends_with(b"\r\n\r\n") {
             self.stream.read_exact(&mut byte).ok()?;
             head.push(byte[0]);

@@ -75,7 +75,8 @@ fn offline(cluster: &Cluster, line: &str) -> String {
 
 /// Writes a request to the organisation of a node, which issues the admin's certificate.
 fn ask_host(cluster: &Cluster, name: &str, dir: &str, node: usize, flags: &str) {
-    let (host, url) = (format!("Org0{}", node + 1), cluster.api(node));
+    let host = format!("Org0{}", node + 1);
+    let url = cluster.api(node);
     offline(
         cluster,
         &format!(
@@ -215,7 +216,8 @@ fn hosted_member_moves_to_another_host_and_to_its_own_node() {
     );
     let mut start = program(&[]);
     start.args(["start", "own/node0"]).current_dir(&cluster.directory);
-    let (_node, own) = (Foreground::start(start), "../../own/users/admin-Farm");
+    let _node = Foreground::start(start);
+    let own = "../../own/users/admin-Farm";
     has_its_records(cluster, own);
     eventually(cluster, own, "record list invoice", "AFTERWARDS");
     submit(

@@ -32,7 +32,8 @@ type Fields = BTreeMap<String, Field>;
 /// What the API of `now` lacks that the API of `then` had.
 pub fn missing(then: &str, now: &str) -> Vec<String> {
     let [then, now] = [then, now].map(|text| serde_json::from_str::<Value>(text).expect("JSON"));
-    let (mut missing, after) = (Vec::new(), operations(&now));
+    let mut missing = Vec::new();
+    let after = operations(&now);
     for (operation, then) in operations(&then) {
         match after.get(&operation) {
             Some(now) => then.missing_in(now, &operation, &mut missing),

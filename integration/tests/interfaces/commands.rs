@@ -228,7 +228,8 @@ fn listed(entry: &str, begin: &str) -> Option<String> {
 /// A usage line without its optional parts, and without choices such as
 /// `<--key <FILE>|--new <DIR>>`.
 fn always_given(usage: &str) -> String {
-    let (mut rest, mut always) = (usage, String::new());
+    let mut rest = usage;
+    let mut always = String::new();
     while let Some(at) = rest.find(['[', '<']) {
         let (before, part) = rest.split_at(at);
         always.push_str(before);

@@ -51,7 +51,8 @@ fn record(file: &str, text: &str) {
 
 #[test]
 fn interfaces_take_the_settings_of_the_page() {
-    let (page, folder) = (manual("operate/settings.md"), tempfile::tempdir().expect("a directory"));
+    let page = manual("operate/settings.md");
+    let folder = tempfile::tempdir().expect("a directory");
     let blocks = |language| {
         page.split("```").filter_map(|block| block.strip_prefix(language)).collect::<Vec<_>>()
     };
@@ -95,8 +96,8 @@ fn interfaces_have_all_of_the_api_of_each_release() {
 #[test]
 #[ignore = "tools: needs Python and Node.js"]
 fn interfaces_have_all_of_the_clients_of_each_release() {
-    let (scripts, clients) =
-        (root().join("integration/tests/interfaces"), root().join("node/clients"));
+    let scripts = root().join("integration/tests/interfaces");
+    let clients = root().join("node/clients");
     let in_python = run(Command::new(python())
         .arg(scripts.join("python.py"))
         .env("PYTHONPATH", clients.join("python/src")));
@@ -151,7 +152,8 @@ fn interfaces_take_the_settings_of_each_release() {
 #[test]
 fn interfaces_have_all_metrics_of_each_release() {
     let cluster = Cluster::start(1, Mode::Bft);
-    let (shown, page) = (cluster.metrics(0), manual("reference/metrics.md"));
+    let shown = cluster.metrics(0);
+    let page = manual("reference/metrics.md");
     for release in releases() {
         for line in read(&release, "metrics").lines() {
             let (name, kind) = line.split_once(' ').expect("a name and a type");

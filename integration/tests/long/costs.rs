@@ -139,13 +139,13 @@ fn start() -> Cluster {
 
 /// The median time of another member's commits, for some seconds and until `may_end`.
 fn latency(cluster: &Cluster, may_end: impl Fn() -> bool) -> Duration {
-    let (author, mut client) =
-        (Author::of(cluster, "admin-Org02"), Client::new(cluster, 1, "admin-Org02").patient());
-    let (end, mut times) =
-        (Instant::now() + Duration::from_secs(knob("TEST_COST_SECONDS", 10)), Vec::new());
+    let author = Author::of(cluster, "admin-Org02");
+    let mut client = Client::new(cluster, 1, "admin-Org02").patient();
+    let end = Instant::now() + Duration::from_secs(knob("TEST_COST_SECONDS", 10));
+    let mut times = Vec::new();
     while Instant::now() < end || !may_end() {
-        let (transaction, began) =
-            (author.sign(&author.body(nonce(), &json!({"price": 1}))), Instant::now());
+        let transaction = author.sign(&author.body(nonce(), &json!({"price": 1})));
+        let began = Instant::now();
         let (status, answer) = client.submit(&transaction, PATIENCE / 2).expect("an answer");
         assert_eq!(status, 200, "{answer}");
         let took = began.elapsed();
@@ -164,11 +164,12 @@ fn flood(
     (name, user, path, expected, operation): Input,
     awaited: u16,
 ) -> Duration {
-    let (is_over, began) = (AtomicBool::new(false), Instant::now());
+    let is_over = AtomicBool::new(false);
+    let began = Instant::now();
     let answers = BTreeMap::from([expected, 429].map(|status| (status, AtomicU64::new(0))));
     let send = || {
-        let (author, mut client) =
-            (Author::of(cluster, user), Client::new(cluster, 0, user).patient());
+        let author = Author::of(cluster, user);
+        let mut client = Client::new(cluster, 0, user).patient();
         let next = |nonce| match path {
             PREPARE => ("application/json", operation(nonce).to_string().into_bytes()),
             _ => (CBOR, author.sign(&author.body_of(nonce, &operation(nonce)))),

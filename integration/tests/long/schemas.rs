@@ -45,13 +45,18 @@ fn agreeing(draft: &str, declared: &str) -> usize {
         path.is_file() && !path.ends_with("refRemote.json") && !path.ends_with("dynamicRef.json")
     };
     let formats = FORMATS.map(|name| tests.join(format!("optional/format/{name}.json")));
-    let (mut all, mut basic, mut taken, mut verdicts, mut contradicted) = (0, 0, 0, 0, 0);
+    let mut all = 0;
+    let mut basic = 0;
+    let mut taken = 0;
+    let mut verdicts = 0;
+    let mut contradicted = 0;
     for path in entries(&tests).into_iter().chain(formats).filter(is_counted) {
         for mut group in read(&path).as_array().expect("groups").clone() {
             if let Some(schema) = group["schema"].as_object_mut() {
                 schema.entry("$schema").or_insert(declared.into());
             }
-            let (content, what) = (Content::from_json(&group["schema"]), &group["description"]);
+            let content = Content::from_json(&group["schema"]);
+            let what = &group["description"];
             all += 1;
             basic += usize::from(Schema::compile_by(&content, RulesVersion::SECOND).is_ok());
             let Ok(schema) =
@@ -95,7 +100,8 @@ fn verdicts_are_those_of_the_official_suite() {
 
 #[test]
 fn epcis_schema_is_set_as_published_and_its_examples_commit() {
-    let (epcis, cluster) = (directory("TEST_EPCIS"), Cluster::start(4, Mode::Bft));
+    let epcis = directory("TEST_EPCIS");
+    let cluster = Cluster::start(4, Mode::Bft);
     let schema = epcis.join("EPCIS-JSON-Schema.json");
     let set = ["record-type", "set", "epcis", "--schema", schema.to_str().expect("a path")];
     agree(&cluster, 0, &set, "admin", &["admin-Org02", "admin-Org03"]);

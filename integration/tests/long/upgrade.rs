@@ -43,7 +43,9 @@ fn use_private_records(cluster: &Cluster, number: usize) {
     let path = |name: &str| {
         cluster.directory.path().join(format!("{number}-{name}")).display().to_string()
     };
-    let (record, note, saved) = (path("record.json"), path("note.txt"), path("saved"));
+    let record = path("record.json");
+    let note = path("note.txt");
+    let saved = path("saved");
     fs::write(&record, format!(r#"{{"step": {number}}}"#)).expect("written");
     fs::write(&note, &note).expect("written");
     let said = done(
@@ -92,9 +94,10 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
                 cluster.get(node, "/v1/status")["rules"]["version"] == latest
             };
             let brings_rules = !has_latest(&cluster, 0);
-            let (began, load) =
-                (now().millis(), Load::start(&cluster, Plan { per_second: 60, ..Plan::default() }));
-            let (mut replaced, mut last) = (0, 0);
+            let began = now().millis();
+            let load = Load::start(&cluster, Plan { per_second: 60, ..Plan::default() });
+            let mut replaced = 0;
+            let mut last = 0;
             for program in [binary(), earlier.clone(), binary()] {
                 for node in 0..NODES {
                     assert_eq!(cluster.stop_node(node), 0, "node {node} ends cleanly");

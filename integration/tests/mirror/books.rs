@@ -88,7 +88,8 @@ pub fn create(record_type: &str, content: Value) -> Value {
 /// Changes a field of what [`create`] made. Without one, it cancels the record.
 pub fn amend(created: &Value, change: Option<(&str, &str)>) -> Value {
     let mut edit = created.clone();
-    (edit["replaces"], edit["before"]) = (1.into(), created["content"].clone());
+    edit["replaces"] = 1.into();
+    edit["before"] = created["content"].clone();
     edit["consent"]["before"] = created["consent"]["after"].clone();
     match change {
         Some((field, value)) => edit["content"][field] = value.into(),
@@ -183,7 +184,8 @@ fn mirror_has_private_balances_only_where_it_has_all_movements() {
             "{user}: {said}"
         );
     };
-    let (own, all) = ("Org02,0.1\nOrg02/vault,0.2", "Org01,9.7\nOrg02,0.1\nOrg02/vault,0.2");
+    let own = "Org02,0.1\nOrg02/vault,0.2";
+    let all = "Org01,9.7\nOrg02,0.1\nOrg02/vault,0.2";
     sql("trader", &["--private"], balances, all);
     sql("admin-Org02", &["--private"], balances, own);
     sql("trader", &[], "select count(*) from ledger_postings", "0");

@@ -70,7 +70,8 @@ fn mirror_has_revisions_links_members_and_events_across_a_recovery() {
         "ok|register\nfailed|register",
     );
 
-    let (last, before) = (site.cluster.wait_agreed(), site.cluster.genesis().id());
+    let last = site.cluster.wait_agreed();
+    let before = site.cluster.genesis().id();
     assert_eq!(site.cluster.stop_node(0), 0);
     make_recovery(&site.cluster);
     expect(

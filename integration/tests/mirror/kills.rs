@@ -10,7 +10,8 @@ use super::{POSTGRES, SQLITE, Site};
 #[test]
 #[ignore = "full"]
 fn every_row_is_there_once_after_mirror_and_database_were_killed() {
-    let (kills, mut random) = (figures::knob("TEST_MIRROR_KILLS", 3), Random::seeded());
+    let kills = figures::knob("TEST_MIRROR_KILLS", 3);
+    let mut random = Random::seeded();
     let mut site = Site::start(json!({}));
     site.mirror_both();
     let load = Load::start(&site.cluster, Plan { per_second: 60, ..Plan::default() });

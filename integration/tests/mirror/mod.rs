@@ -47,7 +47,8 @@ impl Site {
 
     /// The program as a user, in the directory of the test.
     fn command(&self, user: &str, words: &[&str]) -> Command {
-        let (mut command, here) = (program(&[]), self.cluster.directory.path());
+        let mut command = program(&[]);
+        let here = self.cluster.directory.path();
         command.args(words).arg("--as").arg(self.cluster.user(user)).current_dir(here);
         command.envs(self.server.variables()).env("HOME", here).env_remove("XDG_CACHE_HOME");
         command

@@ -53,11 +53,10 @@ fn odd_values_and_names_stop_no_mirror() {
         ]),
     );
     // The fields get their types only now, so the records need not fit them.
-    let (number, string) = (json!({"type": "number"}), json!({"type": "string"}));
-    let (date, time) = (
-        json!({"type": "string", "format": "date"}),
-        json!({"type": "string", "format": "date-time"}),
-    );
+    let number = json!({"type": "number"});
+    let string = json!({"type": "string"});
+    let date = json!({"type": "string", "format": "date"});
+    let time = json!({"type": "string", "format": "date-time"});
     let fields = json!({
         "n": number,
         "day": date,

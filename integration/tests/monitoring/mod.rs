@@ -36,8 +36,8 @@ fn text(value: &Value) -> &str {
 #[ignore = "full"]
 fn monitoring_alerts_fire_when_they_should_and_say_what_to_do() {
     run(Command::new("promtool").args(["test", "rules"]).arg(root().join(CASES)));
-    let (file, cases): (Value, _) =
-        (yaml_serde::from_str(&read(RULES)).expect("YAML"), read(CASES));
+    let file: Value = yaml_serde::from_str(&read(RULES)).expect("YAML");
+    let cases = read(CASES);
     for alert in
         nested(&file["groups"], "rules").into_iter().filter(|rule| rule["record"].is_null())
     {

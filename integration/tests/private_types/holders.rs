@@ -111,8 +111,8 @@ fn public_and_private_edits_apply_together_or_not_at_all() {
     market.commit(SELLER, "record apply edits.json", &["1 record private to Org01, Org02"]);
     market.fails(SELLER, "send late.json", 1, &["it has revision 2"]);
 
-    let (invoices, (_, lot)) =
-        (market.lists(BUYER, "A:open"), market.get(BANK, "/v1/records/lot/L"));
+    let invoices = market.lists(BUYER, "A:open");
+    let (_, lot) = market.get(BANK, "/v1/records/lot/L");
     assert_eq!(
         (&lot["content"]["note"], &lot["transaction"]),
         (&json!("sold"), &invoices[0]["transaction"])

@@ -78,8 +78,9 @@ impl Model {
                 .map(|(key, buyer, note)| format!("{key},{},{note}", NAMES[*buyer]))
                 .join(" "),
         );
-        let (mut command, height, victim) =
-            (program(&[]), market.0.height(SELLER), self.random.below(4));
+        let mut command = program(&[]);
+        let height = market.0.height(SELLER);
+        let victim = self.random.below(4);
         command
             .args(LOAD.split(' '))
             .arg("--as")
@@ -100,9 +101,11 @@ impl Model {
     }
 
     fn change_a_party(&mut self, at: usize) {
-        let (note, field, invoice) = (self.mark(), self.random.below(2), &mut self.invoices[at]);
-        let (mut parties, party) =
-            (invoice.parties, (invoice.parties[field] + 1 + self.random.below(2)) % 3);
+        let note = self.mark();
+        let field = self.random.below(2);
+        let invoice = &mut self.invoices[at];
+        let mut parties = invoice.parties;
+        let party = (invoice.parties[field] + 1 + self.random.below(2)) % 3;
         parties[field] = party;
         let line = format!(
             "record set invoice {} {}={} note={note}",
@@ -215,7 +218,8 @@ impl Model {
         let settings =
             "ca: network/ca.crt, events: [{event: record, private: true}, {event: private}]";
         configure(&self.market.0, &[(&format!("erp{who}"), receiver.port, settings)]);
-        let (_sender, mut text) = (deliver(&self.market.0, USERS[who], &[]), String::new());
+        let _sender = deliver(&self.market.0, USERS[who], &[]);
+        let mut text = String::new();
         while !text.contains(last) {
             text += &receiver.next().to_string();
         }
@@ -247,7 +251,8 @@ fn compare_marks(purge: fn(&mut Model, usize)) {
         let kept = model.choose();
         (0..4).for_each(|_| model.change_a_party(kept));
     }
-    let (market, public) = (&model.market, "PUBLIC-CONTROL");
+    let market = &model.market;
+    let public = "PUBLIC-CONTROL";
     market.write("lot.json", json!({"number": public}));
     market.commit(SELLER, "submit lot.json --type lot", &["1 new"]);
 

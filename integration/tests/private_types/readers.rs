@@ -29,7 +29,8 @@ fn reader_that_is_down_blocks_nothing_and_proves_that_it_caught_up() {
 fn added_reader_gets_nothing_until_all_holders_accept() {
     let market = Market::start();
     let mut file = rules(&["Org03", "Org04"]);
-    (file["schema"], file["indexes"]) = (schema(), json!(["note"]));
+    file["schema"] = schema();
+    file["indexes"] = json!(["note"]);
     market.write("invoice.yaml", file);
     market.agree("record-type set invoice --from invoice.yaml", &[BANK, READER]);
     for (row, holder) in [("A,Org02,open", SELLER), ("B,Org02,open", BUYER)] {

@@ -8,7 +8,8 @@ use minidlt_integration::Random;
 pub fn edit(random: &mut Random, original: &str) -> (String, Vec<u8>) {
     loop {
         let mut lines: Vec<String> = original.lines().map(str::to_owned).collect();
-        let (one, other) = (random.below(lines.len()), random.below(lines.len()));
+        let one = random.below(lines.len());
+        let other = random.below(lines.len());
         let (what, bytes) = match random.below(6) {
             0 => flip(random, original),
             1 => digit(random, original),

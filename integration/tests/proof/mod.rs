@@ -46,7 +46,8 @@ fn committed_trades() -> (Cluster, PathBuf) {
 /// panic.
 fn said(output: &Output, what: &str) -> (String, String) {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    let (out, errors) = (text(&output.stdout), text(&output.stderr));
+    let out = text(&output.stdout);
+    let errors = text(&output.stderr);
     let code = output.status.code();
     assert!(matches!(code, Some(0 | 1)), "{what}: exit code {code:?}: {errors}");
     assert!(!errors.contains("panicked"), "{what}: {errors}");
@@ -196,8 +197,8 @@ fn assert_edits_prove_nothing(
 ) {
     let value: Value = serde_json::from_str(original).expect("JSON");
     let edited = cluster.directory.path().join("edited.json");
-    let (verify, genesis_file) =
-        (verifier(cluster.genesis()), cluster.network().join("genesis.yaml"));
+    let verify = verifier(cluster.genesis());
+    let genesis_file = cluster.network().join("genesis.yaml");
     let by_the_program = |bytes: &[u8], what: &str| {
         fs::write(&edited, bytes).expect("written");
         let mut command = program(&[]);

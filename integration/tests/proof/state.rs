@@ -48,7 +48,8 @@ fn state_proofs_cover_present_and_absent_keys_and_detect_edits() {
     let names =
         |(list, kind, there, absent)| [(list, kind, there, true), (list, kind, absent, false)];
     for (at, (list, kind, name, is_there)) in KINDS.into_iter().flat_map(names).enumerate() {
-        let (node, key) = (at % cluster.size(), format!("{kind}/{name}"));
+        let node = at % cluster.size();
+        let key = format!("{kind}/{name}");
         let file = cluster.directory.path().join("proof.json");
         run(&mut fetching(&cluster, node, &key, &file));
         let text = fs::read_to_string(&file).expect("a state proof");

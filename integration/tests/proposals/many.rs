@@ -193,7 +193,8 @@ fn handover_is_proposed_with_a_document_for_all() {
             0,
             "",
         );
-        let (id, receiver) = (ids(&said)[0], RECEIVERS[0]);
+        let id = ids(&said)[0];
+        let receiver = RECEIVERS[0];
         let show = format!("proposals show {id} --save {of}");
         until("the file is at the receiver's node", || {
             minidlt(&cluster, receiver, &words(&show)).0 == 0

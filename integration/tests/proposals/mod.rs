@@ -100,10 +100,8 @@ fn signature_with_another_key_than_that_on_the_ledger_is_refused() {
     let cluster = Cluster::start(4, Mode::Bft);
     let id = propose(&cluster, "one");
     until_there(&cluster, &[1], &[&id]);
-    let (own, other) = (
-        cluster.user("admin-Org02").join("user.key"),
-        cluster.user("admin-Org03").join("user.key"),
-    );
+    let own = cluster.user("admin-Org02").join("user.key");
+    let other = cluster.user("admin-Org03").join("user.key");
     fs::copy(other, own).expect("replaced");
     let (code, said) = minidlt(&cluster, "admin-Org02", &["proposals", "sign", &id]);
     assert_eq!(code, 1, "{said}");
@@ -154,7 +152,8 @@ fn proposals_under_earlier_rules_wait_a_day_and_refuse_what_came_later() {
 #[ignore = "full"]
 fn withdrawn_proposal_comes_back_from_no_node() {
     let mut cluster = Cluster::start(4, Mode::Bft);
-    let (first, second) = (propose(&cluster, "one"), propose(&cluster, "two"));
+    let first = propose(&cluster, "one");
+    let second = propose(&cluster, "two");
     until_there(&cluster, &[0, 1, 2, 3], &[&first, &second]);
     let said = refused(&cluster, "admin-Org02", &["proposals", "withdraw", &first]);
     assert!(said.contains("only admin@Org01 and admins of Org01 can withdraw it"), "{said}");
@@ -211,8 +210,8 @@ fn copies_of_withdrawn_signatures_are_useless(cluster: &Cluster, waiting: &str) 
     }
 
     // An endorser's withdrawal leaves the proposal to the others.
-    let (sign, withdraw) =
-        (format!("proposals sign {waiting}"), format!("proposals withdraw {waiting}"));
+    let sign = format!("proposals sign {waiting}");
+    let withdraw = format!("proposals withdraw {waiting}");
     run("admin-Org02", &sign);
     assert!(
         run("admin-Org02", &withdraw).contains("no longer has the signature of admin-Org02@Org02")

@@ -107,8 +107,8 @@ impl Offices {
     }
 
     fn has_id(&self, node: usize, id: &str) -> bool {
-        let (directory, bytes) =
-            (self.cluster.node(node), *id.parse::<Hash>().expect("an id").as_bytes());
+        let directory = self.cluster.node(node);
+        let bytes = *id.parse::<Hash>().expect("an id").as_bytes();
         is_somewhere(&directory, id.as_bytes()) || is_somewhere(&directory, &bytes)
     }
 

@@ -31,11 +31,12 @@ const RECENT: usize = 40;
 #[test]
 #[ignore = "full"]
 fn no_amount_is_spent_twice_while_nodes_are_killed() {
-    let (target, mut random) = (figures::knob("TEST_RACE_MOVES", 3_000) as usize, Random::seeded());
+    let target = figures::knob("TEST_RACE_MOVES", 3_000) as usize;
+    let mut random = Random::seeded();
     let book = json!({"decimals": 2, "issue": {"organisation": "Org01", "role": "submitter"}});
     let mut cluster = network(&json!({"payment": rules()}), json!({"cash": book}));
-    let (mut model, mut racers) =
-        (Model::default(), [0, 1, 2, 3].map(|number| Racer::new(&cluster, number)));
+    let mut model = Model::default();
+    let mut racers = [0, 1, 2, 3].map(|number| Racer::new(&cluster, number));
     let issue =
         |to| ASSETS.map(|asset| json!({"asset": asset, "to": to, "amount": amount(OPENING_CENTS)}));
     let opening =
@@ -48,7 +49,8 @@ fn no_amount_is_spent_twice_while_nodes_are_killed() {
     follow(&cluster, model.height, |block| model.replay(block));
     assert!(model.moves > 0, "{}", racers[0].attempts[0].answer);
 
-    let (mut round, mut kills) = (0, 0);
+    let mut round = 0;
+    let mut kills = 0;
     while model.moves < target || round < ROUNDS {
         assert!(round < ROUNDS + target / 100, "only {} moves after {round} rounds", model.moves);
         let mut plan = Round {
@@ -171,7 +173,8 @@ struct Round<'a> {
 
 impl Round<'_> {
     fn transaction(&mut self, racer: usize, at: usize) -> Move {
-        let (mut by, round) = (ORGANISATIONS.to_vec(), self.number);
+        let mut by = ORGANISATIONS.to_vec();
+        let round = self.number;
         by.rotate_left(racer);
         let mut contents =
             [0, 1, 2].map(|part| self.content(&format!("{round:05}-{at}-{racer}-{part}")));
@@ -180,7 +183,8 @@ impl Round<'_> {
         if is_large {
             let (available, from, asset) = self.payers().pop().expect("an account");
             let others = Vec::from_iter(ACCOUNTS.into_iter().filter(|to| *to != from));
-            let (to, most) = (self.random.choose(&others), amount(available * 3 / 5));
+            let to = self.random.choose(&others);
+            let most = amount(available * 3 / 5);
             contents[2]["transfers"][0] =
                 json!({"asset": asset, "from": from, "to": to, "amount": most});
         }
@@ -204,18 +208,20 @@ impl Round<'_> {
     }
 
     fn content(&mut self, number: &str) -> Value {
-        let (payers, count, status) =
-            (self.payers(), self.lines, *self.random.choose(&["held", "paid", "paid"]));
+        let payers = self.payers();
+        let count = self.lines;
+        let status = *self.random.choose(&["held", "paid", "paid"]);
         let mut line = |without: &str| {
-            let ((_, from, asset), to) =
-                (self.random.choose(&payers), self.random.choose(&ACCOUNTS));
+            let (_, from, asset) = self.random.choose(&payers);
+            let to = self.random.choose(&ACCOUNTS);
             let small = amount(self.random.below(500) as i64);
             let mut line = json!({"asset": asset, "from": from, "to": to, "amount": small});
             line.as_object_mut().expect("a line").remove(without);
             line
         };
-        let (issue, consumption, transfers) =
-            (line("from"), line("to"), Vec::from_iter((0..count).map(|_| line(""))));
+        let issue = line("from");
+        let consumption = line("to");
+        let transfers = Vec::from_iter((0..count).map(|_| line("")));
         json!({
             "number": number,
             "status": status,
@@ -256,7 +262,8 @@ impl Round<'_> {
 /// Racers must have heard the results in the blocks, or a refusal that was right at a height that
 /// their gateway had.
 fn check_answers<'a>(model: &Model, attempts: impl Iterator<Item = &'a Attempt>) -> Memory {
-    let (mut memory, mut counts) = (Memory::default(), BTreeMap::<String, usize>::new());
+    let mut memory = Memory::default();
+    let mut counts = BTreeMap::<String, usize>::new();
     for Attempt { id, transaction, fate, answer, heights: (before, after), .. } in attempts {
         let heard = if fate.refused.is_some() {
             let cause = match text(&answer["type"]).rsplit(':').next() {
@@ -306,7 +313,8 @@ fn check_answers<'a>(model: &Model, attempts: impl Iterator<Item = &'a Attempt>)
 
 /// All pages of the book's `balances` or `movements`.
 pub fn list(node: &mut Client, what: &str, query: &str) -> Vec<Value> {
-    let (mut all, mut cursor) = (Vec::new(), Some(String::new()));
+    let mut all = Vec::new();
+    let mut cursor = Some(String::new());
     while let Some(after) = cursor {
         let mut answer = None;
         until("the node answers", || {

@@ -60,7 +60,8 @@ impl Model {
         self.height += 1;
         assert_eq!(block["height"], self.height);
         for transaction in items(&block["content"]) {
-            let (expected, result) = (self.judge(transaction, self.height), &transaction["result"]);
+            let expected = self.judge(transaction, self.height);
+            let result = &transaction["result"];
             assert_eq!(
                 outcome(result),
                 expected.as_ref().err().copied().unwrap_or("won"),

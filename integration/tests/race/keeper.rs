@@ -201,19 +201,20 @@ struct Round<'a> {
 
 impl Round<'_> {
     fn content(&mut self, number: &str, pair: [&str; 2]) -> Value {
-        let (accounts, count) =
-            ([pair[0].to_owned(), format!("{}/a", pair[0]), pair[1].to_owned()], self.lines);
+        let accounts = [pair[0].to_owned(), format!("{}/a", pair[0]), pair[1].to_owned()];
+        let count = self.lines;
         let status = *self.random.choose(&["held", "paid", "paid"]);
         let mut line = |without: &str| {
             let [from, to] = [(); 2].map(|()| self.random.choose(&accounts).clone());
-            let (asset, small) =
-                (self.random.choose(&ASSETS), amount(self.random.below(500) as i64));
+            let asset = self.random.choose(&ASSETS);
+            let small = amount(self.random.below(500) as i64);
             let mut line = json!({"asset": asset, "from": from, "to": to, "amount": small});
             line.as_object_mut().expect("a line").remove(without);
             line
         };
-        let (issue, consumption, transfers) =
-            (line("from"), line("to"), Vec::from_iter((0..count).map(|_| line(""))));
+        let issue = line("from");
+        let consumption = line("to");
+        let transfers = Vec::from_iter((0..count).map(|_| line("")));
         json!({
             "number": number, "one": pair[0], "other": pair[1], "status": status,
             "issues": [issue], "consumptions": [consumption], "transfers": transfers,
@@ -283,8 +284,10 @@ fn replay(cluster: &Cluster, model: &mut Model, racers: &[Racer]) {
 #[test]
 #[ignore = "full"]
 fn no_private_amount_is_spent_twice_while_the_keeper_is_killed_and_wiped() {
-    let (target, mut random) = (figures::knob("TEST_RACE_MOVES", 1_500) as usize, Random::seeded());
-    let (mut cluster, mut model) = (network(), Model::default());
+    let target = figures::knob("TEST_RACE_MOVES", 1_500) as usize;
+    let mut random = Random::seeded();
+    let mut cluster = network();
+    let mut model = Model::default();
     let signers =
         || ["admin", "two", "three", "keeper"].map(|user| Author::of(&cluster, user)).into();
     let mut racers = [0, 1, 2].map(|party| Racer {
@@ -295,7 +298,8 @@ fn no_private_amount_is_spent_twice_while_the_keeper_is_killed_and_wiped() {
         problems: [].into(),
     });
     for (party, racer) in racers.iter_mut().enumerate() {
-        let (own, other) = (PARTIES[party].1, (party + 1) % 3);
+        let own = PARTIES[party].1;
+        let other = (party + 1) % 3;
         let issue = |to| {
             ASSETS.map(|asset| json!({"asset": asset, "to": to, "amount": amount(OPENING_CENTS)}))
         };
@@ -324,7 +328,8 @@ fn no_private_amount_is_spent_twice_while_the_keeper_is_killed_and_wiped() {
         racers.each_ref().map(|it| (&it.problems, it.sent.len()))
     );
 
-    let (mut round, mut faults) = (0, 0);
+    let mut round = 0;
+    let mut faults = 0;
     while model.moves < target || round < ROUNDS {
         assert!(round < ROUNDS + target / 100, "only {} moves after {round} rounds", model.moves);
         let mut planner =
@@ -332,8 +337,8 @@ fn no_private_amount_is_spent_twice_while_the_keeper_is_killed_and_wiped() {
         let plans = [0, 1, 2].map(|racer| {
             Vec::from_iter((0..6).map(|at| planner.plan(&format!("{round:05}"), racer, at)))
         });
-        let (victim, before) =
-            (*random.choose(&KEEPERS), cluster.metric(0, "minidlt_endorsements_given_total"));
+        let victim = *random.choose(&KEEPERS);
+        let before = cluster.metric(0, "minidlt_endorsements_given_total");
         thread::scope(|scope| {
             let threads = Vec::from_iter(
                 racers
@@ -424,8 +429,10 @@ fn no_private_amount_is_spent_twice_while_the_keeper_is_killed_and_wiped() {
 
 /// Signs a new record of Org01 with another party.
 fn signed(cluster: &Cluster, of: &str, other: usize, mut content: Value) -> (String, Vec<u8>) {
-    (content["one"], content["other"]) = ("Org01".into(), PARTIES[other].1.into());
-    let (mut author, mut rows) = (author(cluster, 0), None);
+    content["one"] = "Org01".into();
+    content["other"] = PARTIES[other].1.into();
+    let mut author = author(cluster, 0);
+    let mut rows = None;
     until("the row is compared", || {
         rows = author.compare(of, std::slice::from_ref(&content), false);
         rows.is_some()

@@ -39,11 +39,13 @@ const KILL_WITHIN_MILLIS: usize = 300;
 #[test]
 #[ignore = "full"]
 fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
-    let (keys, mut random) = (figures::knob("TEST_RACE_KEYS", 180) as usize, Random::seeded());
+    let keys = figures::knob("TEST_RACE_KEYS", 180) as usize;
+    let mut random = Random::seeded();
     let mut cluster = network(&moves::types(), json!({}));
     let mut model = Model::new(moves::types(), ORGANISATIONS.map(str::to_owned).into());
     let mut racers = [0, 1, 2, 3].map(|number| Racer::new(&cluster, number));
-    let (step, mut kills) = (keys.div_ceil(ROUNDS).min(ROUND_KEYS), 0);
+    let step = keys.div_ceil(ROUNDS).min(ROUND_KEYS);
+    let mut kills = 0;
     for (round, first) in (0..keys).step_by(step).enumerate() {
         let moves =
             Moves { model: &model, random: &mut random, new: first..keys.min(first + step) }
@@ -78,8 +80,9 @@ fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
     let named: BTreeSet<Id> = named.collect();
     thread::scope(|scope| {
         for (node, user) in USERS.iter().enumerate() {
-            let (client, model, named) =
-                (Client::new(&cluster, node, user).patient(), &model, &named);
+            let client = Client::new(&cluster, node, user).patient();
+            let model = &model;
+            let named = &named;
             scope.spawn(move || check_records(client, model, named));
         }
     });
@@ -144,7 +147,8 @@ fn follow(cluster: &Cluster, mut height: u64, mut replay: impl FnMut(&Value)) {
 /// fault of each refused transaction at a height that its gateway had. Returns the answers that the
 /// ledger must bear out.
 fn check_answers(model: &Model, attempts: &[Attempt]) -> Memory {
-    let (mut memory, mut counts) = (Memory::default(), BTreeMap::<String, usize>::new());
+    let mut memory = Memory::default();
+    let mut counts = BTreeMap::<String, usize>::new();
     for Attempt { id, transaction, fate, answer, heights: (before, after), .. } in attempts {
         let outcome = if fate.refused.is_some() {
             let kind = text(&answer["type"]).rsplit(':').next().expect("a kind");

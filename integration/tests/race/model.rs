@@ -120,11 +120,13 @@ impl Model {
             .iter()
             .map(|one| text(&one["endorser"]["organisation"]));
         let signers: BTreeSet<&str> = endorsers.chain([author]).collect();
-        let (mut faults, mut made) = (Faults::new(), BTreeMap::new());
+        let mut faults = Faults::new();
+        let mut made = BTreeMap::new();
         let mut is_alone = true;
         for edit in items(&transaction["operation"]["revise"]) {
-            let (record_type, before, content) =
-                (text(&edit["type"]), edit.get("before"), edit.get("content"));
+            let record_type = text(&edit["type"]);
+            let before = edit.get("before");
+            let content = edit.get("content");
             let owner = edit["owner"].as_str().unwrap_or(author);
             let last = content.or(before).expect("an edit has a content");
             let id = self.id(record_type, last, owner);
@@ -138,7 +140,8 @@ impl Model {
             let history = self.history(&id, height);
             faults.extend(conflict(history, edit, owner));
             let links = history.last().map(|current| current.links.clone()).unwrap_or_default();
-            let (owner, cancelled) = (owner.to_owned(), content.is_none());
+            let owner = owner.to_owned();
+            let cancelled = content.is_none();
             made.insert(
                 id,
                 Revision { owner, content: last.clone(), cancelled, links, origin: Value::Null },
@@ -265,7 +268,8 @@ fn signers_of<'a>(
         before.into_iter().chain(content).map(party).collect()
     };
     let to_amend = rules.get("amend").map_or_else(|| [owner].into(), named);
-    let (states, state) = (&rules["states"], rules["states"]["field"].as_str());
+    let states = &rules["states"];
+    let state = rules["states"]["field"].as_str();
     let (before, content) = match (before, content) {
         (None, Some(new))
             if state.is_some_and(|state| !items(&states["first"]).contains(&new[state])) =>

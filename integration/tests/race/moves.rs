@@ -117,7 +117,8 @@ impl Moves<'_> {
     }
 
     fn content(&mut self, number: usize) -> (&'static str, Value) {
-        let (party, origin) = (self.organisation(), self.random.below(1_000_000));
+        let party = self.organisation();
+        let origin = self.random.below(1_000_000);
         match number % 3 {
             0 => {
                 ("lot", json!({"number": format!("L-{number}"), "holder": party, "origin": origin}))
@@ -216,7 +217,8 @@ impl Moves<'_> {
 
     /// Names one more lot, or one fewer. No key stands twice.
     fn change_lots(&mut self, shipment: &mut Value) {
-        let (mut lots, name) = (items(&shipment["lots"]).to_vec(), self.name_of_lot());
+        let mut lots = items(&shipment["lots"]).to_vec();
+        let name = self.name_of_lot();
         let key = |name: &Value| text(name).split('@').next().map(str::to_owned);
         match lots.iter().position(|lot| key(lot) == key(&name)) {
             Some(at) => drop(lots.remove(at)),

@@ -43,10 +43,8 @@ pub struct Racer {
 impl Racer {
     pub fn new(cluster: &Cluster, number: usize) -> Self {
         let gateway = |next| Client::new(cluster, (number + next) % cluster.size(), USERS[number]);
-        let (authors, gateways) = (
-            USERS.map(|user| Author::of(cluster, user)),
-            (0..cluster.size()).map(gateway).collect(),
-        );
+        let authors = USERS.map(|user| Author::of(cluster, user));
+        let gateways = (0..cluster.size()).map(gateway).collect();
         Self { authors, gateways, nonce: (number as u64) << 32, attempts: Vec::new() }
     }
 
@@ -66,8 +64,10 @@ impl Racer {
         let of = |organisation| {
             &self.authors[ORGANISATIONS.iter().position(|one| one == organisation).expect("one")]
         };
-        let (author, operation) = (of(&by[0]), json!({ "revise": edits }));
-        let (body, endorsers) = (author.body_of(self.nonce, &operation), by[1..].iter().map(of));
+        let author = of(&by[0]);
+        let operation = json!({ "revise": edits });
+        let body = author.body_of(self.nonce, &operation);
+        let endorsers = by[1..].iter().map(of);
         let endorsements: Vec<Value> =
             endorsers.clone().map(|one| json!({"endorser": one.identity})).collect();
         Attempt {
@@ -102,8 +102,8 @@ fn submit(gateway: &mut Client, open: &mut [Attempt]) -> Option<()> {
     if matches!(status, 408 | 429 | 503 | 504) {
         return None;
     }
-    let (answer, after) =
-        (serde_json::from_str::<Value>(&body).expect("JSON"), height(gateway).unwrap_or(u64::MAX));
+    let answer = serde_json::from_str::<Value>(&body).expect("JSON");
+    let after = height(gateway).unwrap_or(u64::MAX);
     assert_eq!(items(&answer["transactions"]).len(), open.len(), "{status}: {answer}");
     for (attempt, item) in open.iter_mut().zip(items(&answer["transactions"])) {
         let pending = if item["status"] == "pending" { 202 } else { 200 };
@@ -111,8 +111,8 @@ fn submit(gateway: &mut Client, open: &mut [Attempt]) -> Option<()> {
             item["problem"]["status"].as_u64().map_or(pending, |status| status as u16),
             &item.to_string(),
         );
-        (attempt.answer, attempt.heights) =
-            (item.get("problem").unwrap_or(&item["result"]).clone(), (before, after));
+        attempt.answer = item.get("problem").unwrap_or(&item["result"]).clone();
+        attempt.heights = (before, after);
     }
     Some(())
 }

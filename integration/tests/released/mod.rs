@@ -98,7 +98,8 @@ fn lasting(line: &str) -> &str {
 fn says_the_same(cluster: &Cluster) {
     let status = || done(cluster, "admin", &["status"]);
     until("node 0 is connected with all", || status().matches(": connected").count() == NODES - 1);
-    let (now, then) = (status(), expected(cluster, "status"));
+    let now = status();
+    let then = expected(cluster, "status");
     // Later releases tell of rules that the members may agree on, of the disk, and of the next
     // expiry.
     let is_new = |line: &str| {
@@ -119,10 +120,8 @@ fn says_the_same(cluster: &Cluster) {
             "admin",
             &["export", what, "--to", &exported, "--out", &file.display().to_string()],
         );
-        let (now, then) = (
-            fs::read_to_string(file).expect("exported"),
-            expected(cluster, &format!("{what}.jsonl")),
-        );
+        let now = fs::read_to_string(file).expect("exported");
+        let then = expected(cluster, &format!("{what}.jsonl"));
         for (now, then) in now.lines().zip(then.lines()).filter(|(now, then)| now != then) {
             let mut now = serde_json::from_str(now).expect("JSON");
             if !fourth::is_in(cluster) {
@@ -246,7 +245,8 @@ fn adopts_new_rules(cluster: &Cluster) -> Memory {
         let early = set_keyed_type(cluster);
         assert!(early.status == 409 && early.body.contains("minidlt rules adopt 3"), "{early:?}");
     }
-    let (latest, load) = (RulesVersion::LATEST, Load::start(cluster, Plan::default()));
+    let latest = RulesVersion::LATEST;
+    let load = Load::start(cluster, Plan::default());
     until("the clients get answers", || load.known() > 0);
     agree(
         cluster,

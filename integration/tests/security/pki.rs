@@ -92,7 +92,8 @@ fn chains_lead_to_the_ca_on_the_ledger_or_are_refused() {
 #[test]
 #[ignore = "full"]
 fn short_certificates_are_renewed_under_load_and_bad_ones_are_refused() {
-    let (seconds, renewals) = (figures::size(20, 60), figures::size(1, 5));
+    let seconds = figures::size(20, 60);
+    let renewals = figures::size(1, 5);
     let mut cluster = Cluster::init(4, Mode::Bft);
     for node in 0..4 {
         let ca = format!("../organisations/Org0{}", node + 1);
@@ -117,7 +118,8 @@ fn short_certificates_are_renewed_under_load_and_bad_ones_are_refused() {
         );
     }
     cluster.start_all();
-    let (load, began) = (Load::start(&cluster, Plan::default()), Instant::now());
+    let load = Load::start(&cluster, Plan::default());
+    let began = Instant::now();
     for count in 1..=renewals {
         (0..4).for_each(|node| {
             until("a renewal", || {

@@ -34,7 +34,8 @@ fn node_resumes_when_its_token_is_back_and_tries_a_wrong_pin_once() {
     };
     for round in 0..figures::size(2, 20) {
         goes_on();
-        let (node, fault) = (round % 3, if round == 5 { "hung" } else { "away" });
+        let node = round % 3;
+        let fault = if round == 5 { "hung" } else { "away" };
         fs::write(cluster.node(node).join(fault), "").unwrap();
         says(node, "this node cannot sign");
         if round == 1 {

@@ -37,8 +37,8 @@ fn fill(cluster: &Cluster) -> String {
     commit(cluster, &json!({"record": {"contents": [{"kg": u64::MAX, "text": "\u{0}é"}]}}));
     commit(cluster, &json!({"revise": [{"type": "lot", "content": lot(400, "packed")}]}));
     // Both are taken, and the second fails in its block.
-    let (trader, twice) =
-        (Author::of(cluster, "trader"), edit(1, lot(400, "packed"), lot(500, "packed")));
+    let trader = Author::of(cluster, "trader");
+    let twice = edit(1, lot(400, "packed"), lot(500, "packed"));
     let both = [1, 2].map(|nonce| trader.sign(&trader.body_of(nonce, &twice))).concat();
     cluster.post(0, "trader", "", "application/cbor-seq", &both);
     until("it is amended", || cluster.get(0, "/v1/records/lot/L-1")["revision"] == 2);
@@ -78,7 +78,8 @@ fn webhooks_tell_what_was_asked_for_and_the_same_from_each_sender() {
     .unwrap();
     cluster.change_genesis(|genesis| genesis.record_types = [("lot".parse().unwrap(), lot)].into());
     cluster.start_all();
-    let (mut python, mut javascript) = (Receiver::in_python(0), Receiver::in_javascript(&cluster));
+    let mut python = Receiver::in_python(0);
+    let mut javascript = Receiver::in_javascript(&cluster);
     let all = "events: [{event: record}, {event: contract}, {event: private}]";
     let some = "events: [{event: record.amended, type: lot, changed: status, where: \
                 [price:eq:9.5]}, {event: record.amended, type: lot, changed: price}, {event: \
@@ -119,7 +120,8 @@ fn webhooks_tell_what_was_asked_for_and_the_same_from_each_sender() {
     // Another member's sender, at another node, afterwards.
     let batches = format!("{all}, batch: 3, receipt: true, ca: network/ca.crt");
     let untrusted = format!("{all}, ca: network/users/trader/tls.crt");
-    let (port, secure) = (python.port, javascript.port);
+    let port = python.port;
+    let secure = javascript.port;
     configure(
         &cluster,
         &[("later", port, all), ("batches", secure, &batches), ("untrusted", secure, &untrusted)],
@@ -193,7 +195,8 @@ fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
     let id = |at: usize| {
         cluster.get(0, "/v1/proposals")["proposals"][at]["id"].as_str().unwrap().to_owned()
     };
-    let (own, first) = (id(0), id(1));
+    let own = id(0);
+    let first = id(1);
     done(&cluster, "admin", &["proposals", "withdraw", &own]);
     receiver.next();
     done(&cluster, "admin", &["proposals", "decline", &first, "--reason", "not now"]);
@@ -217,8 +220,8 @@ fn webhooks_deliver_private_revisions_to_a_reader_only_on_request() {
     cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).unwrap());
     cluster.start_all();
     let mut receiver = Receiver::in_python(0);
-    let (asked, plain) =
-        ("events: [{event: record, private: true}]", "events: [{event: record}, {event: private}]");
+    let asked = "events: [{event: record, private: true}]";
+    let plain = "events: [{event: record}, {event: private}]";
     configure(&cluster, &[("asked", receiver.port, asked), ("plain", receiver.port, plain)]);
     let _sender = deliver(&cluster, "admin-Org02", &[]);
     let file = cluster.directory.path().join("deals.csv");
@@ -258,8 +261,8 @@ fn webhooks_deliver_movements_only_on_request() {
     expect(&cluster, "trader", &format!("send {late}"), 1, &["keeper"]);
     done(&cluster, "trader", &["record", "set", "sale", "S1", "kg=0.3"]);
     let [lot, other] = ["A", "B"].map(|id| create("lot", json!({"id": id, "kg": 10})));
-    let (packed, empty) =
-        (shipment("S1", 0.1, "Org01/mill", "packed"), shipment("S0", 0.0, "Org01/mill", "sent"));
+    let packed = shipment("S1", 0.1, "Org01/mill", "packed");
+    let empty = shipment("S0", 0.0, "Org01/mill", "sent");
     let id = commit(&cluster, &json!({"revise": [lot, other, empty, packed]}));
     commit(&cluster, &json!({"revise": [amend(&packed, Some(("lot", "B")))]}));
     let mut receiver = Receiver::in_python(0);

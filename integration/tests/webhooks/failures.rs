@@ -23,12 +23,16 @@ fn number(event: &Value) -> usize {
 #[test]
 #[ignore = "full"]
 fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
-    let (count, mut random) =
-        (figures::knob("TEST_WEBHOOK_EVENTS", 600) as usize, Random::seeded());
+    let count = figures::knob("TEST_WEBHOOK_EVENTS", 600) as usize;
+    let mut random = Random::seeded();
     let cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(random.below(1 << 32));
-    let (began, mut ids) = (Instant::now(), BTreeSet::new());
-    let (mut committed, mut taken, mut kills, mut failures) = (0, 0, 0, 0);
+    let began = Instant::now();
+    let mut ids = BTreeSet::new();
+    let mut committed = 0;
+    let mut taken = 0;
+    let mut kills = 0;
+    let mut failures = 0;
     while taken < count {
         let batch = if random.below(3) == 0 {
             format!(", batch: {}", 1 + random.below(20))
@@ -47,9 +51,11 @@ fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
         let mut in_a_row = 0;
         while taken < goal && in_a_row < 3 {
             let request = receiver.next();
-            let (body, is_taken) = (&request["body"], request["status"] == 204);
+            let body = &request["body"];
+            let is_taken = request["status"] == 204;
             let events = body.as_array().map_or(slice::from_ref(body), Vec::as_slice);
-            let (first, end) = (number(&events[0]), number(&events[0]) + events.len());
+            let first = number(&events[0]);
+            let end = number(&events[0]) + events.len();
             assert!(first <= taken, "event {first} came before {taken} was taken");
             assert!(events.iter().map(number).eq(first..end), "{request}");
             ids.extend(events.iter().map(|event| event["id"].to_string()));
@@ -71,7 +77,8 @@ fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
 fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
     let cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
-    let (port, health) = (receiver.port, format!("127.0.0.1:{}", free_base_port(1)));
+    let port = receiver.port;
+    let health = format!("127.0.0.1:{}", free_base_port(1));
     let mut all = ["good", "broken", "busy", "endless", "gone", "hinting", "moved"]
         .map(|name| (name, port, RECORDS))
         .to_vec();
@@ -124,8 +131,8 @@ fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
         run(Command::new("curl").args(["--silent", &format!("http://{health}/{path}")]))
     };
     let gauge = |name: &str, receiver: &str| -> u64 {
-        let (metrics, start) =
-            (served("metrics"), format!("minidlt_deliver_{name}{{receiver=\"{receiver}\"}} "));
+        let metrics = served("metrics");
+        let start = format!("minidlt_deliver_{name}{{receiver=\"{receiver}\"}} ");
         metrics.lines().find_map(|line| line.strip_prefix(&start)?.parse().ok()).expect(name)
     };
     let height = cluster.wait_agreed();
@@ -266,7 +273,8 @@ fn events_sort_after_those_that_a_recovery_has_left_out() {
     let mut sender = deliver(&cluster, "trader", &["--node", &mute, "--node", &cluster.api(0)]);
     says(&mut sender, &["receiver late: block "]);
     commit_numbers(&cluster, 10..11);
-    let (lost, new) = (receiver.first(3, "late").remove(2), receiver.first(2, "early").remove(1));
+    let lost = receiver.first(3, "late").remove(2);
+    let new = receiver.first(2, "early").remove(1);
     assert_eq!((number(&lost["body"]), number(&new["body"])), (2, 10));
     assert!(new["body"]["data"]["height"].as_u64() < lost["body"]["data"]["height"].as_u64());
     assert!(new["body"]["sequence"].as_str() > lost["body"]["sequence"].as_str());

@@ -26,7 +26,8 @@ pub struct Receiver {
 
 impl Receiver {
     pub fn in_python(seed: usize) -> Self {
-        let (mut command, port) = (Command::new(python()), free_base_port(1));
+        let mut command = Command::new(python());
+        let port = free_base_port(1);
         command.arg(root().join("integration/clients/receiver.py"));
         command.args([&port.to_string(), SECRETS[0], &seed.to_string()]);
         Self::start(command, port)
@@ -34,7 +35,8 @@ impl Receiver {
 
     /// It has the certificate of node 0.
     pub fn in_javascript(cluster: &Cluster) -> Self {
-        let (mut command, port) = (Command::new("node"), free_base_port(1));
+        let mut command = Command::new("node");
+        let port = free_base_port(1);
         command
             .env("NODE_PATH", node_modules())
             .arg(root().join("integration/clients/receiver.cjs"));
@@ -120,7 +122,8 @@ fn commit_as(cluster: &Cluster, user: &str, operation: &Value) -> String {
 #[ignore = "full"]
 fn manual_webhook_reaches_its_receiver() {
     let cluster = Cluster::start(1, Mode::Bft);
-    let (directory, port) = (cluster.directory.path(), free_base_port(1).to_string());
+    let directory = cluster.directory.path();
+    let port = free_base_port(1).to_string();
     let part = |name, language| {
         let mark = format!("<!-- run by integration/tests/webhooks/mod.rs: {name} -->");
         blocks("node/docs/build/webhooks.md", &mark, language).replace("8080", &port)

@@ -77,7 +77,8 @@ impl Archive {
             };
         }
         let mut file = File::open(&path).map_err(ArchiveError::io(&path))?.take(document.bytes);
-        let (mut chunk, mut hasher) = (vec![0; CHUNK], Sha256::new());
+        let mut chunk = vec![0; CHUNK];
+        let mut hasher = Sha256::new();
         while let read @ 1.. = file.read(&mut chunk).map_err(ArchiveError::io(&path))? {
             hasher.update(&chunk[..read]);
             take(&chunk[..read])?;
@@ -151,7 +152,8 @@ impl DocumentWriter {
 
     /// Fetches what is wanted. One that all nodes lack does not hold up the others.
     pub async fn save(&mut self, progress: &mut dyn Progress) -> Result<(), ArchiveError> {
-        let (wanted, mut saved) = (Vec::from_iter(self.wanted.values().cloned()), Ok(()));
+        let wanted = Vec::from_iter(self.wanted.values().cloned());
+        let mut saved = Ok(());
         for ((id, document), done) in wanted.iter().zip(1..) {
             let path = path_of(&self.archive, document);
             let download = async |node: &NodeClient| {

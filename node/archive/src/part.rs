@@ -101,9 +101,10 @@ impl Part {
         network: Hash,
         entries: &[EncodedEntry],
     ) -> Result<(), ArchiveError> {
-        let (path, heading) = (self.path(archive), self.heading(network));
-        let (blocks, certificates) =
-            (entries.iter().map(|one| &one.block), entries.iter().map(|one| &one.certificate));
+        let path = self.path(archive);
+        let heading = self.heading(network);
+        let blocks = entries.iter().map(|one| &one.block);
+        let certificates = entries.iter().map(|one| &one.certificate);
         if !self.is_segment {
             return file::write_once(&path, &encode(&heading, blocks.chain(certificates)));
         }
@@ -122,7 +123,8 @@ impl Part {
 
     /// Checks the files against their checksums and names, but not what the blocks say.
     pub fn read(&self, archive: &Path, network: Hash) -> Result<Vec<Entry>, ArchiveError> {
-        let (path, heading) = (self.path(archive), self.heading(network));
+        let path = self.path(archive);
+        let heading = self.heading(network);
         let mut items = Items::read(path.clone(), &heading)?;
         let blocks: Vec<(Block, Vec<ExecutionResult>)> = items.take(&heading)?;
         if self.is_segment {
@@ -181,8 +183,8 @@ impl Items {
     }
 
     fn next<T: DeserializeOwned>(&mut self) -> Result<T, ArchiveError> {
-        let (rest, damaged) =
-            (&self.bytes[self.at..], |error| ArchiveError::damaged(&self.path, error));
+        let rest = &self.bytes[self.at..];
+        let damaged = |error| ArchiveError::damaged(&self.path, error);
         let length = codec::first_item(rest).map_err(damaged)?;
         self.at += length;
         codec::decode(&rest[..length], length).map_err(damaged)

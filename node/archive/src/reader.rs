@@ -90,7 +90,8 @@ impl Archive {
     /// The blocks from this height on, each with its certificate and results. One file at a time is
     /// in memory.
     pub fn blocks(&self, from: Height) -> Blocks {
-        let (next, loaded) = (from.max(Height::GENESIS.next()), Vec::new().into_iter());
+        let next = from.max(Height::GENESIS.next());
+        let loaded = Vec::new().into_iter();
         let previous = (next == Height::GENESIS.next()).then(|| self.founding());
         Blocks { archive: self.clone(), next, last: self.height(), loaded, previous }
     }
@@ -111,8 +112,10 @@ impl Archive {
             Ok::<_, ArchiveError>(parts)
         };
         // In this order, because recent blocks are removed after their segment is written.
-        let (recent, segments) = (named(RECENT)?, named(SEGMENTS)?);
-        let (mut parts, mut end) = (Vec::<Part>::new(), Height::GENESIS);
+        let recent = named(RECENT)?;
+        let segments = named(SEGMENTS)?;
+        let mut parts = Vec::<Part>::new();
+        let mut end = Height::GENESIS;
         for part in segments.into_iter().chain(recent) {
             if let Some(last) = part.first.previous().filter(|last| *last > end) {
                 return Err(ArchiveError::Missing {
@@ -192,7 +195,8 @@ impl Blocks {
                 loaded => loaded?,
             };
         };
-        let (header, height) = (&entry.0.block.header, self.next);
+        let header = &entry.0.block.header;
+        let height = self.next;
         if header.height != height
             || self.previous.is_some_and(|previous| previous != header.previous)
         {

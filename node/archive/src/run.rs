@@ -44,7 +44,8 @@ impl Run {
     pub fn open(directory: &Path, session: Session, every: Duration) -> Result<Self, ArchiveError> {
         let writer = Writer::open(directory, &session.user.genesis)?;
         let documents = DocumentWriter::open(directory, session.clone())?;
-        let (began, follower) = (writer.saved(), Follower::new(session, Some(writer.position()))?);
+        let began = writer.saved();
+        let follower = Follower::new(session, Some(writer.position()))?;
         Ok(Self {
             writer,
             follower,

@@ -23,7 +23,8 @@ const SECOND: &str = "segments/000000010001-000000020000.blocks";
 /// Adds blocks up to this height, and saves them. Their certificates are of this round.
 fn grow(writer: &mut Writer, last: u64, round: u32) {
     while writer.position().height.get() < last {
-        let (height, zero) = (writer.position().height.next(), Hash::ZERO);
+        let height = writer.position().height.next();
+        let zero = Hash::ZERO;
         let header = Header {
             height,
             round: Round::ZERO,
@@ -61,11 +62,13 @@ fn count(directory: &Path, from: u64) -> Result<u64, ArchiveError> {
 
 #[test]
 fn archive_has_equal_segments_however_its_runs_overlap() {
-    let (genesis, alone, shared) =
-        (World::new().user.genesis, tempdir().unwrap(), tempdir().unwrap());
+    let genesis = World::new().user.genesis;
+    let alone = tempdir().unwrap();
+    let shared = tempdir().unwrap();
     made(alone.path(), &genesis, SEGMENT);
     let open = || Writer::open(shared.path(), &genesis).unwrap();
-    let (mut one, mut other) = (open(), open());
+    let mut one = open();
+    let mut other = open();
     grow(&mut one, 5, 1);
     grow(&mut other, 3, 2);
     grow(&mut other, 9, 2);
@@ -88,8 +91,9 @@ fn archive_has_equal_segments_however_its_runs_overlap() {
 
 #[test]
 fn archive_names_a_file_that_is_damaged_missing_or_out_of_place() {
-    let (genesis, directory, foreign) =
-        (World::new().user.genesis, tempdir().unwrap(), tempdir().unwrap());
+    let genesis = World::new().user.genesis;
+    let directory = tempdir().unwrap();
+    let foreign = tempdir().unwrap();
     made(directory.path(), &genesis, 2 * SEGMENT + 1);
     made(foreign.path(), &World::new().user.genesis, SEGMENT);
     let at = |name: &str| directory.path().join(name);
@@ -142,7 +146,8 @@ fn archive_names_a_file_that_is_damaged_missing_or_out_of_place() {
 
 #[test]
 fn archive_takes_no_certificates_of_other_blocks_for_a_segment() {
-    let (genesis, directory) = (World::new().user.genesis, tempdir().unwrap());
+    let genesis = World::new().user.genesis;
+    let directory = tempdir().unwrap();
     made(directory.path(), &genesis, SEGMENT);
     let (mut last, _) = Archive::open(directory.path())
         .unwrap()

@@ -56,7 +56,8 @@ impl Writer {
     }
 
     fn resume(archive: Archive) -> Result<Self, ArchiveError> {
-        let (position, end) = (Position::start(&archive.lineage), archive.segments_end());
+        let position = Position::start(&archive.lineage);
+        let end = archive.segments_end();
         let blocks = archive.blocks(end);
         let mut writer = Self { archive, position, entries: Vec::new(), bytes: 0, saved: 0 };
         for entry in blocks {
@@ -101,7 +102,9 @@ impl Writer {
         self.entries.push(entry);
         if self.bytes >= SEGMENT_BYTES || self.entries.len() >= SEGMENT_BLOCKS {
             self.write(&self.entries, true)?;
-            (self.entries, self.bytes, self.saved) = (Vec::new(), 0, 0);
+            self.entries = Vec::new();
+            self.bytes = 0;
+            self.saved = 0;
             self.tidy();
         }
         Ok(())
@@ -126,8 +129,8 @@ impl Writer {
 
     /// Removes the recent blocks that are in a segment by now.
     fn tidy(&self) {
-        let (directory, end) =
-            (&self.archive.directory, self.position.height.get() - self.entries.len() as u64);
+        let directory = &self.archive.directory;
+        let end = self.position.height.get() - self.entries.len() as u64;
         file::tidy(&directory.join(RECENT), |name| {
             Part::named(name, false).is_some_and(|part| part.last.get() <= end)
         });

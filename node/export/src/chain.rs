@@ -72,7 +72,9 @@ impl Export<'_> {
         if begun.is_none() {
             self.check_range(to)?;
         }
-        let (what, format, fields) = (self.what, self.format, self.fields.clone());
+        let what = self.what;
+        let format = self.format;
+        let fields = self.fields.clone();
         let record_type =
             self.record_type.as_ref().map(|(name, found)| (name.clone(), found.revision));
         Ok(Selection {
@@ -111,9 +113,11 @@ impl Export<'_> {
             Start::Part(part) => part,
             Start::Whole(state) => return Ok((state, Vec::new())),
         };
-        let (from, to) = (part.state.asked.from, part.state.asked.to);
+        let from = part.state.asked.from;
+        let to = part.state.asked.to;
         let total = to.get() - from.get() + 1;
-        let (mut waited, mut ahead) = (false, None);
+        let mut waited = false;
+        let mut ahead = None;
         while part.state.next <= to {
             let page = match ahead {
                 Some(page) => page?,
@@ -150,7 +154,8 @@ impl Export<'_> {
     }
 
     fn check_range(&self, to: Height) -> Result<(), ExportError> {
-        let (from, head) = (self.from, self.head);
+        let from = self.from;
+        let head = self.head;
         match (to > head, from > to) {
             (true, _) => Err(ExportError::NotYet { to, head }),
             (_, true) => Err(ExportError::Nothing { from, to }),
@@ -174,8 +179,10 @@ impl Export<'_> {
         if let Some(stranger) = page.stranger.clone() {
             self.check_shown(&blocks, stranger)?;
             for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
-                (transaction.content, transaction.attachments) = (None, None);
-                (transaction.key, transaction.owner) = (None, None);
+                transaction.content = None;
+                transaction.attachments = None;
+                transaction.key = None;
+                transaction.owner = None;
                 transaction
                     .private
                     .iter_mut()
@@ -227,8 +234,8 @@ impl Export<'_> {
                     found = self.content(&id, true).await;
                 }
                 if let Some(HeldContent { content: found, key, owner, .. }) = found? {
-                    (transaction.key, transaction.owner) =
-                        (key.map(Value::from), owner.map(|owner| json!(owner)));
+                    transaction.key = key.map(Value::from);
+                    transaction.owner = owner.map(|owner| json!(owner));
                     transaction.attachments =
                         (!found.attachments.is_empty()).then(|| json!(found.attachments));
                     transaction.content = Some(found.record.to_json().unwrap_or_default());
@@ -254,8 +261,8 @@ impl Export<'_> {
                     found => found,
                 };
                 let Some(HeldContent { content: found, key, owner, .. }) = found else { continue };
-                (transaction.private[at]["key"], transaction.private[at]["owner"]) =
-                    (json!(key), json!(owner));
+                transaction.private[at]["key"] = json!(key);
+                transaction.private[at]["owner"] = json!(owner);
                 transaction.private[at]["content"] = found.record.to_json().unwrap_or_default();
                 if !found.attachments.is_empty() {
                     transaction.private[at]["attachments"] = json!(found.attachments);
@@ -295,8 +302,12 @@ impl Export<'_> {
         page: &BlockPage,
         blocks: Vec<Block>,
     ) -> Result<(), ExportError> {
-        let (mut text, mut rows, mut private) = (Vec::with_capacity(page.text.len()), 0, 0);
-        let (mut next, mut last, to) = (part.state.next, part.state.last, part.state.asked.to);
+        let mut text = Vec::with_capacity(page.text.len());
+        let mut rows = 0;
+        let mut private = 0;
+        let mut next = part.state.next;
+        let mut last = part.state.last;
+        let to = part.state.asked.to;
         if part.state.bytes == 0 {
             put_heading(&mut text, table)?;
         }
@@ -306,12 +317,14 @@ impl Export<'_> {
         };
         for block in blocks.into_iter().take_while(|block| block.height <= to) {
             check(&block, next, last)?;
-            (next, last) = (block.height.next(), Some(block.hash));
+            next = block.height.next();
+            last = Some(block.hash);
             let (more, more_private) = match wholes.next() {
                 None => self.put_records(&mut text, table, &block)?,
                 Some(whole) => self.put_whole(&mut text, table, block, whole)?,
             };
-            (rows, private) = (rows + more as u64, private + more_private as u64);
+            rows = rows + more as u64;
+            private = private + more_private as u64;
         }
         if self.format == Format::Xlsx {
             workbook::check_rows(part.state.rows + rows)?;

@@ -123,7 +123,8 @@ impl Part {
         out: &Path,
         asked: impl Fn(Option<Height>) -> Result<Selection, ExportError>,
     ) -> Result<Start, ExportError> {
-        let (path, beside) = (part(out), state_path(out));
+        let path = part(out);
+        let beside = state_path(out);
         let begun = || beside.exists().then(|| read_state(out, &beside)).transpose();
         let earlier = begun()?;
         if let Some(state) = &earlier
@@ -184,7 +185,8 @@ impl Part {
             .map_err(failed(&path, "be written"))?;
         self.state.bytes += text.len() as u64;
         self.state.rows += rows;
-        (self.state.next, self.state.last) = (next, Some(last));
+        self.state.next = next;
+        self.state.last = Some(last);
         self.keep()
     }
 
@@ -290,7 +292,8 @@ fn check_whole(path: &Path, state: &State) -> Result<Vec<String>, ExportError> {
     let mut empty: Vec<usize> = (0..fields.len()).collect();
     let rows = match state.asked.format {
         Format::Jsonl => {
-            let (mut reader, mut lines) = (BufReader::new(file), 0);
+            let mut reader = BufReader::new(file);
+            let mut lines = 0;
             loop {
                 let bytes = reader.fill_buf().map_err(&unreadable)?;
                 if bytes.is_empty() {
@@ -314,7 +317,8 @@ fn check_whole(path: &Path, state: &State) -> Result<Vec<String>, ExportError> {
         }
         Format::Csv | Format::Spreadsheet => {
             let mut reader = csv::Reader::from_reader(BufReader::new(file));
-            let (mut record, mut rows) = (csv::ByteRecord::new(), 0);
+            let mut record = csv::ByteRecord::new();
+            let mut rows = 0;
             while reader.read_byte_record(&mut record).map_err(|error| unreadable(error.into()))? {
                 rows += 1;
                 let first = record.len().saturating_sub(fields.len());

@@ -24,13 +24,14 @@ pub async fn blocks_between(
         limit: Some(1),
         ..Default::default()
     };
-    let (oldest, newest) =
-        (node.find(&query(Order::Asc)).await?, node.find(&query(Order::Desc)).await?);
+    let oldest = node.find(&query(Order::Asc)).await?;
+    let newest = node.find(&query(Order::Desc)).await?;
     // Later blocks may also be within these times, or only they.
     if (oldest.partial && oldest.from > oldest.to) || (newest.partial && until.is_some()) {
         return Err(ExportError::NotIndexed { url: node.url().to_string(), indexed: newest.to });
     }
-    let (first, last) = (oldest.from, newest.to);
+    let first = oldest.from;
+    let last = newest.to;
     if first > last {
         return Err(ClientError::Usage("there is no block between these times".into()).into());
     }

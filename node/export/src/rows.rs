@@ -216,7 +216,8 @@ mod tests {
     #[test]
     fn exported_transactions_and_blocks_have_all_columns() {
         let cells = |what, thing| values(what, thing).into_iter().map(text_of).collect::<Vec<_>>();
-        let (whole, told) = (whole(block()), transactions(block()));
+        let whole = whole(block());
+        let told = transactions(block());
         assert_eq!(
             cells(What::Transactions, &told[1])[..7],
             ["7", "1", "5", "bb", "x@O", "change", "failed"]

@@ -48,7 +48,8 @@ impl SearchExport {
     pub fn add(&mut self, transaction: Value) -> Result<(), ExportError> {
         let Found { id, height, position, created, matches, result, mut transaction } =
             serde_json::from_value(transaction).map_err(|_| ExportError::NoTransaction)?;
-        (transaction.id, transaction.result) = (id, result);
+        transaction.id = id;
+        transaction.result = result;
         if transaction.shows_private() {
             self.0.only_for_owner();
         }

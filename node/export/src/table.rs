@@ -94,8 +94,8 @@ impl Table {
 
     fn rows(&self, row: &impl ExportRow) -> Vec<Vec<Value>> {
         let is_safe = |text: &str| self.format != Format::Spreadsheet || defuse(text) == text;
-        let (mut rows, own) =
-            (self.typed.rows(row.content(), self.format == Format::Xlsx, is_safe), row.cells(self));
+        let mut rows = self.typed.rows(row.content(), self.format == Format::Xlsx, is_safe);
+        let own = row.cells(self);
         for later in &mut rows[1..] {
             // The last of these cells has the whole record, which is not repeated.
             let place = own.split_last().map(|(_, place)| [place, &[Value::Null][..]].concat());

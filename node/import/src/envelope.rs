@@ -102,8 +102,8 @@ mod tests {
             files.into_iter().chain([(Format::Table, "kg,_holders\n3,\n4,O\n".into())])
         {
             for allows_private in [false, true] {
-                let (mut file, options) =
-                    (Cursor::new(text.clone()), Options { allows_private, ..Options::default() });
+                let mut file = Cursor::new(text.clone());
+                let options = Options { allows_private, ..Options::default() };
                 let (layout, _) = look(&mut file, "f", format, &options).unwrap();
                 file.set_position(0);
                 let piped = (format == Format::JsonLines)

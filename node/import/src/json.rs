@@ -203,7 +203,8 @@ impl<R: Read> Values<R> {
         self.count += 1;
         match (self.position, self.visible_byte()?) {
             (Position::Start, Some(b'[')) => {
-                (self.position, self.count) = (Position::InArray, 0);
+                self.position = Position::InArray;
+                self.count = 0;
                 self.read()
             }
             (Position::Start, None) => {
@@ -222,7 +223,9 @@ impl<R: Read> Values<R> {
     /// Reads a value outside an array. It ends at its closing character or before a space.
     fn value(&mut self, first: u8) -> Result<Record, RecordError> {
         self.position = Position::Between;
-        let (mut text, mut nesting, mut next) = (Vec::new(), Nesting::default(), Some(first));
+        let mut text = Vec::new();
+        let mut nesting = Nesting::default();
+        let mut next = Some(first);
         while let Some(byte) = next {
             if nesting.is_outside() && byte.is_ascii_whitespace() {
                 break;
@@ -239,7 +242,9 @@ impl<R: Read> Values<R> {
 
     /// Reads an element of the array, up to the comma or bracket after it.
     fn element(&mut self, first: u8) -> Result<Record, RecordError> {
-        let (mut text, mut nesting, mut next) = (Vec::new(), Nesting::default(), Some(first));
+        let mut text = Vec::new();
+        let mut nesting = Nesting::default();
+        let mut next = Some(first);
         loop {
             let byte =
                 next.ok_or_else(|| self.invalid("the file ends before the array is closed"))?;

@@ -483,7 +483,8 @@ impl Layout {
             }
             Plan::Table(plan) if self.allows_private => plan.sifted(source, &self.file),
             Plan::Table(plan) => {
-                let (rows, file) = (plan.sifted(source, &self.file), self.file.clone());
+                let rows = plan.sifted(source, &self.file);
+                let file = self.file.clone();
                 Box::new(rows.map(move |row| {
                     row.and_then(|row| envelope::check_public(&row.record, &file).map(|()| row))
                 }))

@@ -133,7 +133,9 @@ struct Guess {
 /// Guesses the encoding by the frequency of letter pairs in languages.
 fn guess(source: &mut impl Read) -> io::Result<Guess> {
     let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-    let (mut chunk, mut has_utf_8, mut has_unused) = (vec![0; CHUNK], false, false);
+    let mut chunk = vec![0; CHUNK];
+    let mut has_utf_8 = false;
+    let mut has_unused = false;
     loop {
         let length = source.read(&mut chunk)?;
         let read = &chunk[..length];
@@ -210,8 +212,8 @@ impl<R: Read> Utf8Reader<R> {
                 }
             }
             let encoding = encoding_of(&self.raw[..length]).unwrap_or(UTF_8);
-            (self.encoding, self.decoder) =
-                (Some(encoding), encoding.new_decoder_with_bom_removal());
+            self.encoding = Some(encoding);
+            self.decoder = encoding.new_decoder_with_bom_removal();
         }
         Ok(length)
     }

@@ -220,7 +220,8 @@ fn write_sheet(rows: impl BufRead, mut sheet: impl Write, columns: &[Column]) ->
 /// The lists of columns that have choices, if a workbook can hold them.
 fn drop_downs(columns: &[Column]) -> String {
     let drop_down = |(at, Column { choices, .. }): (usize, &Column)| {
-        let (list, name) = (choices.join(","), column_name(at));
+        let list = choices.join(",");
+        let name = column_name(at);
         let fits = (1..=MAX_CHOICES_TEXT).contains(&list.encode_utf16().count())
             // A choice is entered as if it were typed, also as a formula.
             && choices.iter().all(|one| !one.contains([',', '"']) && defuse(one) == *one);
@@ -336,7 +337,8 @@ fn workbook() -> String {
 
 /// One for each [`Style`].
 fn styles() -> String {
-    let (mut formats, mut cells) = (String::new(), String::new());
+    let mut formats = String::new();
+    let mut cells = String::new();
     for (id, places) in (167..).zip(0..=MAX_PLACES) {
         let fraction = if places == 0 {
             String::new()

@@ -88,7 +88,8 @@ impl Batch {
 
     /// Adds block 0, and returns its registry.
     pub fn add_genesis(&mut self, lineage: &Lineage) -> Registry {
-        let (position, registry) = (Position::start(lineage), lineage.founding().registry());
+        let position = Position::start(lineage);
+        let registry = lineage.founding().registry();
         self.add(
             BLOCKS,
             block_cells(position)
@@ -114,7 +115,8 @@ impl Batch {
         lineage: &Lineage,
         registry: &mut Arc<Registry>,
     ) -> Block {
-        let (rules, height) = (checked.certified.block.header.rules, checked.position.height);
+        let rules = checked.certified.block.header.rules;
+        let height = checked.position.height;
         // A recovery has suspended the nodes that were gone.
         for node in lineage
             .successor_after(Height::new(height.get() - 1))
@@ -142,7 +144,8 @@ impl Batch {
         mut block: Block,
         registry: &mut Arc<Registry>,
     ) -> Result<Option<Block>, String> {
-        let (position, header) = (block.checked.position, &block.checked.certified.block.header);
+        let position = block.checked.position;
+        let header = &block.checked.certified.block.header;
         while block.next < block.checked.transactions.len() {
             let at = block.next;
             self.add_transaction((position.height, at), &block, registry).map_err(|why| {
@@ -173,7 +176,8 @@ impl Batch {
         registry: &mut Arc<Registry>,
     ) -> Result<(), String> {
         let CheckedBlock { certified, transactions, results, .. } = &*block.checked;
-        let ((id, body), result) = (&transactions[place.1], &results[place.1]);
+        let (id, body) = &transactions[place.1];
+        let result = &results[place.1];
         self.add(TRANSACTIONS, transaction_row(place, id, body, result));
         for (signed, _) in open(certified.block.transactions[place.1].as_slice()).iter() {
             for endorser in signed.endorsements.iter().map(|endorsement| &endorsement.endorser) {
@@ -246,8 +250,8 @@ impl Batch {
                 .rules;
             let key =
                 edit.id(rules, &author.organisation).map_err(|refused| refused.to_string())?.key;
-            let (owner, revision) =
-                (edit.owner(&author.organisation), edit.replaces.unwrap_or_default() + 1);
+            let owner = edit.owner(&author.organisation);
+            let revision = edit.replaces.unwrap_or_default() + 1;
             let cells = cells_at(place)
                 .plain(item)
                 .plain(&edit.record_type)
@@ -262,7 +266,8 @@ impl Batch {
             self.add_documents(place, item, &edit.documents);
             if edit.content.is_none() || !rules.references.is_empty() || !rules.moves.is_empty() {
                 let source = (edit.record_type.clone(), key, owner.clone());
-                let (edit, registry) = (edit.clone(), registry.clone());
+                let edit = edit.clone();
+                let registry = registry.clone();
                 let referrer =
                     Referrer { place, item, source, edit, registry, transfers: Vec::new() };
                 self.bytes += referrer.bytes();
@@ -321,10 +326,8 @@ impl Batch {
         let PrivateRecord {
             root, holders, first_holders, readers, record_type, until, keyed, ..
         } = private;
-        let (first, after) = (
-            if first_holders.is_empty() { holders } else { first_holders },
-            private.holders_after(),
-        );
+        let first = if first_holders.is_empty() { holders } else { first_holders };
+        let after = private.holders_after();
         let cells = cells_at(place)
             .plain(id)
             .plain(root)

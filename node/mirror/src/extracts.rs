@@ -191,7 +191,8 @@ impl Extracts {
             .query(&format!("select height, position {from} order by 1, 2 limit {PAGE}"))
             .await?;
         let Some(end) = places.last() else { return Ok(Default::default()) };
-        let (height, position): (u64, u64) = (database.cell(end, 0)?, database.cell(end, 1)?);
+        let height: u64 = database.cell(end, 0)?;
+        let position: u64 = database.cell(end, 1)?;
         let select = format!(
             "select height, position, book, organisation, id, root {from}
              and (height, position) <= ({height}, {position}) order by 1, 2, 3, 4"

@@ -57,8 +57,10 @@ impl Feed {
         after: Option<(Position, Registry)>,
         until: Height,
     ) -> Result<Self, MirrorError> {
-        let (lineage, (after, registry)) = (Lineage::of(&session.user.genesis), after.unzip());
-        let (follower, mut batch) = (Follower::new(session.clone(), after)?, Batch::after(after));
+        let lineage = Lineage::of(&session.user.genesis);
+        let (after, registry) = after.unzip();
+        let follower = Follower::new(session.clone(), after)?;
+        let mut batch = Batch::after(after);
         let registry = Arc::new(registry.unwrap_or_else(|| batch.add_genesis(&lineage)));
         let (sender, deliveries) = mpsc::channel(1);
         let reader = Reader { follower, lineage, registry, batch, block: None, news: None };
@@ -83,8 +85,8 @@ impl Reader {
                     Err(why) => return why,
                 }
             }
-            let (height, head) =
-                (self.batch.last.map_or(Height::GENESIS, |last| last.height), self.follower.head());
+            let height = self.batch.last.map_or(Height::GENESIS, |last| last.height);
+            let head = self.follower.head();
             let is_closed = height >= until || self.news.is_some() || self.batch.is_full();
             // The last block may be held back until its results are certified.
             let is_due = self.news.is_some()

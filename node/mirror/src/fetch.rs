@@ -21,7 +21,8 @@ pub async fn contents(
     holdings: &[Holding],
     found: &mut BTreeMap<Hash, PrivateContent>,
 ) -> Result<(), ClientError> {
-    let (mut failure, mut has_answer) = (None, false);
+    let mut failure = None;
+    let mut has_answer = false;
     for node in &session.nodes {
         if holdings.iter().all(|holding| found.contains_key(&holding.id)) {
             return Ok(());

@@ -150,8 +150,8 @@ pub async fn rows(
     database: &Database,
     referrers: &mut [Referrer],
 ) -> Result<Vec<SqlRow>, MirrorError> {
-    let (namesakes, mut revisions) =
-        (namesakes(database, referrers).await?, earlier(database, referrers).await?);
+    let namesakes = namesakes(database, referrers).await?;
+    let mut revisions = earlier(database, referrers).await?;
     let mut rows = Vec::new();
     for referrer in referrers {
         let Referrer { place, item, source, edit, .. } = &*referrer;

@@ -67,13 +67,15 @@ impl Mirror {
     /// Nothing is opened yet. Without `private`, no private record is added, and those that are
     /// there are still deleted.
     pub fn new(session: Session, target: Target, private: Option<PrivateStorage>) -> Self {
-        let (next_try, coverage) = (Instant::now(), Coverage::default());
+        let next_try = Instant::now();
+        let coverage = Coverage::default();
         Self { session, target, private, redo_from: None, writer: None, next_try, coverage }
     }
 
     /// Deletes the rows from this block on, before it goes on.
     pub fn redo_from(&mut self, height: Height) {
-        (self.redo_from, self.writer) = (Some(height), None);
+        self.redo_from = Some(height);
+        self.writer = None;
     }
 
     pub fn coverage(&self) -> Coverage {
@@ -106,10 +108,8 @@ impl Mirror {
     }
 
     async fn open(&mut self) -> Result<Writer, MirrorError> {
-        let (database, lineage) = (
-            Database::open(&self.target, Access::Write).await?,
-            Lineage::of(&self.session.user.genesis),
-        );
+        let database = Database::open(&self.target, Access::Write).await?;
+        let lineage = Lineage::of(&self.session.user.genesis);
         layout::migrate(&database).await?;
         book_layout::migrate(&database).await?;
         layout::check_network(&database, &lineage).await?;
@@ -151,8 +151,8 @@ impl Writer {
         {
             let Delivery { batch, head, news } =
                 self.write(first.map_err(|fault| self.database.fault(fault))?).await?;
-            (coverage.height, coverage.head) =
-                (batch.last.map_or(Height::GENESIS, |last| last.height), head);
+            coverage.height = batch.last.map_or(Height::GENESIS, |last| last.height);
+            coverage.head = head;
             if self.current_at.is_none() {
                 let since = |height: Height| height.get().saturating_sub(self.began.get());
                 progress.update(since(coverage.height), since(head), "copied");

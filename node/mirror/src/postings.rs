@@ -56,8 +56,8 @@ pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<Sql
     let Some((first, _)) = sides.first() else { return Ok(Vec::new()) };
     let ids = sides.iter().map(|(_, side)| &side.id).collect();
     let mut balances = Balances::before(database, POSTINGS, first.place, ids).await?;
-    let (transactions, mut rows) =
-        (sides.chunk_by(|one, next| one.0.place == next.0.place), Vec::new());
+    let transactions = sides.chunk_by(|one, next| one.0.place == next.0.place);
+    let mut rows = Vec::new();
     for (ordinal, (of, side)) in transactions.flat_map(|sides| sides.iter().enumerate()) {
         let posting = Posting {
             id: &side.id,

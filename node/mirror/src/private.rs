@@ -105,7 +105,8 @@ impl Search {
         };
         let Some((.., from)) = self.lack.take_if(is_time) else { return false };
         self.pause = (self.pause * 2).min(AFTER_LACK);
-        (self.asked, self.due) = (from, Some(Instant::now()));
+        self.asked = from;
+        self.due = Some(Instant::now());
         true
     }
 
@@ -124,11 +125,13 @@ impl Search {
         if page.len() >= PAGE {
             return None;
         }
-        let (before, lacking) = (self.lacking, self.lack.map_or(0, |(count, ..)| count));
+        let before = self.lacking;
+        let lacking = self.lack.map_or(0, |(count, ..)| count);
         if lacking == 0 {
             self.pause = FIRST_PAUSE;
         }
-        (self.due, self.lacking) = (None, lacking);
+        self.due = None;
+        self.lacking = lacking;
         (lacking > before).then_some(lacking)
     }
 }
@@ -349,7 +352,8 @@ impl Contents {
     ) -> Result<(), MirrorError> {
         let (page, accounts) =
             self.extracts.page(database, self.movements.asked, &format!("not {IS_COPIED}")).await?;
-        let (mut found, mut lacks) = (BTreeMap::new(), 0);
+        let mut found = BTreeMap::new();
+        let mut lacks = 0;
         let waits = if self.stalled.is_empty() && self.movements.lacking == 0 {
             EXTRACT_WAITS.0
         } else {
@@ -413,10 +417,8 @@ pub async fn purges(
     purges: &[(Place, Hash)],
 ) -> Result<Vec<SqlRow>, MirrorError> {
     let records: BTreeSet<&Hash> = purges.iter().map(|(_, record)| record).collect();
-    let (wanted, found) = (
-        records.iter().map(|one| json!([one])).collect(),
-        "ledger_commitments c where c.id = w.value ->> 0",
-    );
+    let wanted = records.iter().map(|one| json!([one])).collect();
+    let found = "ledger_commitments c where c.id = w.value ->> 0";
     let named = database.look_up("c.id, c.type, c.holders, c.tag", wanted, found).await?;
     let named: BTreeMap<_, _> = named.iter().map(|row| (row[0].clone(), &row[1..])).collect();
     let row = |(place, record): &(Place, Hash)| {
@@ -443,19 +445,23 @@ pub async fn holdings(
         .query(&format!("select h.height, h.position {from} order by 1, 2 limit {PAGE}"))
         .await?;
     let Some(end) = places.last() else { return Ok(Vec::new()) };
-    let (height, position): (u64, u64) = (database.cell(end, 0)?, database.cell(end, 1)?);
+    let height: u64 = database.cell(end, 0)?;
+    let position: u64 = database.cell(end, 1)?;
     let select = format!(
         "select {TYPE_COLUMNS}, h.height, h.position, c.id, c.root, c.until,
          (select t.id from ledger_transactions t where t.height = c.height and t.position = c.position)
          {from} and (h.height, h.position) <= ({height}, {position}) order by h.height, h.position"
     );
-    let (lineage, mut page, mut last) = (Lineage::of(&session.user.genesis), Vec::new(), None);
+    let lineage = Lineage::of(&session.user.genesis);
+    let mut page = Vec::new();
+    let mut last = None;
     let mut versions = RecordVersions::default();
     for row in &database.query(&select).await? {
         let mut keyed = KeyedType::of(database, &lineage, row, &mut last).await?;
         let place = (Height::new(database.cell(row, 2)?), database.cell(row, 3)?);
-        let (id, root, transaction) =
-            (database.cell(row, 4)?, database.cell(row, 5)?, database.cell(row, 7)?);
+        let id = database.cell(row, 4)?;
+        let root = database.cell(row, 5)?;
+        let transaction = database.cell(row, 7)?;
         if let Some(keyed) = &mut keyed {
             versions.apply(keyed, database, transaction, &root).await?;
         }

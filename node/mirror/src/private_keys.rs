@@ -92,7 +92,8 @@ impl KeyedType {
         if row[0].is_none() {
             return Ok(None);
         }
-        let (name, height): (Name, u64) = (database.cell(row, 0)?, database.cell(row, 1)?);
+        let name: Name = database.cell(row, 0)?;
+        let height: u64 = database.cell(row, 1)?;
         let registry = match last.take().filter(|last| last.height == height) {
             Some(last) => last.registry,
             None => Arc::new(registry::load_at(database, lineage, height).await?),
@@ -120,7 +121,8 @@ impl KeyedType {
 
 /// Fills those cells in the rows that release 0.3.0 wrote.
 pub async fn backfill(database: &Database, lineage: &Lineage) -> Result<(), MirrorError> {
-    let (mut after, mut last) = ((0_u64, 0_u64), None);
+    let mut after = (0_u64, 0_u64);
+    let mut last = None;
     loop {
         let select = format!(
             "select {TYPE_COLUMNS}, c.height, c.position, c.id, p.content from ledger_commitments c

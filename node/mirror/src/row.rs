@@ -113,7 +113,8 @@ mod tests {
         let read = |cell: &Option<String>| {
             cell.as_ref().map(|text| serde_json::from_str::<Value>(text).unwrap())
         };
-        let (odd, harmless) = (json!({"a\0": ["\\\0", r"\u0000"]}), json!([r"\u0000", r"\\u0000"]));
+        let odd = json!({"a\0": ["\\\0", r"\u0000"]});
+        let harmless = json!([r"\u0000", r"\\u0000"]);
         assert_eq!(read(&row(&odd)[0]), Some(json!({"a\u{fffd}": ["\\\u{fffd}", r"\u0000"]})));
         assert_eq!(read(&row(&odd)[1]), Some(json!({ "content": odd })));
         assert_eq!(row(&harmless), [Some(harmless.to_string()), None]);

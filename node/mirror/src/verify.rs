@@ -102,8 +102,10 @@ impl Check<'_> {
         session: &Session,
         progress: &mut dyn Progress,
     ) -> Result<(), MirrorError> {
-        let (database, goal) = (self.database, self.verdict.height);
-        let (mut feed, mut reached) = (Feed::start(session, None, goal)?, None);
+        let database = self.database;
+        let goal = self.verdict.height;
+        let mut feed = Feed::start(session, None, goal)?;
+        let mut reached = None;
         while reached < Some((goal, END)) {
             let Delivery { mut batch, news, .. } =
                 feed.next().await.map_err(|fault| database.fault(fault))?;
@@ -141,8 +143,9 @@ impl Check<'_> {
     }
 
     async fn contents(&mut self, session: &Session) -> Result<(), MirrorError> {
-        let (database, own, mut after) =
-            (self.database, &session.user.identity.organisation, Place::default());
+        let database = self.database;
+        let own = &session.user.identity.organisation;
+        let mut after = Place::default();
         if database.has(KEPT.name).await? {
             self.compare(KEPT, kept(database, own, Place::default()).await?, "true").await?;
         }
@@ -189,7 +192,8 @@ impl Check<'_> {
     }
 
     async fn movements(&mut self, session: &Session) -> Result<(), MirrorError> {
-        let (database, mut after) = (self.database, Place::default());
+        let database = self.database;
+        let mut after = Place::default();
         let extracts = Extracts::of(database, &session.user.identity.organisation).await?;
         let wanted = format!("select e.id from ledger_extracts e where {}", extracts.is_wanted());
         self.compare(
@@ -201,8 +205,8 @@ impl Check<'_> {
         let missing = format!("select count(*) from ({wanted} and not {IS_COPIED}) m");
         self.verdict.unchecked += database.value(&missing).await?.unwrap_or(0);
         while self.verdict.differences.len() < MOST_NAMED {
-            let ((page, accounts), mut found) =
-                (extracts.page(database, after, IS_COPIED).await?, BTreeMap::new());
+            let (page, accounts) = extracts.page(database, after, IS_COPIED).await?;
+            let mut found = BTreeMap::new();
             let Some(last) = page.last() else { break };
             after = last.place;
             extracts.fetch(session, (&page, &accounts), &mut found).await?;
@@ -231,10 +235,8 @@ impl Check<'_> {
             return Ok(());
         };
         let Table { name, columns, key } = stored;
-        let (order, most) = (
-            table.column_names().take(key).collect::<Vec<_>>().join(", "),
-            rows.len() + MOST_NAMED,
-        );
+        let order = table.column_names().take(key).collect::<Vec<_>>().join(", ");
+        let most = rows.len() + MOST_NAMED;
         let select =
             format!("select {columns} from {name} where {condition} order by {order} limit {most}");
         self.database.normalise(stored, &mut rows).await?;

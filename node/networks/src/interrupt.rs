@@ -61,8 +61,8 @@ impl Interrupts {
 
     /// Like [`Self::listen`], but leaves SIGHUP to the caller, which handles it itself.
     pub fn listen_beside_hang_up() -> io::Result<Self> {
-        let (interrupt, terminate) =
-            (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        let interrupt = signal(SignalKind::interrupt())?;
+        let terminate = signal(SignalKind::terminate())?;
         Ok(Self { interrupt, terminate, hang_up: None, last: None })
     }
 

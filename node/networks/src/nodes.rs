@@ -122,7 +122,8 @@ pub async fn ready(
     nodes: &mut [Node],
     waiting: impl Fn(usize),
 ) -> Result<Vec<(usize, String)>, Unready> {
-    let (began, http) = (Instant::now(), awc::Client::builder().timeout(ANSWER_WITHIN).finish());
+    let began = Instant::now();
+    let http = awc::Client::builder().timeout(ANSWER_WITHIN).finish();
     let mut asked: Vec<usize> = (0..nodes.len()).collect();
     loop {
         waiting(asked.len());

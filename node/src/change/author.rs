@@ -68,7 +68,8 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
         self,
         act: impl AsyncFnOnce(&NodeClient) -> Result<Option<A>, ClientError>,
     ) -> Result<(), Failure> {
-        let (connect, how): (ConnectNode, Delivery) = (self.connect.into(), self.how);
+        let connect: ConnectNode = self.connect.into();
+        let how: Delivery = self.how;
         block_on(async {
             let session = connect.session()?;
             let (node, _) = session.first_to_sign_for().await?;
@@ -91,7 +92,8 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
 
     /// Writes a change to a file without asking a node, for a user whom no node trusts any more.
     pub fn change_unasked(self, change: Change) -> Result<(), Failure> {
-        let (connect, how): (ConnectNode, Delivery) = (self.connect.into(), self.how);
+        let connect: ConnectNode = self.connect.into();
+        let how: Delivery = self.how;
         let session = connect.session()?;
         let operation = change.operation();
         check_beside(&operation, &[]).map_err(Failure::usage)?;
@@ -197,7 +199,8 @@ impl Delivery {
     }
 
     pub async fn signer(&self, session: &Session) -> Result<Signer, ClientError> {
-        let (user, millis) = (&*session.user, self.lifetime_millis(session).await?);
+        let user = &*session.user;
+        let millis = self.lifetime_millis(session).await?;
         if self.out.is_some() {
             Signer::to_file(user, millis, &say::notices())
         } else {

@@ -42,7 +42,8 @@ impl Revoke {
         if self.issued_before > Some(now()) {
             return Err(Failure::usage(ChangeRefused::FutureRevocation));
         }
-        let (Member { author, identity: member }, mut serials) = (self.member, self.serial);
+        let Member { author, identity: member } = self.member;
+        let mut serials = self.serial;
         for path in &self.certificate {
             let what = "has no usable serial number; revoke it by its time of issue".into();
             serials.push(
@@ -54,8 +55,8 @@ impl Revoke {
         let kept = self.older_than.map(|path| certificate(&path, &member)).transpose()?;
         let issued_before = kept.map(|kept| issued(&kept.leaf)).or(self.issued_before);
         let revokes_all = issued_before.is_none() && serials.is_empty();
-        let (issued_before, serials) =
-            (issued_before.or(revokes_all.then(now)), serials.into_iter().collect());
+        let issued_before = issued_before.or(revokes_all.then(now));
+        let serials = serials.into_iter().collect();
         let revoke = RevokeCertificates { member: member.clone(), issued_before, serials };
         author.make(async |_| Ok(Change::RevokeCertificates(revoke)))?;
         if revokes_all {

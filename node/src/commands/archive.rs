@@ -106,7 +106,8 @@ impl ArchiveCommand {
             let (metrics, trouble) = seen.borrow().clone();
             Report { metrics, trouble }
         })?;
-        let (mut progress, mut trouble) = (PacedMeter::new("blocks"), None);
+        let mut progress = PacedMeter::new("blocks");
+        let mut trouble = None;
         loop {
             match run.advance(&mut progress).await {
                 Err(error) if self.follow && error.may_pass() => {
@@ -127,7 +128,8 @@ impl ArchiveCommand {
             }
             if trouble.take().is_some() || told.complete_at.is_none() {
                 progress.finish();
-                let (height, new) = (saved.height, saved.height.get() - told.height.get());
+                let height = saved.height;
+                let new = saved.height.get() - told.height.get();
                 writeln!(
                     say::out(),
                     "{} has all blocks up to {height}, {new} of them new",

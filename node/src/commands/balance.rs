@@ -352,7 +352,8 @@ impl Report {
 
 /// Text with the book's decimals. A workbook gets a number, unless that would round it.
 fn cell(amount: Decimal, decimals: u32, format: Option<Format>) -> Value {
-    let (text, places) = (amount.to_string(), decimals.min(MAX_BOOK_DECIMALS) as usize);
+    let text = amount.to_string();
+    let places = decimals.min(MAX_BOOK_DECIMALS) as usize;
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
     let number = exact::number(&text).filter(|_| format == Some(Format::Xlsx));
     number.map_or_else(

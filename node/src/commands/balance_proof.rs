@@ -82,7 +82,8 @@ impl ProofCommand {
             printable,
         } = self;
         let asset = asset.unwrap_or_default();
-        let (since, at) = (since.or(until.and(Some(Timestamp::from_millis(0)))), at.or(until));
+        let since = since.or(until.and(Some(Timestamp::from_millis(0))));
+        let at = at.or(until);
         let summary = block_on(async {
             let session = connect.session()?.for_book(&book).await?;
             let account = account

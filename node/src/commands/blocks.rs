@@ -59,7 +59,8 @@ impl Blocks {
                 writeln!(say::lines(), "{block:#}")?;
                 return Ok(());
             }
-            let (mut from, mut left) = (self.from.map(Height::new), self.limit);
+            let mut from = self.from.map(Height::new);
+            let mut left = self.limit;
             while left > 0 {
                 let Page { blocks, next } =
                     node.blocks(from.unwrap_or_default(), left.min(PAGE_BLOCKS as usize)).await?;

@@ -53,7 +53,8 @@ pub struct BookCheck {
 impl BookCheck {
     pub async fn run(self) -> Result<(), Failure> {
         let mut session = self.connect.session()?;
-        let (node, mut meter) = (session.own_node().await?, Meter::new("decisions"));
+        let node = session.own_node().await?;
+        let mut meter = Meter::new("decisions");
         let books = self.wait(&node, &mut meter).await;
         meter.finish();
         let books = books?;
@@ -140,7 +141,9 @@ impl BookCheck {
         node: &NodeClient,
         meter: &mut Meter,
     ) -> Result<Vec<PrivateBook>, ClientError> {
-        let (mut most, mut last, mut changed) = (0, None, Instant::now());
+        let mut most = 0;
+        let mut last = None;
+        let mut changed = Instant::now();
         loop {
             let mut books = node.status().await?.books;
             books.retain(|book| self.book.as_ref().is_none_or(|name| *name == book.name));

@@ -40,7 +40,8 @@ impl Compare {
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
             let session = self.connect.session(&self.nodes)?;
-            let (nodes, network) = (session.nodes.clone(), session.user.network);
+            let nodes = session.nodes.clone();
+            let network = session.user.network;
             let answers = join_all(nodes.iter().map(|node| node.status())).await;
             let head =
                 |node: &NodeClient, status: Status| match session.check_network(node, &status) {
@@ -175,7 +176,8 @@ impl fmt::Display for NodeComparison {
             }
             Comparison::Unknown(error) => {
                 // Most errors begin with the node's URL, which the line has already.
-                let (error, name) = (error.to_string(), format!("{} ", self.url));
+                let error = error.to_string();
+                let name = format!("{} ", self.url);
                 write!(f, "not compared: {}", error.strip_prefix(&name).unwrap_or(&error))
             }
         }
@@ -250,7 +252,8 @@ where
     if !differ(top).await? {
         return Ok(None);
     }
-    let (mut low, mut high) = (0, top.get());
+    let mut low = 0;
+    let mut high = top.get();
     while low < high {
         let middle = low + (high - low) / 2;
         if differ(Height::new(middle)).await? {

@@ -59,7 +59,8 @@ impl DefaultUser {
 }
 
 fn save(directory: &Path, file: &Path) -> Result<(), Failure> {
-    let (user, directory) = (user::load(directory)?, directory.canonicalize()?);
+    let user = user::load(directory)?;
+    let directory = directory.canonicalize()?;
     let path = directory
         .to_str()
         .ok_or_else(|| ClientError::Usage("the path is not UTF-8; use --as instead".into()))?;

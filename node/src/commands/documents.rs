@@ -30,7 +30,8 @@ pub struct Documents {
 impl Documents {
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
-            let (session, id) = (self.connect.session()?, &self.id);
+            let session = self.connect.session()?;
+            let id = &self.id;
             let documents = session.documents(id).await?;
             if documents.is_empty() {
                 say::note(format_args!(

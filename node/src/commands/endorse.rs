@@ -85,7 +85,8 @@ impl Endorse {
         if let Some(out) = &self.message {
             self.present(&draft, &user).map_err(unseen)?;
             write_file(out, draft.statement().message())?;
-            let (out, signer) = (out.display(), &user.identity);
+            let out = out.display();
+            let signer = &user.identity;
             writeln!(
                 say::out(),
                 "{out} is to be signed with the key of {signer}; then add that with --signature"
@@ -103,10 +104,8 @@ impl Endorse {
         endorse(&mut draft, &user.identity, signature).map_err(bad)?;
         self.present(&draft, &user).map_err(unseen)?;
         write_draft(&draft, &self.file, to_device)?;
-        let (signed, count) = (
-            if draft.body.author == user.identity { "signed" } else { "endorsed" },
-            draft.signed.endorsements.len(),
-        );
+        let signed = if draft.body.author == user.identity { "signed" } else { "endorsed" };
+        let count = draft.signed.endorsements.len();
         writeln!(
             say::out(),
             "{signed} by {}; the file has {}",
@@ -191,8 +190,8 @@ impl Endorse {
     /// The user's key, as the ledger has it now.
     async fn enrolled_key(&self) -> Result<PublicKey, ClientError> {
         let session = Session::open(&self.user.directory()?, None, &[], say::notices())?;
-        let (node, key) =
-            (session.first_alive().await?.0, EntryKey::User(session.user.identity.clone()));
+        let node = session.first_alive().await?.0;
+        let key = EntryKey::User(session.user.identity.clone());
         let found = node.user(&session.user.identity).await?.map(|user| user.public_key);
         found.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })
     }

@@ -169,7 +169,9 @@ impl ExportCommand {
             }
         };
         progress.finish();
-        let (from, to, out) = (asked.from, asked.to, self.out.display());
+        let from = asked.from;
+        let to = asked.to;
+        let out = self.out.display();
         let what = if self.lines.is_some() { "rows".into() } else { self.what.to_string() };
         writeln!(say::out(), "{rows} {what} of blocks {from} to {to} in {out}")?;
         if private > 0 {

@@ -44,7 +44,8 @@ impl GenesisCommand {
             let has_keys =
                 self.dir.join("organisations").join(founder.organisation.as_str()).exists();
             if has_keys && own.exists() && Founder::load(&own)? != *founder {
-                let (name, own) = (&founder.organisation, own.display());
+                let name = &founder.organisation;
+                let own = own.display();
                 let other = format!(
                     "the file of {name} differs from {own}, which has its keys; send that one to \
                      all other founders"

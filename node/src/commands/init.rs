@@ -129,7 +129,9 @@ impl Init {
             let later = "--rules applies to all organisations: each passes it to minidlt genesis";
             return Err(ClientError::Usage(later.to_owned()).into());
         }
-        let (network, name, at) = (self.network()?, organisation.clone(), self.dir.clone());
+        let network = self.network()?;
+        let name = organisation.clone();
+        let at = self.dir.clone();
         if let Some(node) = network.nodes.iter().find(|node| node.is_local()) {
             say::warn(format_args!(
                 "{} has the host {} in the network file, so only nodes on the same machine can \
@@ -145,7 +147,8 @@ impl Init {
         let mut out = say::lines();
         writeln!(out, "organisation {organisation} in {dir}")?;
         writeln!(out, "1. give the others {dir}/{organisation}.yaml, and get theirs")?;
-        let (dir, own) = (typed(&self.dir), typed(&self.dir.join(format!("{organisation}.yaml"))));
+        let dir = typed(&self.dir);
+        let own = typed(&self.dir.join(format!("{organisation}.yaml")));
         writeln!(out, "2. minidlt genesis --network FILE --dir {dir} {own} OTHER.yaml …")?;
         Ok(())
     }
@@ -175,15 +178,20 @@ impl Init {
             base_port: self.base_port,
         })?;
         let network = Network { keys: self.keys, ..network };
-        let (node, admin) = (network.nodes[0].clone(), network.users[0].name.clone());
-        let (name, id) = (genesis.network.clone(), genesis.id());
+        let node = network.nodes[0].clone();
+        let admin = network.users[0].name.clone();
+        let name = genesis.network.clone();
+        let id = genesis.id();
         let at = self.dir.clone();
         let lay_out = move |stop: &Stop| lay_out_joining(&network, &genesis, &at, stop);
         let keys = block_on(async {
             unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
         })?;
-        let (dir, (node_key, admin_key)) = (self.dir.display(), (&keys.nodes[0], &keys.users[0]));
-        let (address, node) = (node.at(node.peers_port()), &node.name);
+        let dir = self.dir.display();
+        let node_key = &keys.nodes[0];
+        let admin_key = &keys.users[0];
+        let address = node.at(node.peers_port());
+        let node = &node.name;
         let mut out = say::lines();
         writeln!(
             out,
@@ -229,7 +237,9 @@ pub async fn lay_out_new(
 /// Describes a new network in two lines.
 pub fn laid_out(genesis: &Genesis, dir: &Path) -> String {
     let nodes: Vec<&str> = genesis.nodes.iter().map(|node| node.name.as_str()).collect();
-    let (name, id, any) = (&genesis.network, genesis.id(), typed(&dir.join("NODE")));
+    let name = &genesis.network;
+    let id = genesis.id();
+    let any = typed(&dir.join("NODE"));
     format!(
         "network {name} in {}, genesis {id}\nnodes: {}; start each with: minidlt start {any}",
         dir.display(),

@@ -91,8 +91,8 @@ pub struct Join {
 impl Join {
     pub fn run(self) -> Result<(), Failure> {
         warn_of_leftovers(&self.dir);
-        let (genesis, recovery_key) =
-            (load_genesis(&self.genesis)?, self.recovery_key.as_deref().map(read_key).transpose()?);
+        let genesis = load_genesis(&self.genesis)?;
+        let recovery_key = self.recovery_key.as_deref().map(read_key).transpose()?;
         if recovery_key.is_none() {
             check_new_name(&self.organisation, &genesis.registry())
                 .map_err(|refused| ClientError::Usage(refused.to_string()))?;
@@ -110,25 +110,22 @@ impl Join {
             Some(organisation) => Seat::Host { organisation, urls: self.node },
             None => Seat::OwnNode { has_address: !self.dial_out, validator: self.validator },
         };
-        let (applicant, dir) = (
-            Applicant {
-                network: Network { keys: self.keys, ..network },
-                seat,
-                votes,
-                recovery_key,
-            },
-            self.dir.clone(),
-        );
+        let applicant = Applicant {
+            network: Network { keys: self.keys, ..network },
+            seat,
+            votes,
+            recovery_key,
+        };
+        let dir = self.dir.clone();
         let lay_out = move |stop: &Stop| lay_out_applicant(applicant, &genesis, &dir, stop);
         let request = block_on(async {
             unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
         })?;
 
-        let (path, mut out) = (|name: &str| typed(&self.dir.join(name)), say::lines());
-        let (member, admin) = (
-            request.host.as_ref().map_or("any member", Name::as_str),
-            path(&format!("users/{}", request.admin)),
-        );
+        let path = |name: &str| typed(&self.dir.join(name));
+        let mut out = say::lines();
+        let member = request.host.as_ref().map_or("any member", Name::as_str);
+        let admin = path(&format!("users/{}", request.admin));
         let propose = if request.moves && !self.validator { "" } else { " --propose" };
         writeln!(
             out,

@@ -93,7 +93,9 @@ impl MirrorCommand {
     async fn keep_up(&self, mirror: &mut Mirror, target: &Target) -> Result<(), Failure> {
         let (shown, seen) = watch::channel((mirror.coverage(), None));
         health::serve(self.health_listen, move || report(seen.borrow().clone()))?;
-        let (mut progress, mut trouble, mut complete_at) = (PacedMeter::new("blocks"), None, None);
+        let mut progress = PacedMeter::new("blocks");
+        let mut trouble = None;
+        let mut complete_at = None;
         loop {
             let advanced = mirror.advance(&mut progress).await;
             let coverage = mirror.coverage();

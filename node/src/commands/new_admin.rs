@@ -74,8 +74,10 @@ pub struct SubmitRequest {
 
 impl RequestAdmin {
     pub fn run(self) -> Result<(), Failure> {
-        let (session, own) = (self.connect.session()?, &self.admin.organisation);
-        let (network, public_key) = (session.user.network, public_key(&self.key)?);
+        let session = self.connect.session()?;
+        let own = &self.admin.organisation;
+        let network = session.user.network;
+        let public_key = public_key(&self.key)?;
         let (all, rules) = block_on(async {
             let node = session.into_node().await?;
             Ok::<_, ClientError>((node.organisations().await?, node.status().await?.rules.version))

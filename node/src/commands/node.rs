@@ -186,7 +186,8 @@ impl Add {
         let issuer = issuer.unwrap_or_else(|| {
             user.genesis_path.with_file_name("organisations").join(own.as_str())
         });
-        let ((ca, pem), node) = (read_ca(&issuer, &own)?, Identity::new(name.clone(), own.clone()));
+        let (ca, pem) = read_ca(&issuer, &own)?;
+        let node = Identity::new(name.clone(), own.clone());
         let newcomer = Newcomer {
             network: user.genesis.network.clone(),
             nodes: 0,
@@ -277,7 +278,8 @@ mod tests {
 
     #[test]
     fn former_key_outlives_the_time_in_which_others_sign() {
-        let (now, hour) = (Timestamp::from_millis(5), Duration::from_secs(3_600));
+        let now = Timestamp::from_millis(5);
+        let hour = Duration::from_secs(3_600);
         let until = |waits| former_key(now, hour, waits).map(|former| former.until);
         assert_eq!(until(0), Some(now.plus_millis(3_600_000)));
         assert_eq!(until(7), Some(now.plus_millis(3_600_007)));

@@ -185,8 +185,8 @@ impl Admit {
             .into());
         }
         self.author.make(async |node| {
-            let (all, JoinRequest { organisation, host, moves, created, .. }) =
-                (node.organisations().await?, &join.request);
+            let all = node.organisations().await?;
+            let JoinRequest { organisation, host, moves, created, .. } = &join.request;
             if let Some(host) =
                 host.as_ref().filter(|host| all.iter().all(|one| one.name != **host))
             {
@@ -226,7 +226,8 @@ impl Add {
 impl ChangeCa {
     fn run(self) -> Result<(), Failure> {
         let Self { author, organisation, ca, revision } = self;
-        let (key, ca) = (EntryKey::Organisation(organisation.clone()), Some(certificate(&ca)?));
+        let key = EntryKey::Organisation(organisation.clone());
+        let ca = Some(certificate(&ca)?);
         let change = |revision| {
             Change::ChangeOrganisation(ChangeOrganisation { organisation, revision, ca })
         };

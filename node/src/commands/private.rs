@@ -58,8 +58,8 @@ impl Target {
             ))
         };
         let Some(key) = &self.key else { return self.id.parse().map_err(|_| invalid()) };
-        let (name, query): (Name, _) =
-            (self.id.parse().map_err(|_| invalid())?, self.holders.query(session));
+        let name: Name = self.id.parse().map_err(|_| invalid())?;
+        let query = self.holders.query(session);
         let record = session.own_node().await?.held_record(&name, key, &query).await?;
         super::record::warn_of_other_owners(&record);
         let public = || {
@@ -78,8 +78,8 @@ impl Target {
     ) -> Result<(), Failure> {
         block_on(async {
             let mut session = author.connect.session()?;
-            let (id, (node, _)) =
-                (self.id(&mut session).await?, session.first_to_sign_for().await?);
+            let id = self.id(&mut session).await?;
+            let (node, _) = session.first_to_sign_for().await?;
             let change = make(
                 &node,
                 &session.user.identity.organisation,
@@ -95,7 +95,8 @@ impl Target {
 /// The latest revision of a record whose holders may have changed. `None` if the user cannot read
 /// it at this node.
 async fn latest(node: &NodeClient, id: &Hash, private: &PrivateRecord) -> Option<Record> {
-    let (name, types) = (private.record_type.as_ref()?, node.keyed_types().await.ok()?);
+    let name = private.record_type.as_ref()?;
+    let types = node.keyed_types().await.ok()?;
     let rules = types.get(name).filter(|rules| rules.private.is_some())?;
     let PrivateRecordContent { key, owner, .. } = node.private(id).await.ok()?;
     let key = if rules.common { key? } else { format!("{}@{}", key?, owner?) };
@@ -188,7 +189,8 @@ impl PrivateCommand {
 impl Show {
     async fn show(self) -> Result<(), Failure> {
         let mut session = self.connect.session()?;
-        let (id, node) = (self.target.id(&mut session).await?, session.own_node().await?);
+        let id = self.target.id(&mut session).await?;
+        let node = session.own_node().await?;
         let PrivateRecordContent { holders, until, content, .. } = node.private(&id).await?;
         let private = node.private_record(&id).await?;
         // The names of its attachments are used only if the author has signed them.
@@ -228,7 +230,8 @@ impl Show {
                     say::note(format_args!("attachment {}", path.display()));
                 }
                 None => {
-                    let (name, bytes) = (&attachment.name, attachment.bytes);
+                    let name = &attachment.name;
+                    let bytes = attachment.bytes;
                     say::note(format_args!(
                         "attachment {name}, {bytes} bytes; --save DIR writes it to a file"
                     ));

@@ -64,7 +64,8 @@ impl Missing {
         let client = one_node(&self.connect).await?;
         let node = client.status().await?.node;
         let mut page = client.missing_contents(None).await?;
-        let (height, recovering) = (page.height, page.recovering.take());
+        let height = page.height;
+        let recovering = page.recovering.take();
         let mut count = 0;
         let mut has_write_offs = false;
         loop {
@@ -139,7 +140,9 @@ impl CheckCopies {
         if let Some(stage) = stored.recovering.take() {
             return Err(Failure::failed(Finding::Recovering { node, stage }));
         }
-        let (mut safe, mut single, mut of_former_members) = (0_usize, 0, 0_usize);
+        let mut safe = 0_usize;
+        let mut single = 0;
+        let mut of_former_members = 0_usize;
         let mut meter = Meter::new("parts");
         while let Some(item) = stored.next().await? {
             // Ids are hashes, so the first byte tells how far the list has come.
@@ -162,7 +165,8 @@ impl CheckCopies {
         if of_former_members > 0 && !self.ignore_former_members {
             return Err(Failure::failed(Finding::FormerMembers { node, count: of_former_members }));
         }
-        let (safe, height) = (counted(safe, "private item"), stored.height);
+        let safe = counted(safe, "private item");
+        let height = stored.height;
         Ok(writeln!(
             say::out(),
             "ok: {node} can be wiped as of block {height}: {safe}, each with another safe copy"

@@ -60,7 +60,8 @@ impl Production {
         let registry = ledger
             .as_ref()
             .map_or_else(|| node.genesis.registry().into(), |ledger| ledger.registry());
-        let (nearby, mut found) = (nearby(node), Vec::new());
+        let nearby = nearby(node);
+        let mut found = Vec::new();
         found.extend(members(node, &registry));
         found.extend(nearby.iter().filter_map(|directory| foreign_key(directory, &registry)));
         found.extend(expiring_together(&self.expiries(node, &registry, &nearby)?, &registry));
@@ -163,9 +164,10 @@ impl Production {
 }
 
 fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding> {
-    let (own, validators) = (&node.identity.organisation, registry.orderers());
-    let (count, spare) =
-        (validators.as_slice().len(), validators.as_slice().len() - validators.quorum());
+    let own = &node.identity.organisation;
+    let validators = registry.orderers();
+    let count = validators.as_slice().len();
+    let spare = validators.as_slice().len() - validators.quorum();
     let runs = |name: &&Name| {
         validators.as_slice().iter().filter(|one| one.identity.organisation == **name).count()
     };

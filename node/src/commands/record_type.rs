@@ -337,8 +337,8 @@ impl Accept {
         let Self { of: OfOne { author, name }, holder, reader } = self;
         block_on(async {
             let session = author.connect.session()?;
-            let ((node, _), own) =
-                (session.first_to_sign_for().await?, session.user.identity.organisation.clone());
+            let (node, _) = session.first_to_sign_for().await?;
+            let own = session.user.identity.organisation.clone();
             let found = existing_type(&node, &name).await?;
             let mut privacy = found.privacy().cloned();
             if let Some(privacy) =
@@ -417,8 +417,9 @@ mod tests {
     fn meaning_of_states_is_kept() {
         let given = json!({"field": "status", "first": ["a"], "steps": [{"from": "a", "to": "b"}]});
         let mut now = given.clone();
-        (now["pending"], now["posted"], now["steps"][0]["match"]) =
-            (json!(["a"]), json!(["b"]), json!(true));
+        now["pending"] = json!(["a"]);
+        now["posted"] = json!(["b"]);
+        now["steps"][0]["match"] = json!(true);
         let [given, now] =
             [given, now].map(|states| serde_json::from_value::<Option<States>>(states).unwrap());
         assert_eq!(kept_states(given, now.clone()), now);

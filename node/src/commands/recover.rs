@@ -213,14 +213,16 @@ impl Sign {
         let no_successor = || RecoverError::NoSuccessor(self.file.clone());
         let predecessor = successor.predecessor.as_deref().ok_or_else(no_successor)?;
         // A restart's time begins here. What is signed earlier would be too old for its blocks.
-        let (created, now) = (successor.created, clock::now());
+        let created = successor.created;
+        let now = clock::now();
         // It cannot begin before the last block, whose time is ahead if all clocks were.
         if created > now.max(predecessor.last.header.created).plus_millis(CLOCK_WINDOW_MILLIS) {
             return Err(RecoverError::Ahead { path: self.file, created, now }.into());
         }
         let user = user::load(&self.user.directory()?)?;
         user.warnings.iter().for_each(say::warn);
-        let (found, expected) = (user.network, predecessor.genesis.id());
+        let found = user.network;
+        let expected = predecessor.genesis.id();
         if found != expected {
             return Err(RecoverError::OtherNetwork { user: user.identity, found, expected }.into());
         }
@@ -251,7 +253,8 @@ impl Sign {
     fn compare(&self, successor: &Genesis, predecessor: &Predecessor) -> Result<(), Failure> {
         let path = || self.from.clone();
         let summary = verify(&self.from, &predecessor.genesis)?;
-        let (head, last) = (summary.head, &predecessor.last);
+        let head = summary.head;
+        let last = &predecessor.last;
         if let Some(fork) =
             self.from.parent().map(|data| data.join(FORK_FILE)).filter(|fork| fork.exists())
         {

@@ -152,7 +152,8 @@ impl Renew {
             (None, None, None) => return Ok(()),
         };
         member.say_warnings(&self.path);
-        let (path, until) = (member.files.certificate.display(), certificate.not_after());
+        let path = member.files.certificate.display();
+        let until = certificate.not_after();
         let mut out = say::out();
         let what = if member.is_first { "issued" } else { "renewed" };
         writeln!(out, "{what}: {path} of {}, until {until}", member.files.identity)?;
@@ -164,8 +165,8 @@ impl Renew {
             )?;
         }
         if !member.is_first {
-            let (kind, who) =
-                (if member.is_node { "node" } else { "user" }, &member.files.identity);
+            let kind = if member.is_node { "node" } else { "user" };
+            let who = &member.files.identity;
             let file = typed(&member.files.certificate);
             say::note(format_args!(
                 "the old certificate stays valid; to revoke it: minidlt {kind} revoke-certificates \
@@ -215,7 +216,8 @@ pub fn read_ca(
     let not_a_ca = |path: &Path, what| RenewError::NotACa { path: path.to_owned(), what };
     let chain = Chain::from_pem(&pem)
         .ok_or_else(|| not_a_ca(&certificate_path, "holds no certificate in PEM"))?;
-    let (certificate, key) = (chain.leaf, pkcs8::decode(&key, &key_path).map_err(RenewError::Key)?);
+    let certificate = chain.leaf;
+    let key = pkcs8::decode(&key, &key_path).map_err(RenewError::Key)?;
     let key = key.ok_or_else(|| not_a_ca(&key_path, "holds no private key in PEM"))?.key;
     if !certificate.public_key()?.public_eq(&key) {
         return Err(not_a_ca(&key_path, "is not the key of the ca.crt beside it"));
@@ -332,7 +334,8 @@ impl Member {
             &self.next_key(),
             pkcs8::encode(&key, self.files.passphrase().map_err(RenewError::Key)?.as_ref())?,
         )?;
-        let (user, own) = (&self.files.identity, &self.files.identity.organisation);
+        let user = &self.files.identity;
+        let own = &self.files.identity.organisation;
         let issuer =
             match self.genesis.as_ref().map(|known| known.host_of(own)).filter(|host| *host != own)
             {
@@ -365,7 +368,8 @@ impl Member {
         let lost =
             self.check(&new).map_err(|unfit| RenewError::Unfit { path: path.clone(), unfit })?;
         if !lost.is_empty() {
-            let (path, lost) = (path.display(), lost.join(", "));
+            let path = path.display();
+            let lost = lost.join(", ");
             say::warn(format_args!(
                 "{path} does not name {lost}, as the old certificate did: clients refuse it there"
             ));

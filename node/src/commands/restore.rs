@@ -73,8 +73,8 @@ impl Restore {
         if self.private_key.is_some() {
             return Err(Failure::usage(NoArchive));
         }
-        let (Settings { data_dir, genesis, identity, .. }, scratch) =
-            (&settings, || Options::default().scratch);
+        let Settings { data_dir, genesis, identity, .. } = &settings;
+        let scratch = || Options::default().scratch;
         let take_over =
             |options: &Options<'_>| take_over(data_dir, genesis, identity, &self.from, options);
         if let Some(succession) = check::run(scratch(), take_over, failure)? {
@@ -93,7 +93,8 @@ impl Restore {
 
     /// A damaged file of private records is found before anything is written.
     fn restore_archive(&self, settings: &Settings) -> Result<(), Failure> {
-        let (source, own) = (Source::open(&self.from)?, &settings.identity.organisation);
+        let source = Source::open(&self.from)?;
+        let own = &settings.identity.organisation;
         let key = self.private_key.as_deref().map(RecipientKey::load).transpose()?;
         source.0.check_network(&settings.genesis)?;
         if key.is_none() && PrivateReader::exists(&self.from, own)? {
@@ -120,7 +121,9 @@ impl Restore {
 
     fn report(&self, settings: &Settings, restoration: Restoration) -> Result<(), Failure> {
         let Restoration { summary, forgot_votes } = restoration;
-        let (me, head, node) = (&settings.identity, summary.head.height, typed(&self.node));
+        let me = &settings.identity;
+        let head = summary.head.height;
+        let node = typed(&self.node);
         if settings.genesis.at(Height::GENESIS).restarted().is_some()
             && !settings.data_dir.join(PREDECESSORS).exists()
         {
@@ -182,7 +185,8 @@ fn go_on(
     Succession { height, votes, kept, fork }: &Succession,
 ) -> Result<(), Failure> {
     if let Some(kept) = kept {
-        let (me, kept) = (&settings.identity, kept.display());
+        let me = &settings.identity;
+        let kept = kept.display();
         writeln!(
             say::out(),
             "{me} keeps the network before in {kept}, for earlier releases; it may be removed"
@@ -222,7 +226,8 @@ fn tell_start(
     if let Some(fork) = fork {
         say::note(format!("the proof that the previous network forked is now {}", fork.display()));
     }
-    let (mut out, node) = (say::out(), typed(node));
+    let mut out = say::out();
+    let node = typed(node);
     writeln!(out, "and begins with its successor, {}:", settings.network)?;
     if !votes {
         writeln!(out, "  minidlt start {node} --vote-from 1")?;

@@ -153,8 +153,9 @@ impl SqlCommand {
             Target::Sqlite(path.into()),
             self.private.then_some(PrivateStorage::Memory),
         );
-        let (mut progress, began, mut has_told) =
-            (PacedMeter::new("blocks"), Instant::now(), false);
+        let mut progress = PacedMeter::new("blocks");
+        let began = Instant::now();
+        let mut has_told = false;
         while mirror.coverage().complete_at.is_none() {
             match mirror.advance(&mut progress).await {
                 Ok(()) => {}

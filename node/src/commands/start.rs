@@ -70,7 +70,8 @@ impl Start {
 }
 
 async fn serve(settings: Settings, vote_from: Option<Height>) -> Result<(), Failure> {
-    let (me, network) = (settings.identity.clone(), settings.genesis.network.clone());
+    let me = settings.identity.clone();
+    let network = settings.genesis.network.clone();
     let mut interrupts = Interrupts::listen_beside_hang_up()?;
     let mut hang_up = signal(SignalKind::hangup())?;
     let node = wiring::start(settings, console::FILES, vote_from).await?;

@@ -108,7 +108,8 @@ fn report(status: &Status) -> String {
         lines.push(format!("voting     {}: {reason}", word(voting.state)));
     }
     if let Some(Fork { ours, theirs, shown_by, .. }) = fork {
-        let (height, hash) = (ours.header.height, ours.hash);
+        let height = ours.header.height;
+        let hash = ours.hash;
         lines.push(format!(
             "FORK       at height {height}: {hash} here, {} shown by {shown_by}",
             theirs.hash
@@ -189,7 +190,8 @@ fn rules_line(
         true => String::new(),
         false => format!("; {what} {}", names(who)),
     };
-    let (waits, behind) = (some("it waits for", waits_for), some("it leaves behind", left_behind));
+    let waits = some("it waits for", waits_for);
+    let behind = some("it leaves behind", left_behind);
     format!("rules      version {version}; version {known} is {consent}{waits}{behind}")
 }
 
@@ -279,7 +281,9 @@ fn lie(RecordedEvidence { voter, record }: &RecordedEvidence) -> String {
 }
 
 fn uptime(seconds: u64) -> String {
-    let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
+    let days = seconds / 86_400;
+    let hours = seconds / 3600 % 24;
+    let minutes = seconds / 60 % 60;
     match (days, hours, minutes) {
         (0, 0, 0) => format!("{seconds} s"),
         (0, 0, _) => format!("{minutes} min {} s", seconds % 60),
@@ -431,7 +435,8 @@ mod tests {
                 .contains("consensus  full-consent, height 6: idle\nvoting     waiting: too few\n"),
             "{report}"
         );
-        let (ours, theirs) = (receipt.block.hash, receipt.next.hash);
+        let ours = receipt.block.hash;
+        let theirs = receipt.next.hash;
         let fork = format!("FORK       at height 1: {ours} here, {theirs} shown by node2@Org01\n");
         assert!(report.contains(&fork), "{report}");
     }

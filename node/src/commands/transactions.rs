@@ -159,7 +159,8 @@ impl Transactions {
     async fn find(self) -> Result<(), Failure> {
         self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
         let session = self.connect.session()?;
-        let (own, home) = (session.user.identity.organisation.clone(), session.user.home().clone());
+        let own = session.user.identity.organisation.clone();
+        let home = session.user.home().clone();
         let node = session.into_node().await?;
         if let Some(other) =
             node.identity().map(|node| node.organisation).filter(|other| *other != home)
@@ -184,7 +185,9 @@ impl Transactions {
             None => None,
         };
         let limit = self.limit.unwrap_or(if file.is_some() { usize::MAX } else { DEFAULT_LIMIT });
-        let (mut query, mut left, mut warned) = (self.query(), limit, false);
+        let mut query = self.query();
+        let mut left = limit;
+        let mut warned = false;
         let mut report = self.completeness.report(self.json);
         let mut reached = Height::GENESIS;
         loop {
@@ -394,7 +397,8 @@ fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, Cl
         None => shown.join(" "),
     };
     let failed = if matches!(result, ExecutionResult::Failed { .. }) { "  failed" } else { "" };
-    let (time, agreed) = (rfc3339(*created), agreed(transaction, operation));
+    let time = rfc3339(*created);
+    let agreed = agreed(transaction, operation);
     Ok(one_line(&format!(
         "block {height}.{position}  {time}  {author}  {name}{failed}  {what}{agreed}  {id}"
     )))

@@ -65,7 +65,8 @@ impl TypeCheck {
     pub fn run(self) -> Result<(), Failure> {
         // It stands for the type and for the author's organisation, whose names decide nothing
         // here.
-        let (path, name) = (&self.definition, "unnamed".parse::<Name>().map_err(Failure::usage)?);
+        let path = &self.definition;
+        let name = "unnamed".parse::<Name>().map_err(Failure::usage)?;
         let of = load(path)?;
         let targets = targets(path, &of)?;
         let rules = self.rules.unwrap_or(RulesVersion::LATEST);
@@ -117,7 +118,9 @@ impl TypeCheck {
             &file,
             &Options { schema: Some(fields(of.1)), ..self.reading.options(None, true)? },
         )?;
-        let (mut count, mut refused, mut keys) = (0_u64, 0_u64, HashMap::new());
+        let mut count = 0_u64;
+        let mut refused = 0_u64;
+        let mut keys = HashMap::new();
         let mut formulas = OfflineFormulas::new(of.1);
         for record in file.records(&layout)? {
             count += 1;
@@ -236,9 +239,8 @@ fn check_record(
     formulas: &mut OfflineFormulas<'_>,
     keys: &mut HashMap<String, Place>,
 ) -> Result<(), (Place, String)> {
-    let (content, here) = (Content::from_json(&record.value), |error: &dyn ToString| {
-        (record.place, error.to_string())
-    });
+    let content = Content::from_json(&record.value);
+    let here = |error: &dyn ToString| (record.place, error.to_string());
     let (mut row, bytes) = match of.keyed {
         Some(_) => (
             InputRow::keyed(0, content).map_err(|error| here(&error))?.given,
@@ -267,8 +269,8 @@ fn check_record(
     })?;
     let Some(rules) = &of.keyed else { return Ok(()) };
     references(rules, &row.content).map_err(|error| here(&error))?;
-    let (edit, owner) =
-        (Edit::create(name.clone(), row.content.clone()), row.owner.as_ref().unwrap_or(name));
+    let edit = Edit::create(name.clone(), row.content.clone());
+    let owner = row.owner.as_ref().unwrap_or(name);
     Moves::of_edit(rules, &edit, owner).map_err(|error| {
         let mut refusal = Objection {
             kind: error.kind().into(),
@@ -439,11 +441,12 @@ checks:
     fn every_failing_row_is_named_by_its_line() {
         let directory = tempfile::tempdir().unwrap();
         let check = |name: &str, text: &str, expected: &[&str]| {
-            let (command, path, mut errors) =
-                (command(directory.path(), INVOICE), directory.path().join(name), vec![]);
+            let command = command(directory.path(), INVOICE);
+            let path = directory.path().join(name);
+            let mut errors = vec![];
             fs::write(&path, text).unwrap();
-            let (name, of): (Name, _) =
-                ("invoice".parse().unwrap(), load(&command.definition).unwrap());
+            let name: Name = "invoice".parse().unwrap();
+            let of = load(&command.definition).unwrap();
             let outcome =
                 command.check_file(&path, (&name, &of), |error| errors.push(error.to_string()));
             assert_eq!(errors.len(), expected.len(), "{errors:?}");

@@ -145,7 +145,8 @@ impl UserCommand {
         match self.action {
             Action::Enrol(enrol) => enrol.run(),
             Action::Change(ChangeCommand { member, roles, gateways }) => {
-                let (user, has_gateways) = (member.identity.clone(), gateways.is_some());
+                let user = member.identity.clone();
+                let has_gateways = gateways.is_some();
                 let roles = roles.map(|roles| roles.into_iter().collect());
                 let gateways = gateways.map(|gateways| gateways.into_iter().collect());
                 member.change(|change| ChangeUser { roles, gateways, ..change })?;
@@ -200,7 +201,8 @@ impl Enrol {
         };
         let lacks_gateways = gateways.is_empty()
             && roles.iter().any(|role| *role != Role::Auditor && !role.is_own());
-        let (roles, gateways) = (roles.into_iter().collect(), gateways.into_iter().collect());
+        let roles = roles.into_iter().collect();
+        let gateways = gateways.into_iter().collect();
         let enrol = EnrolUser { user: user.clone(), public_key, roles, gateways };
         let mut gateway = None;
         author.make(async |node| {
@@ -244,14 +246,14 @@ fn lay_out(
     // An earlier run made it, and its enrolment was refused.
     if let Ok(files) = user::tls_files(directory) {
         if files.identity != *user {
-            let (directory, owner, user) = (directory.to_owned(), files.identity, user.clone());
+            let directory = directory.to_owned();
+            let owner = files.identity;
+            let user = user.clone();
             return Err(Failure::usage(DirectoryInUse { directory, owner, user }));
         }
-        let (file, renewal) = (
-            directory.join(USER_FILE),
-            user::authority_of(directory)
-                .map_or_else(|_| files.renewal(), |cas| files.renewal_from(&cas)),
-        );
+        let file = directory.join(USER_FILE);
+        let renewal = user::authority_of(directory)
+            .map_or_else(|_| files.renewal(), |cas| files.renewal_from(&cas));
         let whose = if in_token.is_some() { "the given" } else { "its" };
         say::note(format_args!(
             "{at} already exists: {whose} key will be enrolled, and {} is unchanged",
@@ -263,7 +265,9 @@ fn lay_out(
     }
     let session = connect.session()?;
     let nodes = block_on(async {
-        let (mut all, mut own, mut unknown) = (Vec::new(), Vec::new(), gateways.to_vec());
+        let mut all = Vec::new();
+        let mut own = Vec::new();
+        let mut unknown = gateways.to_vec();
         for node in &session.nodes {
             let url = node.url().to_string();
             if let Ok(status) = node.status().await

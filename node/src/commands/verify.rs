@@ -110,8 +110,8 @@ impl Verify {
 
     fn verify_archive(&self, archive: &Path, scratch: ScratchSpace) -> Result<(), Failure> {
         let key = self.private_key.as_deref().map(RecipientKey::load).transpose()?;
-        let (source, given) =
-            (Source::open(archive)?, self.genesis.as_deref().map(load_genesis).transpose()?);
+        let source = Source::open(archive)?;
+        let given = self.genesis.as_deref().map(load_genesis).transpose()?;
         let genesis = given.as_ref().unwrap_or(source.0.genesis());
         let summary = source.verify(genesis, scratch, failure)?;
         writeln!(say::out(), "ok: {summary}; an archive of network {}", genesis.id())?;
@@ -205,8 +205,8 @@ impl NodePlaces {
             ClientError::Content { path: file.clone(), what }
         })?;
         let directory = file.parent().unwrap_or(Path::new(""));
-        let (genesis, ledger) =
-            (directory.join(keys.genesis), directory.join(keys.data_dir).join("ledger"));
+        let genesis = directory.join(keys.genesis);
+        let ledger = directory.join(keys.data_dir).join("ledger");
         Ok(Self { genesis, ledger, file })
     }
 
@@ -214,7 +214,8 @@ impl NodePlaces {
         if self.ledger.is_dir() {
             return Ok(self.ledger.clone());
         }
-        let (ledger, file) = (self.ledger.clone(), self.file.clone());
+        let ledger = self.ledger.clone();
+        let file = self.file.clone();
         let known = file.exists();
         Err(Failure::usage(if known {
             NoLedger::ByFile { ledger, file }
@@ -267,7 +268,8 @@ mod tests {
 
         let backup = directory.path().join("backup");
         fs::create_dir(&backup).unwrap();
-        let (genesis, data) = (Some(PathBuf::from("g.yaml")), Some(backup.clone()));
+        let genesis = Some(PathBuf::from("g.yaml"));
+        let data = Some(backup.clone());
         let with_data = Verify { data: data.clone(), ..verify(&node) };
         assert_eq!(with_data.places().unwrap(), (node.join("../genesis.yaml"), backup.clone()));
         let without_node =

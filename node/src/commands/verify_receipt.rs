@@ -110,7 +110,8 @@ struct Unreadable {
 impl VerifyReceipt {
     pub fn run(self) -> Result<(), Failure> {
         let genesis = load_genesis(&self.genesis)?;
-        let (mut documents, mut periods) = (Documents::read(&self.document)?, Vec::new());
+        let mut documents = Documents::read(&self.document)?;
+        let mut periods = Vec::new();
         let mut found = Bad { all: self.files.len() + self.document.len(), ..Bad::default() };
         let mut printed = Ok(());
         let mut tell = |verdict: Result<io::Result<()>, Flaw>| {
@@ -257,8 +258,8 @@ fn receipt(
     if let Ok(Draft { body: Body { operation: Operation::Decide(decision), .. }, .. }) =
         Draft::of(transaction.bytes.clone(), &receipt.network)
     {
-        let (all, refused) =
-            (counted(decision.transactions.len(), "transaction"), decision.refused.len());
+        let all = counted(decision.transactions.len(), "transaction");
+        let refused = decision.refused.len();
         said.push_str(&match decision.restatement() {
             Some(restated) => format!(
                 "; it restates accounts of {} in book {}",
@@ -333,8 +334,8 @@ fn disclosure(
 /// proof.
 fn proposal(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
     let ProvenProposal { draft, signers, notes } = ProposalProof::verify(text, genesis)?;
-    let (signers, of) =
-        (signers.iter().map(ToString::to_string), network(genesis, &draft.body.network));
+    let signers = signers.iter().map(ToString::to_string);
+    let of = network(genesis, &draft.body.network);
     let signers =
         signers.reduce(|all, one| format!("{all}, {one}")).unwrap_or("no key in this file".into());
     let mut lines = vec![format!("proposal {} of {of}, signed by {signers}", draft.id)];
@@ -369,9 +370,11 @@ fn agreed(
         draft.signed.endorsements.iter().map(|one| one.endorser.to_string()).collect();
     let endorsers =
         if endorsers.is_empty() { "nobody else".to_owned() } else { endorsers.join(", ") };
-    let (network, mut operation) = (receipt.network, one_line(&draft.operation().to_string()));
+    let network = receipt.network;
+    let mut operation = one_line(&draft.operation().to_string());
     let edits = draft.body.operation.edits();
-    let (keys, author) = (Keys::of_genesis(genesis), &draft.body.author.organisation);
+    let keys = Keys::of_genesis(genesis);
+    let author = &draft.body.author.organisation;
     operation
         .extend(edits.iter().map(|edit| format!("\n    {}", one_line(&keys.tell(edit, author)))));
     Ok(format!(
@@ -448,7 +451,8 @@ fn record_proof(
     let said = match (&revision, ids.first()) {
         (Some(revision), Some(id)) => {
             if show {
-                let (author, time) = (&revision.author, rfc3339(revision.created));
+                let author = &revision.author;
+                let time = rfc3339(revision.created);
                 more +=
                     &format!("\n    by {author} in transaction {} at {time}", revision.transaction);
             }

@@ -80,7 +80,8 @@ impl InputFlags {
         schema: Option<&Value>,
         allows_private: bool,
     ) -> Result<Options, ClientError> {
-        let (text, number) = (self.text.concat(), self.number.concat());
+        let text = self.text.concat();
+        let number = self.number.concat();
         if let Some(both) = text.iter().find(|name| number.contains(name)) {
             return Err(ClientError::Usage(format!(
                 "column {both:?} is listed in both --text and --number; choose one"
@@ -180,7 +181,8 @@ fn rows(text: &str) -> Result<Rows, String> {
         || "expected a range of lines such as 3-562, or 3- to read to the end".to_owned();
     let (first, last) = text.split_once('-').unwrap_or((text, ""));
     let line = |text: &str| text.parse::<u64>().ok().filter(|line| *line > 0).ok_or_else(expected);
-    let (first, last) = (line(first)?, if last.is_empty() { None } else { Some(line(last)?) });
+    let first = line(first)?;
+    let last = if last.is_empty() { None } else { Some(line(last)?) };
     if last.is_none_or(|last| last >= first) { Ok((first, last)) } else { Err(expected()) }
 }
 

@@ -197,7 +197,8 @@ mod tests {
         let group = EcGroup::from_curve_name(Nid::X9_62_PRIME256V1).unwrap();
         let signed = EcdsaSig::sign(&[7; 32], &EcKey::generate(&group).unwrap()).unwrap();
         let [r, s] = [signed.r(), signed.s()].map(|part| part.to_vec_padded(32).unwrap());
-        let (fixed, der) = ([r, s].concat(), signed.to_der().unwrap());
+        let fixed = [r, s].concat();
+        let der = signed.to_der().unwrap();
         let path = directory.path().join("signature").display().to_string();
         for bytes in [&fixed, &der] {
             let texts = [
@@ -246,7 +247,8 @@ mod tests {
             let made = minidlt_config::generate_key_of(kind).unwrap();
             let public =
                 PKey::private_key_from_pem(&made.pem).unwrap().public_key_to_pem().unwrap();
-            let (private, public) = (write("private", &made.pem), write("public", &public));
+            let private = write("private", &made.pem);
+            let public = write("public", &public);
             let text = made.public_key.to_string();
             for given in [&text, &text.to_uppercase(), &private, &public] {
                 let found = public_key(given).unwrap();

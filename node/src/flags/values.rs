@@ -47,7 +47,8 @@ pub fn count(text: &str) -> Result<usize, String> {
 
 /// Parses a version of the rules that this program knows.
 pub fn known_rules(text: &str) -> Result<RulesVersion, String> {
-    let (first, latest) = (RulesVersion::FIRST, RulesVersion::LATEST);
+    let first = RulesVersion::FIRST;
+    let latest = RulesVersion::LATEST;
     let version = text
         .parse()
         .ok()

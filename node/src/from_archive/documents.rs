@@ -37,13 +37,15 @@ pub fn verify(archive: &Archive) -> Result<(), Failure> {
 /// Puts back the documents that the node lacks. A bad file does not hold up the others. It can be
 /// repeated.
 pub fn restore(archive: &Archive, settings: &Settings, ledger: Reader) -> Result<(), Failure> {
-    let (head, mut meter) = (ledger.head().height, Meter::new("blocks"));
+    let head = ledger.head().height;
+    let mut meter = Meter::new("blocks");
     let refill = Refill::open(settings, ledger, |at| {
         meter.update(at.get(), head.get(), "searched for documents")
     });
     let refill = refill.map_err(Failure::failed)?;
     meter.finish();
-    let (mut count, mut restored) = (0, Ok(()));
+    let mut count = 0;
+    let mut restored = Ok(());
     for_each(archive, |id, content| {
         refill.keep(vec![(*id, content.clone())]).map_err(Failure::failed)?;
         let held = ContentId { record: *id, root: content.root().map_err(Failure::failed)? };

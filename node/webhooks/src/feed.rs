@@ -99,8 +99,8 @@ impl<'a> Feed<'a> {
     }
 
     pub async fn run(mut self) -> Result<Infallible, FollowError> {
-        let (mut follower, reporter) =
-            (Follower::new(self.session.clone(), self.cursor.after)?, &self.receiver.reporter);
+        let mut follower = Follower::new(self.session.clone(), self.cursor.after)?;
+        let reporter = &self.receiver.reporter;
         loop {
             if self.batch.is_empty() || Instant::now() >= self.due {
                 self.flush().await;
@@ -156,9 +156,12 @@ impl<'a> Feed<'a> {
     }
 
     async fn read(&mut self, block: &CheckedBlock) {
-        let (receiver, session, done) = (self.receiver, self.session, self.cursor.event);
-        let (height, hash, created) =
-            (block.position.height, block.position.hash, block.certified.block.header.created);
+        let receiver = self.receiver;
+        let session = self.session;
+        let done = self.cursor.event;
+        let height = block.position.height;
+        let hash = block.position.hash;
+        let created = block.certified.block.header.created;
         if done.is_some_and(|(of, ..)| of != hash) {
             receiver.reporter.warn(format!(
                 "it received events from block {height}, which a recovery has discarded"
@@ -323,7 +326,8 @@ impl<'a> Feed<'a> {
     }
 
     async fn is_wanted(&mut self, fact: Fact<'_>) -> bool {
-        let (receiver, none) = (self.receiver, Formats::default());
+        let receiver = self.receiver;
+        let none = Formats::default();
         for subscription in &receiver.settings.events {
             let formats = match subscription.compared_type(fact) {
                 Some(name) => &self.record_type(name).await.1,

@@ -102,7 +102,8 @@ impl Positions {
 
     /// Saves after changes. A full disk stops no event.
     pub async fn keep_saved(&self, notices: &Notices) -> Infallible {
-        let (mut changes, mut has_failed) = (self.bookmarks.subscribe(), false);
+        let mut changes = self.bookmarks.subscribe();
+        let mut has_failed = false;
         loop {
             let saved = self.save();
             if let (Err(error), false) = (&saved, has_failed) {

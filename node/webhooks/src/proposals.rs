@@ -38,7 +38,9 @@ const PAUSE: Duration = Duration::from_millis(250);
 const LOOK_AGAIN: Duration = Duration::from_secs(5);
 
 pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positions) -> Infallible {
-    let (own, mut changes, turn) = (&session.user.identity.organisation, None, Cell::new(0));
+    let own = &session.user.identity.organisation;
+    let mut changes = None;
+    let turn = Cell::new(0);
     loop {
         let list = async || {
             let node = &session.nodes[turn.get() % session.nodes.len()];
@@ -119,7 +121,9 @@ impl Round<'_> {
             return Ok(());
         }
         let draft = self.fetch(id).await?.draft;
-        let (receiver, node, body) = (self.receiver, self.node, &draft.body);
+        let receiver = self.receiver;
+        let node = self.node;
+        let body = &draft.body;
         if !self.authors.contains_key(&body.author) {
             let author = state::entry_from_any(
                 &self.session.nodes,

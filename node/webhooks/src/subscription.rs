@@ -181,7 +181,8 @@ impl Subscription {
 
     /// Why it will probably bring no events, by the fields of its type.
     pub fn doubts(&self, fields: &Fields) -> Vec<String> {
-        let (known, conditions) = (fields.names(), &self.filter.conditions);
+        let known = fields.names();
+        let conditions = &self.filter.conditions;
         let is_known = |field: &str| {
             known.iter().any(|name| name == field || field.starts_with(&format!("{name}.")))
         };

@@ -85,7 +85,8 @@ pub async fn of(
                 .insert(name.clone(), Book { assets: book.assets, ..Book::new(book.decimals) });
         }
     }
-    let (registry, revision) = (&*registry, edit.replaces.unwrap_or(0) + 1);
+    let registry = &*registry;
+    let revision = edit.replaces.unwrap_or(0) + 1;
     let compute = async || -> Result<RecordTransfers, TransientError> {
         let id = edit.id(rules, author).map_err(TransientError::of)?;
         let moves = |rules: &KeyRules, content: Option<&Content>| {

@@ -166,8 +166,9 @@ impl<'a> Checker<'a> {
 
     fn check(&mut self, node: &Node, parent: &Node) -> Compiled<Type<'a>> {
         self.note_use(node, parent)?;
-        let (mut arguments, mut passes, loops) =
-            (Vec::new(), self.loops[node.level()].0.passes, self.loops.len());
+        let mut arguments = Vec::new();
+        let mut passes = self.loops[node.level()].0.passes;
+        let loops = self.loops.len();
         for argument in &node.arguments {
             let found = self.check(argument, node)?;
             let is_range = matches!(node.op, Op::Loop(_)) && arguments.is_empty();

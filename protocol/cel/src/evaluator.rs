@@ -151,7 +151,8 @@ impl<'a> Evaluator<'a> {
 
     fn compute(&mut self, node: &'a Node) -> Evaluated<'a> {
         self.fuel.spend(node.price()).map_err(|kind| self.error(kind, node))?;
-        let (arguments, record) = (&node.arguments, self.input.record);
+        let arguments = &node.arguments;
+        let record = self.input.record;
         let result = match &node.op {
             Op::Call(_) | Op::Matches(_) => return self.call(node),
             Op::Literal(value) => value.clone(),
@@ -187,7 +188,8 @@ impl<'a> Evaluator<'a> {
 
     /// A record may be one long text, which is read each time.
     fn root(&mut self, record: Record<'a>) -> Value<'a> {
-        let (cursor, place) = (record.content.cursor(), Place::root(record.shape));
+        let cursor = record.content.cursor();
+        let place = Place::root(record.shape);
         if cursor.is_map() {
             return Value::StoredMap(cursor, place);
         }
@@ -216,7 +218,8 @@ impl<'a> Evaluator<'a> {
     }
 
     fn repeat(&mut self, kind: Loop, arguments: &'a [Node]) -> Evaluated<'a> {
-        let (list, loops) = (self.value(&arguments[0])?, self.bindings.len());
+        let list = self.value(&arguments[0])?;
+        let loops = self.bindings.len();
         let items = list.items(&mut self.fuel).map_err(|kind| self.error(kind, &arguments[0]))?;
         let (condition, mapped) =
             arguments[1..].split_at(arguments.len() - 1 - usize::from(kind == Loop::Map));

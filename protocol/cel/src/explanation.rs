@@ -23,8 +23,8 @@ impl Path {
     }
 
     fn join(self, key: &Value) -> Option<Self> {
-        let (Self(name, pointer), step) =
-            (self, key.string().filter(|step| step.len() <= MAX_POINTER_BYTES)?);
+        let Self(name, pointer) = self;
+        let step = key.string().filter(|step| step.len() <= MAX_POINTER_BYTES)?;
         let dot = if name.is_empty() { "" } else { "." };
         let name = if matches!(key, Value::Text(_)) {
             format!("{name}{dot}{step}")
@@ -86,7 +86,8 @@ impl Path {
         }
         let is_map = cursor.is_map();
         for at in 0..cursor.step().0 >> u8::from(is_map) {
-            let (name, start) = (is_map.then(|| cursor.step().1), cursor);
+            let name = is_map.then(|| cursor.step().1);
+            let start = cursor;
             if cursor.skip().as_ptr_range().contains(&item.rest().as_ptr()) {
                 let key =
                     name.map_or(index(at), |name| Value::text(&String::from_utf8_lossy(name)));

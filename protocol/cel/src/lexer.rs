@@ -29,7 +29,8 @@ impl<'a> Lexer<'a> {
         while rest.starts_with("//") {
             rest = rest.split_once('\n').unwrap_or_default().1.trim_ascii_start();
         }
-        (self.end, self.at) = (self.at + bytes, self.source.len() - rest.len());
+        self.end = self.at + bytes;
+        self.at = self.source.len() - rest.len();
     }
 
     pub fn eat(&mut self, token: &str) -> bool {
@@ -116,7 +117,8 @@ fn number(source: &str) -> Option<(Value<'static>, usize)> {
 fn text(source: &str) -> Option<(Value<'static>, usize)> {
     let quoted = source.strip_prefix(['r', 'R']).unwrap_or(source);
     let quote = ["'''", "\"\"\"", "'", "\""].into_iter().find(|quote| quoted.starts_with(quote))?;
-    let (mut rest, mut text) = (&quoted[quote.len()..], String::new());
+    let mut rest = &quoted[quote.len()..];
+    let mut text = String::new();
     while !rest.starts_with(quote) {
         let (character, bytes) = match rest.chars().next()? {
             '\n' | '\r' if quote.len() == 1 => return None,

@@ -103,8 +103,8 @@ impl Parser<'_, '_> {
         if height > MAX_RULE_DEPTH {
             return refuse(self.lexer.source, at, TOO_DEEP);
         }
-        let (own, inner) =
-            (if let Op::Variable(level) = op { 1 << level } else { 0 }, self.names.len() + 1);
+        let own = if let Op::Variable(level) = op { 1 << level } else { 0 };
+        let inner = self.names.len() + 1;
         let variables =
             arguments.iter().fold(own, |all, argument| all | argument.variables) & !(1 << inner);
         let op = self.folded(&op, &arguments)?.map_or(op, Op::Literal);
@@ -121,7 +121,8 @@ impl Parser<'_, '_> {
             let level =
                 if matches!(node.op, Op::Loop(_)) && index > 0 { inner } else { node.level() };
             if argument.level() < level && argument.literal().is_none() {
-                (argument.slot, self.slots) = (Some(self.slots), self.slots + 1);
+                argument.slot = Some(self.slots);
+                self.slots = self.slots + 1;
             }
         }
         node.arguments = arguments;
@@ -161,22 +162,26 @@ impl Parser<'_, '_> {
     }
 
     fn expression(&mut self) -> Compiled<Node> {
-        let (start, condition, at) = (self.lexer.at, self.binary(0)?, self.lexer.at);
+        let start = self.lexer.at;
+        let condition = self.binary(0)?;
+        let at = self.lexer.at;
         if !self.lexer.eat("?") {
             return Ok(condition);
         }
-        let (yes, (), no) =
-            (self.binary(0)?, self.lexer.expect(":")?, self.deeper(Self::expression)?);
+        let yes = self.binary(0)?;
+        let () = self.lexer.expect(":")?;
+        let no = self.deeper(Self::expression)?;
         self.node(Op::Conditional, vec![condition, yes, no], start, at)
     }
 
     fn binary(&mut self, least: u8) -> Compiled<Node> {
-        let (start, mut left) = (self.lexer.at, self.deeper(Self::unary)?);
+        let start = self.lexer.at;
+        let mut left = self.deeper(Self::unary)?;
         while let Some((sign, precedence, op)) =
             OPERATORS.into_iter().find(|one| one.1 >= least && self.lexer.eat(one.0))
         {
-            let (at, right) =
-                (self.lexer.end - sign.len(), self.deeper(|parser| parser.binary(precedence + 1))?);
+            let at = self.lexer.end - sign.len();
+            let right = self.deeper(|parser| parser.binary(precedence + 1))?;
             left = self.node(op, vec![left, right], start, at)?;
         }
         Ok(left)
@@ -195,7 +200,8 @@ impl Parser<'_, '_> {
             let (at, key) = if self.lexer.eat("[") {
                 (self.lexer.at, self.enclosed("]")?)
             } else if self.lexer.eat(".") {
-                let (at, name) = (self.lexer.at, self.lexer.name("a field's name")?);
+                let at = self.lexer.at;
+                let name = self.lexer.name("a field's name")?;
                 if self.lexer.eat("(") {
                     node = self.call(name, vec![node], start, at)?;
                     continue;
@@ -261,7 +267,8 @@ impl Parser<'_, '_> {
         start: usize,
         at: usize,
     ) -> Compiled<Node> {
-        let (source, loops) = (self.lexer.source, self.names.len());
+        let source = self.lexer.source;
+        let loops = self.names.len();
         let kind = LOOPS.iter().find(|known| known.0 == name).map(|known| known.1);
         let misused = |usage: &str| refuse(source, at, format!("expected {usage}"));
         let loop_usage = || misused(&format!("LIST.{name}(NAME, EXPRESSION)"));

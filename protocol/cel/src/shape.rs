@@ -169,7 +169,8 @@ impl<'a> Builder<'a> {
 
     /// Adds the subschemas that apply to the same value.
     fn expand(&mut self, mut open: Parts<'a>) -> Option<Parts<'a>> {
-        let (mut parts, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut parts = Vec::new();
+        let mut seen = BTreeSet::new();
         while let Some((part, always)) = open.pop() {
             self.spend(1, 0)?;
             if !seen.insert((std::ptr::from_ref(part), always)) {
@@ -203,8 +204,9 @@ impl<'a> Builder<'a> {
     }
 
     fn field(&mut self, parts: &Parts<'a>) -> Option<Field> {
-        let (mut named, mut others, mut items) =
-            (BTreeMap::<&str, Parts>::new(), Vec::new(), Vec::new());
+        let mut named = BTreeMap::<&str, Parts>::new();
+        let mut others = Vec::new();
+        let mut items = Vec::new();
         for &(part, always) in parts {
             let required = list(&part["required"])
                 .iter()
@@ -253,8 +255,11 @@ impl<'a> Builder<'a> {
 
 /// The parts that always apply decide. If they say nothing, any of the others may.
 fn kinds_and_format(parts: &Parts) -> (Kinds, Kinds) {
-    let (mut all, mut some, mut format, mut is_formatted, mut has_plain_text) =
-        (ANY, 0, 0, false, false);
+    let mut all = ANY;
+    let mut some = 0;
+    let mut format = 0;
+    let mut is_formatted = false;
+    let mut has_plain_text = false;
     for &(part, always) in parts {
         let own = match part["format"].as_str() {
             Some("decimal") => NUMBER,
@@ -285,7 +290,8 @@ fn kinds_and_format(parts: &Parts) -> (Kinds, Kinds) {
         });
         let kinds = names.chain(values).fold(0, |all, one| all | one);
         all &= if always && kinds != 0 { kinds } else { ANY };
-        (some, format) = (some | kinds, format | own);
+        some = some | kinds;
+        format = format | own;
         is_formatted |= always && own != 0;
         has_plain_text |= kinds & TEXT != 0 && own == 0;
     }

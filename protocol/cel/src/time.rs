@@ -35,8 +35,9 @@ fn number(digits: &[u8], end: u64) -> Option<u64> {
 
 pub fn parse_date(text: &str) -> Option<i128> {
     let text @ [_, _, _, _, b'-', _, _, b'-', _, _] = text.as_bytes() else { return None };
-    let (year, month, day) =
-        (number(&text[..4], 10_000)?, number(&text[5..7], 13)?, number(&text[8..], 32)?);
+    let year = number(&text[..4], 10_000)?;
+    let month = number(&text[5..7], 13)?;
+    let day = number(&text[8..], 32)?;
     Some(i128::from(calendar::days(year + SHIFT_YEARS, month, day)?) * DAY - SHIFT)
 }
 
@@ -67,7 +68,8 @@ pub fn parse_time(text: &str) -> Option<i128> {
 
 /// Such as `-1h30m`, with no more parts than there are units.
 pub fn parse_duration(text: &str) -> Option<i128> {
-    let (mut rest, mut sum) = (text.strip_prefix(['+', '-']).unwrap_or(text), 0i128);
+    let mut rest = text.strip_prefix(['+', '-']).unwrap_or(text);
+    let mut sum = 0i128;
     if rest == "0" {
         return Some(0);
     }
@@ -106,8 +108,8 @@ pub fn format_date(time: i128) -> String {
 }
 
 pub fn format_time(time: i128) -> String {
-    let (second, fraction) =
-        (time.rem_euclid(DAY) / SECOND, seconds(time.rem_euclid(SECOND)).to_string());
+    let second = time.rem_euclid(DAY) / SECOND;
+    let fraction = seconds(time.rem_euclid(SECOND)).to_string();
     format!(
         "{}T{:02}:{:02}:{:02}{}Z",
         format_date(time),

@@ -155,7 +155,8 @@ impl<'a> Value<'a> {
         else {
             return Ok(self.clone());
         };
-        let (bytes, length) = (cursor.rest().len(), cursor.step().0);
+        let bytes = cursor.rest().len();
+        let length = cursor.step().0;
         let mut next = |place| (Self::read(cursor, || place), cursor.skip()).0;
         let decoded = if self.kinds() == LIST {
             fuel.spend(ITEM_LOOKS * length as u64)?;
@@ -184,7 +185,8 @@ impl<'a> Value<'a> {
     pub fn get(&self, key: &Self, fuel: &mut Fuel) -> Computed<Option<Self>> {
         match (self, key) {
             (&Self::StoredMap(mut cursor, place), Self::Text(name)) => {
-                let (bytes, length) = (cursor.rest().len(), cursor.step().0 / 2);
+                let bytes = cursor.rest().len();
+                let length = cursor.step().0 / 2;
                 let is_found = (0..length).any(|_| {
                     let is_it = cursor.step().1 == name.as_bytes();
                     if !is_it {
@@ -223,7 +225,8 @@ impl<'a> Value<'a> {
             Self::Time(nanos) | Self::Duration(nanos) => Some((nanos, nanos)),
             _ => None,
         };
-        let (left, right) = (span(self)?, span(other)?);
+        let left = span(self)?;
+        let right = span(other)?;
         (self.kinds() == other.kinds()).then_some((left.0 - right.1, left.1 - right.0))
     }
 

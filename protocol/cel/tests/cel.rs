@@ -187,7 +187,8 @@ fn bad_rule_is_refused_with_its_position() {
 
 #[test]
 fn result_changes_exactly_at_the_ends_of_the_stable_range() {
-    let (shape, invoice) = (shape(), invoice());
+    let shape = shape();
+    let invoice = invoice();
     let due = evaluate(&compile("now <= self.due", &shape, &[]).unwrap(), &shape, &invoice, DUE);
     assert_eq!(
         (due.result, due.stable.start().millis(), due.stable.end().millis()),
@@ -202,8 +203,8 @@ fn result_changes_exactly_at_the_ends_of_the_stable_range() {
             for outcome in
                 [DUE - DAY, DUE - 1, DUE, DUE + 2, DUE + DAY - 1, DUE + DAY, DUE + 2 * DAY].map(at)
             {
-                let (from, until) =
-                    (outcome.stable.start().millis(), outcome.stable.end().millis());
+                let from = outcome.stable.start().millis();
+                let until = outcome.stable.end().millis();
                 let is_same = |now| at(now).result.is_ok() == outcome.result.is_ok();
                 assert!(from == 0 || (is_same(from) && !is_same(from - 1)), "{form} {sign}");
                 assert!(
@@ -218,8 +219,9 @@ fn result_changes_exactly_at_the_ends_of_the_stable_range() {
 
 #[test]
 fn referenced_schema_can_refuse_a_rule_but_does_not_change_it() {
-    let (shape, content, old) =
-        (shape(), Content::from_json(&invoice()), Content::from_json(&json!({"total": 1250})));
+    let shape = shape();
+    let content = Content::from_json(&invoice());
+    let old = Content::from_json(&json!({"total": 1250}));
     let refs = |shape| ["currency", "units", "paid"].map(|field| Reference { field, shape });
     assert!(compile("refs.currency.totl > 0", &shape, &refs(Some(&shape))).is_err());
     let source = "refs.units.map(u, u.total).sum() == refs.currency.total + oldSelf.total && \
@@ -238,7 +240,8 @@ fn referenced_schema_can_refuse_a_rule_but_does_not_change_it() {
 
 #[test]
 fn fuel_is_linear_and_suffices_for_long_lists() {
-    let (shape, mut invoice) = (shape(), invoice());
+    let shape = shape();
+    let mut invoice = invoice();
     invoice["lines"] = vec![json!({"quantity": 1, "price": 1.25, "unit": "49"}); 1_000].into();
     invoice["units"] = (0..50).map(|unit| unit.to_string()).collect();
     invoice["rates"] = (0..1_000).map(|key| (key.to_string(), "1")).collect();

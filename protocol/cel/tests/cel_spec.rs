@@ -9,7 +9,9 @@ use serde_json::Value;
 #[test]
 fn applicable_cases_of_cel_spec_agree() {
     let cases: Vec<(String, String, Value, bool)> = common::python(include_str!("cel_spec.py"));
-    let (shape, mut different, mut refused) = (Shape::default(), 0, 0);
+    let shape = Shape::default();
+    let mut different = 0;
+    let mut refused = 0;
     for (name, source, record, is_error) in &cases {
         let found = common::compile(source, &shape, &[])
             .map(|rule| common::evaluate(&rule, &shape, record, 0).result);

@@ -256,7 +256,8 @@ fn changed(first_voters: usize, changes: &[Vec<Change>], plan: Plan) -> Plan {
 /// Nodes that are not validators must follow the chain.
 fn changing(name: &str, (nodes, first): (usize, usize), changes: &[Vec<Change>]) {
     for mode in [Bft, FullConsent] {
-        let (few, many) = (seeds(500), seeds(25));
+        let few = seeds(500);
+        let many = seeds(25);
         let calm = all(name, &few, |seed| changed(first, changes, Plan::calm(seed, nodes, mode)));
         let rough =
             all(name, &many, |seed| changed(first, changes, Plan::rough(seed, nodes, mode)));
@@ -371,7 +372,9 @@ fn checker_finds_a_fork_and_an_invalid_block() {
     let by = validators(Bft, &first);
     let mut checker = Checker::new(NETWORK, Bft, first);
     for (nonce, signers) in [(1, [0, 1, 2]), (2, [0, 1, 3])] {
-        let (height, previous, good) = (Height::new(1), Hash::ZERO, nonce == 1);
+        let height = Height::new(1);
+        let previous = Hash::ZERO;
+        let good = nonce == 1;
         let block = Block { height, proposer: 0, previous, nonce, good, changes: Vec::new() };
         let mut certificate =
             Certificate { height, round: Round::ZERO, block: block.hash(), signatures: vec![] };
@@ -400,7 +403,9 @@ fn lost_vote_log_signer_with_own_record_prevents_equivocation() {
 fn wrong(shell: Shell) -> Report {
     let mut sum = Report::default();
     (0..40).for_each(|seed| add(&mut sum, run(Plan { shell, ..Plan::rough(seed, 4, Bft) })));
-    let (crashes, refused, twice) = (sum.crashes, sum.abstentions, double_votes(&sum));
+    let crashes = sum.crashes;
+    let refused = sum.abstentions;
+    let twice = double_votes(&sum);
     println!("{shell:?}: {crashes} crashes, {twice} double votes, {refused} signatures refused");
     sum
 }

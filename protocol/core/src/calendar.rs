@@ -11,9 +11,12 @@ const SECONDS: Range<u64> = 1_000_000_000..100_000_000_000;
 
 /// RFC 3339 in UTC, such as `2026-03-01T12:00:00.250Z`.
 pub fn rfc3339(time: Timestamp) -> String {
-    let (days, millis) = (time.millis() / DAY_MILLIS, time.millis() % DAY_MILLIS);
+    let days = time.millis() / DAY_MILLIS;
+    let millis = time.millis() % DAY_MILLIS;
     let (year, month, day) = civil(days);
-    let (hours, minutes, seconds) = (millis / 3_600_000, millis / 60_000 % 60, millis / 1000 % 60);
+    let hours = millis / 3_600_000;
+    let minutes = millis / 60_000 % 60;
+    let seconds = millis / 1000 % 60;
     format!(
         "{year:04}-{month:02}-{day:02}T{hours:02}:{minutes:02}:{seconds:02}.{:03}Z",
         millis % 1000
@@ -139,9 +142,11 @@ pub fn in_utc(text: &str) -> Option<String> {
         "-" => local + (hours * 60 + minutes),
         _ => return None,
     };
-    let ((year, month, day), hour, minute) = (civil(utc / 60 / 24), utc / 60 % 24, utc % 60);
-    let (year, fraction) =
-        (year.checked_sub(SHIFT).filter(|year| *year < 10_000)?, fraction.trim_end_matches('0'));
+    let (year, month, day) = civil(utc / 60 / 24);
+    let hour = utc / 60 % 24;
+    let minute = utc % 60;
+    let year = year.checked_sub(SHIFT).filter(|year| *year < 10_000)?;
+    let fraction = fraction.trim_end_matches('0');
     let point = if fraction.is_empty() { "" } else { "." };
     Some(format!(
         "{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{point}{fraction}+00:00"
@@ -169,7 +174,8 @@ pub fn numbers(text: &str, form: &str) -> Option<Vec<u64>> {
 /// 400 that begin in March, so that leap days come last.
 pub fn civil(days: u64) -> (u64, u64, u64) {
     let days = days + 719_468;
-    let (era, day_of_era) = (days / 146_097, days % 146_097);
+    let era = days / 146_097;
+    let day_of_era = days % 146_097;
     let year_of_era =
         (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
     let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);

@@ -51,7 +51,8 @@ pub fn from_text<T: Serialize + DeserializeOwned>(
     // What came from others may be too deep or too large to be written.
     let spelled = written(&proof).map_err(malformed)?;
     if spelled != text {
-        let (ours, theirs) = (spelled.split('\n'), text.split('\n'));
+        let ours = spelled.split('\n');
+        let theirs = text.split('\n');
         let differ = ours.zip(theirs).take_while(|(ours, theirs)| ours == theirs).count();
         return Err(CanonicalTextError::NotCanonical { what, line: differ + 1 });
     }

@@ -242,7 +242,8 @@ impl<'a> Scanner<'a> {
         let start = self.at;
         let refused = |what| Err(CodecError::Refused { what, at: start });
         let first = self.take(1)?[0];
-        let (kind, info) = (first >> 5, first & 0x1f);
+        let kind = first >> 5;
+        let info = first & 0x1f;
         if kind == major::SIMPLE {
             return self.simple(info, start);
         }
@@ -271,7 +272,8 @@ impl<'a> Scanner<'a> {
     fn map(&mut self, entries: u64, depth: usize) -> Result<(), CodecError> {
         let first_key_at = self.at;
         let mut few: [&'a [u8]; FEW_KEYS] = [&[]; FEW_KEYS];
-        let (mut last, mut ascending): (&'a [u8], bool) = (&[], true);
+        let mut last: &'a [u8] = &[];
+        let mut ascending: bool = true;
         let mut seen: Option<BTreeSet<&'a [u8]>> = None;
         for entry in 0..entries {
             let start = self.at;
@@ -491,7 +493,8 @@ mod tests {
             }
             value = map;
         }
-        let (bytes, profile) = (&value, Profile::Protocol);
+        let bytes = &value;
+        let profile = Profile::Protocol;
         let mut scanner = Scanner::new(bytes, profile);
         assert_eq!(scanner.item(1), Ok(()));
         assert_eq!(scan(bytes, profile), Ok(1 + scanner.keys), "each key has a value");

@@ -269,8 +269,9 @@ mod tests {
             said(Domain::Vote, &network, &[b"x", b""]),
         ];
         for key in keys() {
-            let (signature, public, kind) =
-                (key.sign(&signed), key.public_key(), key.public_key().kind());
+            let signature = key.sign(&signed);
+            let public = key.public_key();
+            let kind = key.public_key().kind();
             assert_eq!(public.verify(&signed, &signature), Ok(()), "{kind}");
             assert_eq!(key.sign(&signed), signature, "{kind}: deterministic");
             for other in &others {
@@ -320,7 +321,8 @@ mod tests {
     fn high_s_is_refused_by_verify_and_lowered_by_normalise() {
         let signed = said(Domain::Vote, &Hash::ZERO, &[]);
         for key in keys().filter(|key| key.public_key().kind() != KeyKind::Ed25519) {
-            let (low, kind) = (key.sign(&signed), key.public_key().kind());
+            let low = key.sign(&signed);
+            let kind = key.public_key().kind();
             let high = high_s(&low, kind);
             assert_eq!(key.public_key().verify(&signed, &high), Err(CryptoError::HighS), "{kind}");
             assert_eq!(Signature::normalise(kind, high.as_bytes()), Ok(low), "{kind}");

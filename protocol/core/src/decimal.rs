@@ -62,7 +62,8 @@ impl Decimal {
             return Ok(Self::ZERO);
         }
         while places > 0 && units.is_multiple_of(10) {
-            (units, places) = (units / 10, places - 1);
+            units = units / 10;
+            places = places - 1;
         }
         if units >= UNITS_END || places > MAX_DECIMAL_DIGITS {
             return Err(Overflow);
@@ -102,7 +103,8 @@ impl Decimal {
         if self == Self::ZERO || other == Self::ZERO {
             return Ok(if other == Self::ZERO { self } else { other });
         }
-        let (left, right) = (self.magnitude(other.places)?, other.magnitude(self.places)?);
+        let left = self.magnitude(other.places)?;
+        let right = other.magnitude(self.places)?;
         let units = if self.units ^ other.units < 0 {
             left.abs_diff(right)
         } else {
@@ -163,7 +165,8 @@ impl Decimal {
 
     pub fn round(self, places: u32, rounding: Rounding) -> Self {
         let Some(dropped @ 1..) = self.places.checked_sub(places) else { return self };
-        let (units, divisor) = (self.units.unsigned_abs(), 10u128.pow(dropped));
+        let units = self.units.unsigned_abs();
+        let divisor = 10u128.pow(dropped);
         Self::new(self.units < 0, rounding.apply(units / divisor, units % divisor, divisor), places)
             .expect("a dropped digit makes room for a carry")
     }
@@ -199,11 +202,13 @@ fn shifted(units: u128, digits: u32) -> Result<u128, DecimalError> {
 
 /// A step of long division. It adds ten times, because ten times the remainder may not fit.
 fn next_digit(remainder: &mut u128, divisor: u128) -> u128 {
-    let (once, mut digit) = (std::mem::take(remainder), 0);
+    let once = std::mem::take(remainder);
+    let mut digit = 0;
     for _ in 0..10 {
         *remainder += once;
         if *remainder >= divisor {
-            (*remainder, digit) = (*remainder - divisor, digit + 1);
+            *remainder = *remainder - divisor;
+            digit = digit + 1;
         }
     }
     digit

@@ -44,7 +44,9 @@ pub fn path(leaves: &[Hash], index: usize) -> Option<Vec<Hash>> {
     if index >= leaves.len() {
         return None;
     }
-    let (mut level, mut at, mut path) = (leaves.to_vec(), index, Vec::new());
+    let mut level = leaves.to_vec();
+    let mut at = index;
+    let mut path = Vec::new();
     while level.len() > 1 {
         if let Some(sibling) = level.get(at ^ 1) {
             path.push(*sibling);
@@ -61,7 +63,10 @@ pub fn root_from_path(leaf: Hash, index: u64, count: u64, path: &[Hash]) -> Opti
     if index >= count || path.len() > MAX_PATH {
         return None;
     }
-    let (mut at, mut last, mut hash, mut path) = (index, count - 1, leaf, path.iter());
+    let mut at = index;
+    let mut last = count - 1;
+    let mut hash = leaf;
+    let mut path = path.iter();
     while last > 0 {
         if at % 2 == 1 {
             hash = inner_hash(path.next()?, &hash);

@@ -292,7 +292,8 @@ mod tests {
     #[test]
     fn field_leads_to_the_root_and_tells_nothing_of_the_others() {
         let content = content(1, &json!({"a": 1, "b": [2], "c": null}));
-        let (fields, leaves) = (content.fields().unwrap(), content.leaves().unwrap());
+        let fields = content.fields().unwrap();
+        let leaves = content.leaves().unwrap();
         assert_eq!((fields.len(), leaves.len()), (3, LEAST_LEAVES));
         for field in &fields {
             let at = leaves.iter().position(|leaf| *leaf == field.leaf()).unwrap();

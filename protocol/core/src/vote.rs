@@ -242,7 +242,8 @@ impl Certificate {
             certificates.iter().map(|(one, network, _)| one.vote().statement(network)).collect();
         let mut results: Vec<_> =
             certificates.iter().map(|(one, _, validators)| one.check_quorum(validators)).collect();
-        let (mut claims, mut owners) = (Vec::new(), Vec::new());
+        let mut claims = Vec::new();
+        let mut owners = Vec::new();
         for (at, (certificate, _, validators)) in
             certificates.iter().enumerate().filter(|(at, _)| results[*at].is_ok())
         {
@@ -262,7 +263,8 @@ impl Certificate {
 
     /// Checks that the signers are a quorum of these validators, in order.
     fn check_quorum(&self, validators: &ValidatorSet) -> Result<(), CertificateError> {
-        let (count, quorum) = (self.signatures.len(), validators.quorum());
+        let count = self.signatures.len();
+        let quorum = validators.quorum();
         if count < quorum || count == 0 {
             return Err(CertificateError::NoQuorum { count, quorum });
         }
@@ -384,7 +386,8 @@ mod tests {
 
     #[test]
     fn certificates_verified_together_have_the_same_results_as_alone() {
-        let (bft, good) = (validators(ConsensusMode::Bft), certificate(&[0, 1, 2, 3]));
+        let bft = validators(ConsensusMode::Bft);
+        let good = certificate(&[0, 1, 2, 3]);
         let mut all = vec![good.clone(); 8];
         all[1].signatures[3].signature = good.signatures[2].signature;
         all[4].round = Round::new(1);

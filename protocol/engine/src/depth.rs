@@ -135,13 +135,15 @@ impl Parts {
         let mut write = |instruction: &I<'_>| {
             function.instruction(instruction);
         };
-        let (get, set) = (I::GlobalGet(counter), I::GlobalSet(counter));
+        let get = I::GlobalGet(counter);
+        let set = I::GlobalSet(counter);
         let limit = I::I32Const(MAX_DEPTH_BYTES as i32);
         [&get, &frame, &I::I32Add, &set, &get, &limit, &I::I32GtU].into_iter().for_each(&mut write);
         [&I::If(BlockType::Empty), &I::Unreachable, &I::End, &I::Block(block)]
             .into_iter()
             .for_each(&mut write);
-        let (mut open, mut operators) = (0u32, body.get_operators_reader()?);
+        let mut open = 0u32;
+        let mut operators = body.get_operators_reader()?;
         while !operators.eof() {
             let operator = operators.read()?;
             match operator {

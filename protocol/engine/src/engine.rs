@@ -249,10 +249,8 @@ impl Engine {
     /// Runs a function. This can take seconds if the call has much fuel.
     pub fn run(&self, compiled: &CompiledModule, call: Call) -> Result<CallResult, StateError> {
         let Call { contract, function, context, fuel, overlay } = call;
-        let (needed, cost) = (
-            compiled.pages * FUEL_PER_PAGE,
-            FUEL_PER_START + compiled.bytes / MODULE_BYTES_PER_FUEL,
-        );
+        let needed = compiled.pages * FUEL_PER_PAGE;
+        let cost = FUEL_PER_START + compiled.bytes / MODULE_BYTES_PER_FUEL;
         let stopped = |stop, fuel, overlay| Ok(CallResult { outcome: Err(stop), fuel, overlay });
         let start = match &compiled.start {
             Err(_) => return stopped(Stop::NotCompiled, 0, overlay),
@@ -569,7 +567,8 @@ mod tests {
             wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "f")))"#).unwrap();
         std::thread::scope(|scope| {
             for n in 0..8 {
-                let (engine, module) = (&engine, module.clone());
+                let engine = &engine;
+                let module = module.clone();
                 scope.spawn(move || match n % 2 {
                     0 => engine.check(Hash::ZERO, &module).unwrap(),
                     _ => engine.get(&Hash::ZERO, || Ok(Some(module))).unwrap(),

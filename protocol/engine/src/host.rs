@@ -163,7 +163,8 @@ fn memory<'a>(call: &'a mut Call<'_>) -> HostResult<&'a mut [u8]> {
 
 /// A range of the module's memory. Fails if it is out of bounds.
 fn span<'a>(call: &'a mut Call<'_>, ptr: u32, len: u32) -> HostResult<&'a mut [u8]> {
-    let (start, len) = (ptr as usize, len as usize);
+    let start = ptr as usize;
+    let len = len as usize;
     let end = start.checked_add(len);
     end.and_then(|end| memory(call).ok()?.get_mut(start..end))
         .ok_or_else(|| stop(Stop::OutOfBounds))

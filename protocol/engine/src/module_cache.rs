@@ -90,7 +90,8 @@ mod tests {
     #[test]
     fn cache_keeps_called_modules_during_floods_and_updates() {
         let mut kept = ModuleCache::default();
-        let (others, replaced) = (100, 1_000..1_000 + 3 * CALLED_BYTES / LARGEST);
+        let others = 100;
+        let replaced = 1_000..1_000 + 3 * CALLED_BYTES / LARGEST;
         kept.put(hash(1), LARGEST, Arc::new(1), Need::Call);
         kept.put(hash(2), LARGEST, Arc::new(2), Need::Call);
         for n in replaced {

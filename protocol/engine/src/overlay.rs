@@ -145,7 +145,8 @@ impl Overlay {
                 Box::new(writes.range::<[u8], _>(bounds));
             rows.peekable()
         };
-        let (own, block) = (layer(&self.own), layer(&self.block));
+        let own = layer(&self.own);
+        let block = layer(&self.block);
         Rows {
             overlay: self,
             own,

@@ -78,7 +78,8 @@ impl CertifiedHeader {
         network: &Hash,
         validators: &ValidatorSet,
     ) -> Result<(), HeaderError> {
-        let (hash, certificate) = (self.header.hash(network), &self.certificate);
+        let hash = self.header.hash(network);
+        let certificate = &self.certificate;
         let compare = |what, found: String, expected: String| {
             if found == expected {
                 Ok(())
@@ -93,7 +94,8 @@ impl CertifiedHeader {
             certificate.height.to_string(),
             self.header.height.to_string(),
         )?;
-        let (count, quorum) = (certificate.signatures.len(), validators.quorum());
+        let count = certificate.signatures.len();
+        let quorum = validators.quorum();
         compare("certificate.signatures (how many)", count.to_string(), quorum.to_string())?;
         certificate
             .verify(network, validators)

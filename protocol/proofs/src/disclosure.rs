@@ -95,7 +95,8 @@ impl From<PrivateError> for DisclosureError {
 impl DisclosedField {
     /// Those of the fields with these names that the content has.
     pub fn of(content: &PrivateContent, names: &[String]) -> Result<Vec<Self>, PrivateError> {
-        let (known, leaves) = (content.fields()?, content.leaves()?);
+        let known = content.fields()?;
+        let leaves = content.leaves()?;
         let disclose = |name: &String| {
             let field = known.iter().find(|field| field.name == *name)?;
             let leaf = field.leaf();
@@ -111,8 +112,8 @@ impl DisclosedField {
     pub fn attached(&self) -> Option<Attachment> {
         let value = self.attachment.then(|| self.value.in_place().ok())??;
         let member = |name| value.member(name)?.scalar();
-        let (bytes, sha256) =
-            (member("bytes")?.as_u64()?, member("sha256")?.as_str()?.parse().ok()?);
+        let bytes = member("bytes")?.as_u64()?;
+        let sha256 = member("sha256")?.as_str()?.parse().ok()?;
         Some(Attachment { name: self.name.clone(), bytes, sha256 })
     }
 }
@@ -166,7 +167,8 @@ impl Disclosure {
         {
             return Err(DisclosureError::NoField(clip(absent)));
         }
-        let (transaction, root) = (receipt.transaction(&receipt.network)?, content.root()?);
+        let transaction = receipt.transaction(&receipt.network)?;
+        let root = content.root()?;
         let found = transaction.private_ids().find(|(_, private)| private.root == root);
         let private_id = found.map(|(id, _)| id).filter(|_| transaction.is_batch());
         Ok(Self { minidlt_disclosure: DISCLOSURE_VERSION, private_id, fields, receipt })

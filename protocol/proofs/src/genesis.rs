@@ -238,7 +238,9 @@ impl Genesis {
 
     fn check_policies(&self, registry: &Registry) -> Result<(), GenesisError> {
         if self.policies.len() > MAX_POLICIES {
-            let (list, count, limit) = ("policies", self.policies.len(), MAX_POLICIES);
+            let list = "policies";
+            let count = self.policies.len();
+            let limit = MAX_POLICIES;
             return Err(GenesisError::TooMany { list, count, limit });
         }
         // A recovery genesis takes over the policies as they are, and nobody could repair them any
@@ -282,7 +284,9 @@ impl Genesis {
                     user.organisation.to_string(),
                 );
             }
-            let (list, count, limit) = ("gateways of a user", user.gateways.len(), MAX_GATEWAYS);
+            let list = "gateways of a user";
+            let count = user.gateways.len();
+            let limit = MAX_GATEWAYS;
             if count > limit {
                 return Err(GenesisError::TooMany { list, count, limit });
             }

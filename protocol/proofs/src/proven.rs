@@ -110,8 +110,9 @@ impl ProvenEntry {
         if proof.encode_to_vec() != self.proof.0 {
             return Err(ProvenError::Encoding);
         }
-        let (spec, root_bytes, key) =
-            (minidlt_state::specification(), root.as_bytes().to_vec(), self.key.as_bytes());
+        let spec = minidlt_state::specification();
+        let root_bytes = root.as_bytes().to_vec();
+        let key = self.key.as_bytes();
         let leads =
             match (&proof.proof, &self.value) {
                 (Some(Proof::Exist(_)), Some(Base64(value))) => {

@@ -65,7 +65,8 @@ pub struct ExtractRoots {
 impl Decision {
     pub(crate) fn check_form(&self) -> Result<(), String> {
         let Self { transactions, refused, extracts, .. } = self;
-        let (all, failing) = (BTreeSet::from_iter(transactions), BTreeSet::from_iter(refused));
+        let all = BTreeSet::from_iter(transactions);
+        let failing = BTreeSet::from_iter(refused);
         let least = usize::from(self.restatement().is_none());
         if !(least..=MAX_DECIDED).contains(&transactions.len()) || all.len() < transactions.len() {
             Err(format!("a decision names 1 to {MAX_DECIDED} different transactions"))

@@ -392,7 +392,8 @@ mod tests {
         let draft = |attachments| {
             let content = PrivateContent::new(author.clone(), [5; 32], Content::from_json(&record));
             let content = content.with_attachments(attachments);
-            let (root, holders) = (content.root().unwrap(), vec![author.organisation.clone()]);
+            let root = content.root().unwrap();
+            let holders = vec![author.organisation.clone()];
             let operation = Operation::Private(PrivateRecord::new(root, holders).into());
             let [created, expires] = [1, 2].map(Timestamp::from_millis);
             let body = Body {

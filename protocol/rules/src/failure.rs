@@ -263,7 +263,8 @@ fn fill(template: &str, values: &Values) -> String {
 /// The inverse of [`fill`].
 fn scan(template: &str, text: &str) -> Option<Values> {
     let (start, parts) = parts(template);
-    let (mut rest, mut values) = (text.strip_prefix(start)?, Values::new());
+    let mut rest = text.strip_prefix(start)?;
+    let mut values = Values::new();
     for (at, &(name, after)) in parts.iter().enumerate() {
         let value;
         (value, rest) = if at + 1 == parts.len() {

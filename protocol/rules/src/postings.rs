@@ -105,7 +105,8 @@ pub trait PostingLog: fmt::Display + Sized {
         is_early: impl Fn(&Posting) -> bool,
     ) -> Result<u64, StateError> {
         // Usually all are, so the last one is tried first.
-        let (mut early, mut next) = (0, count.saturating_sub(1));
+        let mut early = 0;
+        let mut next = count.saturating_sub(1);
         while early < count {
             if is_early(&self.posting(reader, next)?) {
                 early = next + 1

@@ -156,8 +156,8 @@ pub const ID_PREFIX_BYTES: usize = 30;
 
 /// The id of a private record. `index` is its position among the private records of a batch.
 pub fn private_id(transaction: &Hash, index: Option<u16>) -> Hash {
-    let (mut bytes, mask) =
-        (*transaction.as_bytes(), index.map_or(0, |index| index.saturating_add(1)));
+    let mut bytes = *transaction.as_bytes();
+    let mask = index.map_or(0, |index| index.saturating_add(1));
     bytes[ID_PREFIX_BYTES..]
         .iter_mut()
         .zip(mask.to_be_bytes())

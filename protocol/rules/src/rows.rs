@@ -91,7 +91,8 @@ impl Record {
             consent,
             ..
         } = revision;
-        let (name, RecordId { record_type, key, .. }) = (id.name(), id);
+        let name = id.name();
+        let RecordId { record_type, key, .. } = id;
         Self {
             record_type,
             key,
@@ -120,8 +121,8 @@ impl From<ViewedRecord> for Record {
     fn from(ViewedRecord { id, revision, private }: ViewedRecord) -> Self {
         let public = Self::new(id, revision);
         let Some(PrivateRevision { record, entry, superseded_by }) = private else { return public };
-        let (holders, private_id) =
-            (entry.holders_in(&record.scope).to_vec(), Some(entry.content().record));
+        let holders = entry.holders_in(&record.scope).to_vec();
+        let private_id = Some(entry.content().record);
         Self { holders, readers: entry.readers, private_id, superseded_by, ..public }
     }
 }

@@ -194,8 +194,9 @@ impl Schema {
         };
         let engine =
             if patterns.budget.is_exceeded() { Err(SchemaError::TooCostly) } else { engine }?;
-        let (content, compile_cost, (shape, as_extended)) =
-            (content.clone(), patterns.budget.spent, Default::default());
+        let content = content.clone();
+        let compile_cost = patterns.budget.spent;
+        let (shape, as_extended) = Default::default();
         Ok(Self(Arc::new(CompiledSchema { content, engine, compile_cost, shape, as_extended })))
     }
 
@@ -303,7 +304,8 @@ impl Schema {
         } else {
             MAX_CHECKS
         };
-        let (mut validation_cost, mut reads) = (0u64, 0u64);
+        let mut validation_cost = 0u64;
+        let mut reads = 0u64;
         for (at, record) in records.into_iter().enumerate() {
             let unreadable = |error| (at, SchemaMismatch::unreadable(error));
             let value = record.in_place().map_err(unreadable)?;

@@ -408,7 +408,8 @@ impl Transaction {
     /// Whether all signatures of each transaction hold. `keys` are those of its signers.
     fn are_signed(transactions: &[Self], keys: &[Result<Vec<PublicKey>, Refusal>]) -> Vec<bool> {
         let statements: Vec<Statement<'_>> = transactions.iter().map(Self::statement).collect();
-        let (mut claims, mut owners) = (Vec::new(), Vec::new());
+        let mut claims = Vec::new();
+        let mut owners = Vec::new();
         for (at, (transaction, keys)) in transactions.iter().zip(keys).enumerate() {
             let signatures =
                 transaction.endorsements.iter().map(|endorsement| endorsement.signature);
@@ -454,8 +455,8 @@ impl Transaction {
     ) -> Result<Verified<Self>, Refusal> {
         let before: Vec<_> =
             verified.endorsements.iter().zip(verified.keys.iter().skip(1)).collect();
-        let (mut all, mut keys) =
-            (Vec::new(), verified.keys.iter().take(1).copied().collect::<Vec<_>>());
+        let mut all = Vec::new();
+        let mut keys = verified.keys.iter().take(1).copied().collect::<Vec<_>>();
         for endorsement in endorsements {
             let Some(current) = registry.key_of(&endorsement.endorser) else { continue };
             keys.push(match before.iter().find(|(known, _)| *known == endorsement) {
@@ -496,8 +497,9 @@ impl Transaction {
         if earlier.id != self.id || earlier.fits_by != registry.rules {
             return self;
         }
-        let (fits, module, consent) =
-            (earlier.fits.clone(), earlier.module.clone(), earlier.consent.clone());
+        let fits = earlier.fits.clone();
+        let module = earlier.module.clone();
+        let consent = earlier.consent.clone();
         let Self { fits_by, schema_taken_by, .. } = *earlier;
         Self {
             fits,

@@ -87,7 +87,8 @@ pub fn record(id: &[u8; 32], room: &mut [u8]) -> i32 {
 }
 
 pub fn keyed_record(of: &[u8], key: &[u8], owner: &[u8], room: &mut [u8]) -> i32 {
-    let (ptr, cap) = (room.as_mut_ptr(), room.len());
+    let ptr = room.as_mut_ptr();
+    let cap = room.len();
     unsafe {
         raw::keyed_record(
             of.as_ptr(),
@@ -103,7 +104,8 @@ pub fn keyed_record(of: &[u8], key: &[u8], owner: &[u8], room: &mut [u8]) -> i32
 }
 
 pub fn balance(book: &[u8], of: &[u8], asset: &[u8], room: &mut [u8]) -> i32 {
-    let (ptr, cap) = (room.as_mut_ptr(), room.len());
+    let ptr = room.as_mut_ptr();
+    let cap = room.len();
     unsafe {
         raw::balance(
             book.as_ptr(),

@@ -158,7 +158,8 @@ impl Iterator for Entries {
         if self.in_page == 0 {
             return None;
         }
-        let (key, value) = (self.bytes()?, self.bytes()?);
+        let key = self.bytes()?;
+        let value = self.bytes()?;
         self.in_page -= 1;
         self.left -= 1;
         self.from = [key.as_slice(), &[0]].concat();

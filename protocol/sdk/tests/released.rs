@@ -35,7 +35,8 @@ mod pledge;
 fn released_contract_reads_a_record_by_its_key() {
     use minidlt_contract::prelude::{Ledger, RecordId, Signers};
 
-    let (mut ledger, seller) = (Ledger::new(pledge::FUNCTIONS), Signers::of("anna@Org01"));
+    let mut ledger = Ledger::new(pledge::FUNCTIONS);
+    let seller = Signers::of("anna@Org01");
     let id =
         RecordId { record_type: "invoice".into(), key: "I-1".into(), owner: Some("Org01".into()) };
     ledger.revise("anna@Org01", &id, "{}", &[]);

@@ -48,9 +48,9 @@ impl<'a> Bookkeeping<'a> {
     /// organisation does not get.
     fn audits<'d>(&self, decision: &'d Decision) -> Result<Audits<'d>, StateError> {
         let books = decision.extracts.chunk_by(|one, next| one.book == next.book).map(|extracts| {
-            let (book, gets) = (&extracts[0].book, |it: &ExtractRoots| {
-                it.organisation == *self.own || it.readers.contains(self.own)
-            });
+            let book = &extracts[0].book;
+            let gets =
+                |it: &ExtractRoots| it.organisation == *self.own || it.readers.contains(self.own);
             let audit = self.audit(book)?;
             let is_partial = audit.is_partial || !(self.keeps(book) || extracts.iter().all(gets));
             Ok((book, BookAudit { is_partial, ..audit }))

@@ -162,10 +162,11 @@ impl<'a> Bookkeeping<'a> {
             Ok(before) => before.map(|content| content.record),
             Err(absent) => return Ok(Err(absent)),
         };
-        let (secret, owner) =
-            (content.secret(), replaced.as_ref().map(|entry| entry.owner.clone()));
+        let secret = content.secret();
+        let owner = replaced.as_ref().map(|entry| entry.owner.clone());
         let content = Some(content.record).filter(|_| !matches!(keyed, PrivateEdit::Cancel { .. }));
-        let (record_type, replaces) = (scope.record_type.clone(), keyed.replaces());
+        let record_type = scope.record_type.clone();
+        let replaces = keyed.replaces();
         let mut edit = Edit {
             record_type,
             owner,

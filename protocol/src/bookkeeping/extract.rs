@@ -205,7 +205,8 @@ impl Bookkeeping<'_> {
         }
         let records = Vec::from_iter(entries.into_iter().map(|entry| entry.moved));
         for (id, movement, _) in movements_under(rules, transaction, &records) {
-            let (organisation, BalanceId { book, account, asset }) = (id.organisation(keeper), id);
+            let organisation = id.organisation(keeper);
+            let BalanceId { book, account, asset } = id;
             if let Some(draft) = drafts.0.get_mut(&(book, organisation)) {
                 draft.extract.lines.push(ExtractLine { account, asset, movement });
             }
@@ -277,10 +278,8 @@ impl Bookkeeping<'_> {
             writes.insert(asset_key(book, &asset), Some(self.asset_row(book)?));
         }
         let tree = BalanceTree { reader: self.books, book, organisation };
-        let (root, opened) = (
-            tree.update(&journal, (decision, secret), writes)?,
-            journal.opened().cloned().collect(),
-        );
+        let root = tree.update(&journal, (decision, secret), writes)?;
+        let opened = journal.opened().cloned().collect();
         journal.write(moment, writes)?;
         Ok(Outcome { root, breaks_rules, opened })
     }

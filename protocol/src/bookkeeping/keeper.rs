@@ -287,7 +287,8 @@ impl<'a> Bookkeeping<'a> {
                 let content = draft.content(author, (&book, &organisation));
                 let root =
                     content.root().map_err(|_| StateError("an extract has no root".into()))?;
-                let (extract, when) = ((draft.extract, content.secret()), (number, Moment::LATEST));
+                let extract = (draft.extract, content.secret());
+                let when = (number, Moment::LATEST);
                 let balances = if blocked
                     .get(&book)
                     .is_some_and(|organisations| organisations.contains(&organisation))

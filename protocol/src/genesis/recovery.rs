@@ -169,7 +169,8 @@ fn check_signatures(
     registry: &Registry,
 ) -> Result<(), RecoveryGenesisError> {
     let signatures = &predecessor.signatures;
-    let (count, limit) = (signatures.len(), max_endorsements(registry.rules));
+    let count = signatures.len();
+    let limit = max_endorsements(registry.rules);
     if count > limit {
         return Err(RecoveryGenesisError::Signatures { count, limit });
     }

@@ -114,8 +114,9 @@ pub fn outcomes(
 fn execute_last(
     predecessor: &Predecessor,
 ) -> Result<(Vec<Transaction>, Execution), RecoveryGenesisError> {
-    let (network, mode, header) =
-        (predecessor.genesis.id(), predecessor.genesis.consensus, &predecessor.last.header);
+    let network = predecessor.genesis.id();
+    let mode = predecessor.genesis.consensus;
+    let header = &predecessor.last.header;
     let before = header.height.previous().ok_or(RecoveryGenesisError::NoBlock)?;
     check_last(predecessor)?;
 
@@ -150,7 +151,8 @@ fn execute_last(
         transactions: 0,
     };
     // The records of earlier blocks are not in the file, so a contract that reads one finds none.
-    let (memory, engine) = (Arc::new(Memory::of(update.entries)), Engine::default());
+    let memory = Arc::new(Memory::of(update.entries));
+    let engine = Engine::default();
     let execution = execute(&memory, &registry, &head, header, transactions.iter(), &engine)?;
     Ok((transactions, execution))
 }

@@ -110,7 +110,8 @@ impl Proposal {
     ) -> Self {
         endorsements.sort_by(|one, other| one.endorser.cmp(&other.endorser));
         let asked = missing_people(bare, registry);
-        let (mut transaction, mut missing) = (bare.clone(), asked.clone());
+        let mut transaction = bare.clone();
+        let mut missing = asked.clone();
         for endorsement in endorsements {
             // What nobody asks for would only take the room of others.
             if is_among(&endorsement.endorser, &missing, registry)
@@ -162,8 +163,9 @@ impl Proposal {
     }
 
     pub fn stored(&self) -> StoredProposal {
-        let (notes, asked, ending) =
-            (self.notes.clone(), self.asked.clone(), self.ending().cloned());
+        let notes = self.notes.clone();
+        let asked = self.asked.clone();
+        let ending = self.ending().cloned();
         StoredProposal { transaction: self.transaction().bytes.clone(), notes, asked, ending }
     }
 
@@ -257,7 +259,8 @@ impl Proposal {
         registry: &Registry,
         now: Timestamp,
     ) -> Result<Self, NoteRefused> {
-        let (SignedNote { note, .. }, transaction) = (signed, self.transaction());
+        let SignedNote { note, .. } = signed;
+        let transaction = self.transaction();
         if self.notes.iter().any(|known| known.note == *note) {
             return Ok(self.clone());
         }
@@ -266,7 +269,8 @@ impl Proposal {
         }
         note.check_form(&transaction.id)?;
         note.check_time(transaction.created, now)?;
-        let (by, organisation) = (&note.by, &note.by.organisation);
+        let by = &note.by;
+        let organisation = &note.by.organisation;
         match note.kind {
             NoteKind::Decline
                 if !is_among(by, &self.asked, registry)

@@ -88,7 +88,8 @@ impl QuotaUsage {
     pub fn overfilled(&self, old: Option<&Proposal>, new: &Proposal) -> Option<Quota> {
         let before = Self::of(old);
         let overfills = |(share, (places, bytes)): &(Quota, (usize, usize))| {
-            let ((had_places, had_bytes), taken) = (before.taken(share), self.taken(share));
+            let (had_places, had_bytes) = before.taken(share);
+            let taken = self.taken(share);
             let exceeds = |more: usize, taken: usize, most: usize| {
                 more > 0 && taken + more > most / share.fraction()
             };

@@ -66,7 +66,8 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
 
     /// Replaces the entry of a contract, or removes it.
     fn put_contract(&mut self, name: &Name, contract: Option<Contract>, position: u64) {
-        let (key, registry) = (EntryKey::Contract(name.clone()), Arc::make_mut(&mut self.registry));
+        let key = EntryKey::Contract(name.clone());
+        let registry = Arc::make_mut(&mut self.registry);
         let before = match contract {
             Some(contract) => registry.put(Entry::Contract(name.clone(), contract)),
             None => registry.take(&key),
@@ -154,11 +155,12 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         let call = Call { contract: name.clone(), function, context, fuel, overlay };
         let CallResult { outcome, fuel, overlay: Overlay { block, books, own, .. } } =
             self.engine.run(&compiled, call)?;
-        (self.writes, self.books) = (block, books);
+        self.writes = block;
+        self.books = books;
         Ok(match outcome {
             Ok(returned) => {
-                let (keys, has_events) =
-                    (own.keys().cloned().collect(), !returned.events.is_empty());
+                let keys = own.keys().cloned().collect();
+                let has_events = !returned.events.is_empty();
                 self.called.push(ContractCall {
                     position,
                     contract: name.clone(),

@@ -126,10 +126,8 @@ mod tests {
 
     #[test]
     fn neighbours_need_no_further_lookup() {
-        let (reader, keys) = (
-            Memory::of(vec![(Table::Current, vec![19], vec![1])]),
-            Vec::from_iter((0..20).map(|key| vec![key])),
-        );
+        let reader = Memory::of(vec![(Table::Current, vec![19], vec![1])]);
+        let keys = Vec::from_iter((0..20).map(|key| vec![key]));
         let Prefetch { known, rows, .. } = Prefetch::of(&reader, &keys).unwrap();
         assert_eq!(
             Prefetch { reader: &Empty, known, rows }.get(Table::Current, &[19]),

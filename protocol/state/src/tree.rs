@@ -57,7 +57,9 @@ pub fn update_replacing(
         entries: Vec::with_capacity(2 * writes.len()),
         replaced: Vec::new(),
     };
-    let (mut changes, mut records, mut paths) = (Vec::new(), Vec::new(), records::Paths::default());
+    let mut changes = Vec::new();
+    let mut records = Vec::new();
+    let mut paths = records::Paths::default();
     // The root of the records is computed, never taken.
     for (key, value) in writes.iter().filter(|(key, _)| *key != RECORDS_ROOT.as_bytes()) {
         if !is_of_records(key) {
@@ -177,7 +179,8 @@ struct VersionBuilder<'a, R> {
 impl<R: StateReader> VersionBuilder<'_, R> {
     /// Writes the rows of an entry of the main tree.
     fn put(&mut self, key: &[u8], value: Option<&[u8]>) -> Change {
-        let (hash, version) = (page::hash(key), self.version);
+        let hash = page::hash(key);
+        let version = self.version;
         let leaf = value.map(|value| {
             self.entries.push(leaf_entry(version, &hash, key, value));
             Child { hash: leaf_hash(&hash, &page::hash(value)), version, key: Some(hash) }

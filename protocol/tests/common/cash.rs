@@ -33,7 +33,8 @@ pub fn with_cash(genesis: Genesis) -> Genesis {
     });
     let books =
         json!({"cash": {"decimals": 2, "issue": {"organisation": "Org01", "role": "submitter"}}});
-    let (record_types, books) = (from_value(types).unwrap(), from_value(books).unwrap());
+    let record_types = from_value(types).unwrap();
+    let books = from_value(books).unwrap();
     Genesis { rules: RulesVersion::FOURTH, record_types, books, ..genesis }
 }
 

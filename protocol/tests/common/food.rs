@@ -75,7 +75,8 @@ impl Food {
 
     /// Signs as the first signer, and endorses as the others.
     pub fn sign(&self, signers: &[Signer], operation: Operation) -> SignedTransaction {
-        let ((author, seed), created) = (signers[0], self.ledger.head.created);
+        let (author, seed) = signers[0];
+        let created = self.ledger.head.created;
         let body = self.network.body(author, self.chain.len() as u64);
         let body = Body { operation, created, expires: created.plus_millis(60_000), ..body };
         let mut signed = SignedTransaction::sign(&body, &key(seed));
@@ -145,8 +146,8 @@ impl Food {
     pub fn prove(&mut self, ids: &[RecordId]) -> RecordProof {
         let state = (self.ledger.head.state_version, self.now());
         self.block(vec![]);
-        let (CertifiedBlock { block, certificate }, network) =
-            (self.chain.last().unwrap().clone(), &self.network);
+        let CertifiedBlock { block, certificate } = self.chain.last().unwrap().clone();
+        let network = &self.network;
         let header =
             CertifiedHeader::new(&network.id, block.header, certificate, &network.validators);
         RecordProof::make(&*self.ledger.state, state, network.id, (header, vec![]), ids)

@@ -75,8 +75,8 @@ pub const ADMINS: [(&str, u8); 4] =
 pub const STRANGER: (&str, u8) = ("stranger@Org01", 99);
 
 fn user((who, seed): (&str, u8), roles: &[Role], gateways: &[u8]) -> User {
-    let (roles, gateways) =
-        (roles.iter().copied().collect(), gateways.iter().map(|at| node(*at)).collect());
+    let roles = roles.iter().copied().collect();
+    let gateways = gateways.iter().map(|at| node(*at)).collect();
     User::new(identity(who), key(seed).public_key(), roles, gateways)
 }
 
@@ -149,7 +149,8 @@ impl Network {
 
     pub fn of(genesis: Genesis) -> Self {
         let (head, _) = state::genesis_head(&genesis).expect("genesis executes");
-        let (id, registry) = (genesis.id(), Arc::new(genesis.registry()));
+        let id = genesis.id();
+        let registry = Arc::new(genesis.registry());
         let validators = registry.orderers();
         Self { genesis, id, registry, validators, head }
     }
@@ -280,7 +281,8 @@ impl Network {
 
     /// A proposal of this node in round 0.
     pub fn proposal(&self, at: u8, height: u64, block: u8) -> SignedProposal {
-        let (height, block) = (Height::new(height), Hash::from_bytes([block; 32]));
+        let height = Height::new(height);
+        let block = Hash::from_bytes([block; 32]);
         let proposal = Proposal { height, round: Round::ZERO, polka_round: None, block };
         SignedProposal {
             proposer: node(at),
@@ -415,7 +417,8 @@ impl Ledger {
 
     pub fn execute(&mut self, decided: &DecidedBlock) -> Execution {
         let transactions = decided.transactions.iter().map(|shared| &***shared);
-        let (header, registry) = (&decided.header, &self.registry);
+        let header = &decided.header;
+        let registry = &self.registry;
         let execution =
             state::execute(&self.state, registry, &self.head, header, transactions, &self.engine);
         let execution = execution.expect("it can be read");
@@ -425,8 +428,8 @@ impl Ledger {
             let version = self.head.state_version + 1;
             let update =
                 state::update(&self.state, version, &execution.writes).expect("it can be written");
-            (self.head.state_version, self.head.state_root) =
-                (version, Arc::make_mut(&mut self.state).apply(update));
+            self.head.state_version = version;
+            self.head.state_root = Arc::make_mut(&mut self.state).apply(update);
         }
         Arc::make_mut(&mut self.state).commit(decided, &execution);
         self.head = Head {
@@ -499,7 +502,8 @@ impl MemoryState {
 
     fn commit(&mut self, decided: &DecidedBlock, execution: &Execution) {
         for (transaction, position) in decided.transactions.iter().zip(0..) {
-            let (height, created) = (decided.header.height, decided.header.created);
+            let height = decided.header.height;
+            let created = decided.header.created;
             let transaction = (transaction.id, transaction.bytes.clone());
             let is_ok = execution.outcomes[position as usize].is_ok();
             let committed = CommittedTransaction {

@@ -54,7 +54,8 @@ fn display_name_has_any_script_and_nothing_that_deceives() {
 
 #[test]
 fn display_name_is_believed_only_of_a_node_of_its_organisation() {
-    let (registry, mut namings) = (Network::bft().registry, Namings::default());
+    let registry = Network::bft().registry;
+    let mut namings = Namings::default();
     let good = signed(naming(Some("Jörg"), 0));
     for bad in [
         good.naming.clone().sign(&Hash::ZERO, &node_key(1)),
@@ -71,10 +72,12 @@ fn display_name_is_believed_only_of_a_node_of_its_organisation() {
 
 #[test]
 fn display_name_stays_erased_and_goes_with_its_organisation() {
-    let (mut registry, mut namings) = (Network::bft().genesis.registry(), Namings::default());
+    let mut registry = Network::bft().genesis.registry();
+    let mut namings = Namings::default();
     let named = signed(naming(Some("Jörg"), CLOCK_WINDOW_MILLIS));
     assert!(offer(&mut namings, &named, &registry));
-    let (before, erased) = (namings.digests(), signed(namings.next(identity(TRADER.0), None, NOW)));
+    let before = namings.digests();
+    let erased = signed(namings.next(identity(TRADER.0), None, NOW));
     assert!(
         offer(&mut namings, &erased, &registry),
         "though the clock is behind the one that set it"
@@ -94,7 +97,8 @@ fn display_name_stays_erased_and_goes_with_its_organisation() {
 
 #[test]
 fn display_name_is_signed_anew_when_its_key_is_replaced() {
-    let (mut registry, mut namings) = (Network::bft().genesis.registry(), Namings::default());
+    let mut registry = Network::bft().genesis.registry();
+    let mut namings = Namings::default();
     let named = signed(naming(Some("Jörg"), 0));
     assert!(offer(&mut namings, &named, &registry));
     assert_eq!(namings.to_renew(&name("Org01"), &registry), []);

@@ -63,8 +63,8 @@ fn documents_need_peers_of_more_than_a_third() {
 fn documents_stand_for_one_content_at_every_organisation() {
     let food = Food::new();
     let transaction: Transaction = food.check(HELD, record(vec![file("a.pdf")])).unwrap();
-    let (content, id) =
-        (transaction.documents().unwrap(), transaction.contents_for(&name("Org04"))[0]);
+    let content = transaction.documents().unwrap();
+    let id = transaction.contents_for(&name("Org04"))[0];
     assert!(content.is_public(&transaction.id) && content.attachments == [file("a.pdf")]);
     assert_eq!(transaction.check_contents(&[id], &[content], &food.ledger.registry), Ok(()));
     let plain = food.check(&[TRADER], record(vec![])).unwrap();

@@ -314,7 +314,8 @@ fn endorsements_of_a_resubmission_are_added() {
 fn resubmission_adds_as_many_people_as_a_policy_counts() {
     let two = Policy::Several { organisation: name("Org03"), role: Role::Auditor.into(), count: 2 };
     let mut case = Case::new(Policy::Any { any: vec![two, peer("Org03")] }, 0);
-    let (second, third) = (("second@Org03", 60), ("third@Org03", 61));
+    let second = ("second@Org03", 60);
+    let third = ("third@Org03", 61);
     for (who, seed) in [second, third] {
         let user =
             User::new(identity(who), key(seed).public_key(), [Role::Auditor].into(), [].into());

@@ -63,7 +63,8 @@ fn lists_of_a_genesis_are_checked() {
     );
     assert_eq!(check(|g| g.nodes.clear()), Err(GenesisError::Empty { list: "nodes" }));
     assert_eq!(check(|g| g.users.clear()), Err(GenesisError::Empty { list: "users" }));
-    let (count, limit) = (MAX_MEMBERS + 1, MAX_MEMBERS);
+    let count = MAX_MEMBERS + 1;
+    let limit = MAX_MEMBERS;
     let many = check(|g| g.users = vec![g.users[0].clone(); count]);
     assert_eq!(many, Err(GenesisError::TooMany { list: "users", count, limit }));
     let twice = |list, name: &str| Err(GenesisError::Duplicate { list, name: name.to_owned() });
@@ -74,13 +75,15 @@ fn lists_of_a_genesis_are_checked() {
     assert_eq!(check(|g| g.nodes.push(g.nodes[1].clone())), twice("nodes", "node1@Org02"));
     assert_eq!(check(|g| g.users.push(g.users[0].clone())), twice("users", "trader@Org01"));
     assert_eq!(check(|g| g.users[0].name = name("node0")), twice("nodes and users", "node0@Org01"));
-    let (count, limit) = (MAX_POLICIES + 1, MAX_POLICIES);
+    let count = MAX_POLICIES + 1;
+    let limit = MAX_POLICIES;
     let policies = check(|g| {
         let policy = g.policies[&name("orderers")].clone();
         g.policies = (0..count).map(|n| (name(&format!("p{n}")), policy.clone())).collect();
     });
     assert_eq!(policies, Err(GenesisError::TooMany { list: "policies", count, limit }));
-    let (count, limit) = (MAX_GATEWAYS + 1, MAX_GATEWAYS);
+    let count = MAX_GATEWAYS + 1;
+    let limit = MAX_GATEWAYS;
     let gateways = check(|g| {
         g.users[0].gateways =
             (0..count).map(|n| crate::common::identity(&format!("g{n}@Org01"))).collect()
@@ -145,7 +148,8 @@ fn validators_and_timeouts_of_a_genesis_are_checked() {
     let validators = check(|g| {
         let model = g.nodes[0].clone();
         g.nodes.extend((4..=MAX_VALIDATORS as u8).map(|at| {
-            let (name, public_key) = (name(&format!("node{at}")), key(at + 100).public_key());
+            let name = name(&format!("node{at}"));
+            let public_key = key(at + 100).public_key();
             minidlt_protocol::registry::Node {
                 name,
                 public_key,
@@ -154,7 +158,8 @@ fn validators_and_timeouts_of_a_genesis_are_checked() {
             }
         }));
     });
-    let (count, limit) = (MAX_VALIDATORS + 1, MAX_VALIDATORS);
+    let count = MAX_VALIDATORS + 1;
+    let limit = MAX_VALIDATORS;
     assert_eq!(
         validators,
         Err(GenesisError::TooMany { list: "nodes with role orderer", count, limit })

@@ -65,7 +65,8 @@ impl Model {
             let of_user = (3 * of_organisation.saturating_sub(organisation - own)).div_ceil(4);
             (own + wanted > whole.div_ceil(MEMPOOL_USER_SHARE), own + wanted > of_user)
         };
-        let (all, organisation) = (self.waiting.len(), colleagues().count());
+        let all = self.waiting.len();
+        let organisation = colleagues().count();
         let by_count = is_over(self.bounds.transactions, all, organisation, 1, own().count());
         let by_bytes = is_over(
             self.bounds.bytes,
@@ -345,7 +346,8 @@ fn sized(
 /// A block has room for four large ones.
 #[test]
 fn transaction_that_does_not_fit_holds_up_only_its_author() {
-    let (mut network, mut pool) = (Network::bft(), Mempool::default());
+    let mut network = Network::bft();
+    let mut pool = Mempool::default();
     let users = crowd(&mut network, 6);
     let of = |at: usize, nonce, bytes| sized(&network, (&users[at].0, users[at].1), nonce, bytes);
     let mut all: Vec<_> = (0..5).map(|at| of(at, 1, 1_000_000)).collect();
@@ -363,7 +365,8 @@ fn transaction_that_does_not_fit_holds_up_only_its_author() {
 /// Ten transactions of the others fill a block. They have more waiting, and all of it is older.
 #[test]
 fn large_transaction_without_room_comes_first_in_the_next_block() {
-    let (mut network, mut pool) = (Network::bft(), Mempool::default());
+    let mut network = Network::bft();
+    let mut pool = Mempool::default();
     let users = crowd(&mut network, 12);
     for n in 0..4 {
         users.iter().for_each(|(who, seed)| {
@@ -431,7 +434,8 @@ fn transaction_with_other_endorsements_is_already_pending() {
     let plain = network.signed(TRADER, 7);
     let mut endorsed = plain.clone();
     network.endorse(&mut endorsed, ADMIN.0, ADMIN.1);
-    let (plain, endorsed) = (network.shared(&plain), network.shared(&endorsed));
+    let plain = network.shared(&plain);
+    let endorsed = network.shared(&endorsed);
     assert_eq!(plain.id, endorsed.id);
     assert_ne!(plain.leaf, endorsed.leaf);
     let mut pool = Mempool::default();

@@ -126,7 +126,8 @@ fn node_with(proposals: &[&Proposal]) -> Proposals {
 #[test]
 fn endorsements_given_at_different_nodes_come_together() {
     let [one, other] = [1, 2].map(|at| waiting(&proposal(1, &ADMINS[at..=at])));
-    let (org, told) = (name("Org02"), |one: &Proposal| [one.digest_for(&name("Org02"))]);
+    let org = name("Org02");
+    let told = |one: &Proposal| [one.digest_for(&name("Org02"))];
     assert!(!one.is_complete() && !other.is_complete());
     assert_eq!(node_with(&[&one]).lacking(&org, &told(&other)), [one.id()]);
     let merged = |own: &Proposal, theirs: &Proposal| {
@@ -183,7 +184,8 @@ fn proposal_ends_when_the_rest_cannot_meet_its_policy() {
 
 #[test]
 fn bad_notes_are_refused_by_name() {
-    let (open, other) = (order(1, "ten"), order(2, "nine"));
+    let open = order(1, "ten");
+    let other = order(2, "nine");
     let refused = |by, kind, text: &str| match say(&open, by, kind, text) {
         Err(NotKept::Note(refusal)) => refusal,
         other => panic!("{other:?}"),
@@ -222,7 +224,8 @@ fn bad_notes_are_refused_by_name() {
 
 #[test]
 fn others_learn_nothing_of_remarks_and_private_proposals() {
-    let (open, [party, other]) = (order(1, "ten"), ["Org01", "Org04"].map(name));
+    let open = order(1, "ten");
+    let [party, other] = ["Org01", "Org04"].map(name);
     let remarked = say(&open, BROKER, NoteKind::Remark, "by Monday?").unwrap();
     assert_eq!([&party, &other].map(|to| remarked.notes_for(to).count()), [1, 0]);
     assert_eq!(
@@ -241,7 +244,8 @@ fn others_learn_nothing_of_remarks_and_private_proposals() {
 
 #[test]
 fn declined_content_waits_for_its_correction_and_no_longer() {
-    let (old, new) = (waiting(&private_order(1)), waiting(&private_order(2)));
+    let old = waiting(&private_order(1));
+    let new = waiting(&private_order(2));
     let declined = say(&old, BROKER, NoteKind::Decline, "too dear").unwrap();
     let replaced = say(&declined, ADMIN, NoteKind::Replace, &new.id().to_string()).unwrap();
     assert_eq!(replaced.outcome(), Some(Outcome::Replaced));
@@ -270,7 +274,8 @@ fn declined_content_waits_for_its_correction_and_no_longer() {
 #[test]
 fn flood_of_one_user_leaves_room_for_others_and_pushes_out_only_its_own_ended_ones() {
     let large = "x".repeat(60_000);
-    let (mut node, mut nonce) = (Proposals::default(), 0);
+    let mut node = Proposals::default();
+    let mut nonce = 0;
     let refused = loop {
         nonce += 1;
         let one = order(nonce, &large);
@@ -304,7 +309,8 @@ fn flood_of_one_user_leaves_room_for_others_and_pushes_out_only_its_own_ended_on
 #[test]
 fn proposal_waits_for_people_before_peers() {
     let mut registry = Registry::clone(&REGISTRY);
-    let (admin, peer) = (leaf("Org02", Role::Admin), leaf("Org03", NodeRole::Peer));
+    let admin = leaf("Org02", Role::Admin);
+    let peer = leaf("Org03", NodeRole::Peer);
     let policy = Policy::All { all: vec![admin, peer.clone()] };
     registry.put(Entry::Policy(name("policies"), PolicyEntry { policy, revision: 0 }));
     assert!(!lacks_only_peers(&proposal(1, &[]), &registry));
@@ -351,7 +357,8 @@ fn contract_waits_for_people_whatever_peers_may_endorse() {
 
 #[test]
 fn signer_with_a_new_key_signs_again_and_one_without_the_role_counts_no_more() {
-    let (signed, signer) = (waiting(&proposal(1, &ADMINS[1..2])), identity(ADMINS[1].0));
+    let signed = waiting(&proposal(1, &ADMINS[1..2]));
+    let signer = identity(ADMINS[1].0);
     assert!(!signed.verified_again(&NETWORK.id, &changed(|_| ()), NOW).differs_from(&signed));
     let demoted = with_user(ADMINS[1].0, |user| user.roles = [Role::Auditor].into());
     assert_eq!(signed.verified_again(&NETWORK.id, &demoted, NOW).endorsers().count(), 0);

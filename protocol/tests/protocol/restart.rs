@@ -40,7 +40,8 @@ fn change(network: &Network, author: (&str, u8), nonce: u64, change: Change) -> 
 }
 
 fn enrol(network: &Network, nonce: u64, (who, seed): (&str, u8)) -> SharedTransaction {
-    let (roles, gateways) = ([Role::Submitter].into(), [node(0)].into());
+    let roles = [Role::Submitter].into();
+    let gateways = [node(0)].into();
     let public_key = key(seed).public_key();
     change(
         network,
@@ -51,7 +52,8 @@ fn enrol(network: &Network, nonce: u64, (who, seed): (&str, u8)) -> SharedTransa
 }
 
 fn suspend(network: &Network, nonce: u64, user: &str) -> SharedTransaction {
-    let (user, standing) = (identity(user), Some(MemberStatus::Suspended));
+    let user = identity(user);
+    let standing = Some(MemberStatus::Suspended);
     let suspended =
         ChangeUser { user, revision: 0, public_key: None, roles: None, gateways: None, standing };
     change(network, ADMINS[2], nonce, Change::ChangeUser(suspended))
@@ -307,7 +309,8 @@ fn recovery_genesis_carries_entries_of_unknown_kinds() {
 
 #[test]
 fn recovery_genesis_keeps_evidence_of_the_old_chain_apart() {
-    let (at, byzantine) = (1, node(1));
+    let at = 1;
+    let byzantine = node(1);
     let key = |depth: usize| {
         ["predecessor/".repeat(depth), format!("evidence/{byzantine}")].concat().into_bytes()
     };
@@ -395,7 +398,8 @@ const EDITS: &[Edit] = &[
     ("genesis: nodes: empty", |g| before(g).genesis.nodes.clear()),
     ("last.hash", |g| before(g).genesis.created = NOW.plus_millis(1)),
     ("voter_changes[0]", |g| {
-        let (header, none) = (before(g).last.clone(), || Base64(vec![]));
+        let header = before(g).last.clone();
+        let none = || Base64(vec![]);
         let proven =
             ProvenEntry { key: "voters/00000000000000000004".into(), value: None, proof: none() };
         before(g).voter_changes.push(ValidatorSetChange { header, proven });

@@ -25,10 +25,8 @@ fn proven(state: &MemoryState, version: u64, root: &Hash, key: &[u8], expected: 
     let proof = CommitmentProof::decode(bytes.as_slice()).expect("protobuf");
     assert_eq!(value.as_ref(), expected);
     let root = root.as_bytes().to_vec();
-    let (member, absent) = (
-        ics23::verify_membership::<HostFunctionsManager>,
-        ics23::verify_non_membership::<HostFunctionsManager>,
-    );
+    let member = ics23::verify_membership::<HostFunctionsManager>;
+    let absent = ics23::verify_non_membership::<HostFunctionsManager>;
     match &value {
         Some(value) => {
             assert!(member(&proof, &ics23_spec(), &root, key, value));
@@ -118,7 +116,8 @@ fn results_root_covers_the_transactions_in_order() {
     let leaves: Vec<Hash> = given.iter().enumerate().map(leaf).collect();
     assert_eq!(execution.results_root, merkle::root(&leaves));
     assert_eq!((execution.outcomes.len(), execution.writes.len()), (3, 0));
-    let (reader, none) = (Arc::new(Unreadable), [].into_iter());
+    let reader = Arc::new(Unreadable);
+    let none = [].into_iter();
     let empty = header_after(&network.head, network.head.created);
     let nothing =
         state::execute(&reader, &network.registry, &network.head, &empty, none, &Engine::default())

@@ -152,7 +152,8 @@ fn withdrawal_fails_only_after_its_transaction_took_effect() {
             &[],
         )
     };
-    let (first, second) = ([lot(1), lot(2), withdrawal(TRADER)], [withdrawal(ADMIN)]);
+    let first = [lot(1), lot(2), withdrawal(TRADER)];
+    let second = [withdrawal(ADMIN)];
     assert_eq!(
         market.commit(&first).iter().map(ExecutionResult::is_ok).collect::<Vec<_>>(),
         [true, false, true]
@@ -162,7 +163,8 @@ fn withdrawal_fails_only_after_its_transaction_took_effect() {
 
 #[test]
 fn withdrawal_is_for_the_signer_and_the_signers_admins_from_rules_4_on() {
-    let (market, earlier) = (Market::new(RulesVersion::FOURTH), Market::new(RulesVersion::THIRD));
+    let market = Market::new(RulesVersion::FOURTH);
+    let earlier = Market::new(RulesVersion::THIRD);
     let of_trader =
         json!({"withdraw": {"proposal": market.order(&[]).id, "user": identity(TRADER.0)}});
     for (market, withdrawal, reason) in [

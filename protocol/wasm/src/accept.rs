@@ -104,8 +104,8 @@ pub fn accept(bytes: &[u8]) -> Result<AcceptedModule, ModuleRefused> {
     }
     let mut parser = Parser::new(0);
     parser.set_features(FEATURES);
-    let (mut validator, mut allocations) =
-        (Validator::new_with_features(FEATURES), FuncValidatorAllocations::default());
+    let mut validator = Validator::new_with_features(FEATURES);
+    let mut allocations = FuncValidatorAllocations::default();
     let mut module = Inspection::default();
     for payload in parser.parse_all(bytes) {
         let payload = payload.map_err(invalid)?;

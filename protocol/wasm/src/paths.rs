@@ -62,7 +62,8 @@ impl Paths {
     }
 
     fn touch(&mut self, local: u32, is_set: bool) {
-        let (word, bit) = (local as usize / 64, 1 << (local % 64));
+        let word = local as usize / 64;
+        let bit = 1 << (local % 64);
         let touched = self.locals.len().checked_sub(self.words);
         let sets = touched.and_then(|at| at.checked_sub(self.words)).filter(|_| is_set);
         for at in [touched, sets].into_iter().flatten() {
@@ -179,7 +180,8 @@ mod tests {
         let end = JoinPoint { operands: 1, ..plain };
         assert_eq!(meetings("local.get 0"), [JoinPoint { touched: 1, ..end }]);
         let set = "i32.const 1 local.set 1 local.get 2 drop";
-        let (within, end) = (JoinPoint { touched: 2, ..plain }, JoinPoint { touched: 3, ..end });
+        let within = JoinPoint { touched: 2, ..plain };
+        let end = JoinPoint { touched: 3, ..end };
         assert_eq!(meetings(&format!("block {set} end local.get 0")), [within, end]);
         let met = JoinPoint { paths: 2, values: 2, ..within };
         assert_eq!(meetings(&format!("local.get 0 if {set} end local.get 0"))[0], met);

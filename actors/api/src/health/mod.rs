@@ -63,7 +63,8 @@ pub fn start_reports(
     listener: TcpListener,
 ) -> io::Result<HealthServer> {
     serve(listener, move |routes| {
-        let (of_metrics, of_readiness) = (report.clone(), report.clone());
+        let of_metrics = report.clone();
+        let of_readiness = report.clone();
         let metrics = move || {
             future::ready(
                 HttpResponse::Ok()

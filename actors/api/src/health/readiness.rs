@@ -130,7 +130,8 @@ impl Readiness {
     }
 
     async fn ask(&self) -> Result<(Vec<Peer>, SyncStatus, ConsensusStatus), MailboxError> {
-        let (peers, sync) = (self.peers.send(GetPeers), self.sync.send(GetSyncStatus));
+        let peers = self.peers.send(GetPeers);
+        let sync = self.sync.send(GetSyncStatus);
         let (peers, sync, consensus) =
             tokio::try_join!(peers, sync, self.consensus.send(GetConsensusStatus))?;
         Ok((peers, sync, consensus))

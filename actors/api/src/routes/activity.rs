@@ -74,12 +74,15 @@ impl Samples {
 
 /// Takes samples until the server stops.
 pub async fn observe(state: web::Data<State>) {
-    let (ledger, metrics) = (&state.api.ledger, &state.api.metrics);
-    let (mut heads, mut ticks) = (ledger.heads(), interval(EVERY));
+    let ledger = &state.api.ledger;
+    let metrics = &state.api.metrics;
+    let mut heads = ledger.heads();
+    let mut ticks = interval(EVERY);
     ticks.tick().await;
-    let (mut seen, mut before) =
-        (heads.borrow_and_update().height, metrics.transactions_committed.get());
-    let (mut times, mut unkept) = (Vec::new(), 0);
+    let mut seen = heads.borrow_and_update().height;
+    let mut before = metrics.transactions_committed.get();
+    let mut times = Vec::new();
+    let mut unkept = 0;
     loop {
         tokio::select! {
             changed = heads.changed() => {
@@ -141,7 +144,8 @@ mod tests {
         let hours_ago = |hours: u64| Timestamp::from_millis(now.millis() - hours * 3_600_000);
         let activity = Samples::default();
         for at in [hours_ago(7), hours_ago(5), now, now.plus_millis(60_000)] {
-            let (height, commit_ms) = (Height::new(3), Some([4, 9]));
+            let height = Height::new(3);
+            let commit_ms = Some([4, 9]);
             activity.add(ActivitySample {
                 at,
                 height,

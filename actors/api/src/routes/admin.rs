@@ -105,7 +105,8 @@ pub async fn compare(
 }
 
 fn hash_of(state: &State, height: Height) -> Result<Hash, Problem> {
-    let (head, network) = (state.api.ledger.head(), state.lineage.network_at(height));
+    let head = state.api.ledger.head();
+    let network = state.lineage.network_at(height);
     let hash = match height {
         Height::GENESIS => Some(network),
         height if height == head.height => Some(head.hash),

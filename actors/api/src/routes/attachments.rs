@@ -61,7 +61,8 @@ async fn receive(
     let mut throttle = Throttle::default();
     loop {
         let late = || {
-            let (least, seconds) = (GATHERED_BYTES >> 10, time.as_secs());
+            let least = GATHERED_BYTES >> 10;
+            let seconds = time.as_secs();
             Problem::request_timeout(format!(
                 "the body is too slow: {least} KiB of it must come within {seconds} s"
             ))
@@ -110,7 +111,8 @@ pub async fn get(
         return Ok(respond(name, file, turn));
     }
     let access = state.private.access(&caller.identity)?;
-    let (node, wanted) = (state.clone(), name.clone());
+    let node = state.clone();
+    let wanted = name.clone();
     let absent = format!("the private record {id} has no attachment {name:?} here");
     let unknown = move || Problem::not_found(absent);
     let found =
@@ -154,7 +156,8 @@ fn pieces(
     (file, turn): (Arc<StoredFile>, Arc<Turn>),
 ) -> impl stream::Stream<Item = io::Result<Bytes>> {
     stream::unfold((0, Throttle::default()), move |(number, mut throttle)| {
-        let (file, turn) = (file.clone(), turn.clone());
+        let file = file.clone();
+        let turn = turn.clone();
         async move {
             let _turn = turn;
             if number >= file.pieces() {

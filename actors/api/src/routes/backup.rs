@@ -32,7 +32,8 @@ pub async fn post(
     let alone = state.backing_up.clone().try_acquire_owned();
     let alone = alone.map_err(|_| Problem::busy("a backup is being made already"))?;
     audit::note(&caller.identity, format_args!("has the ledger copied to backups/{directory}"));
-    let (ledger, backups) = (state.api.ledger.clone(), state.api.backups.clone());
+    let ledger = state.api.ledger.clone();
+    let backups = state.api.backups.clone();
     let (path, height) = blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.
         let _alone = alone;

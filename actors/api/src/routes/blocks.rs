@@ -53,8 +53,11 @@ pub fn text_of(
 }
 
 fn genesis(state: &State) -> GenesisBlock<&Genesis> {
-    let (genesis, height) = (state.lineage.founding(), Height::GENESIS);
-    let (hash, previous, created) = (state.lineage.network_at(height), Hash::ZERO, genesis.created);
+    let genesis = state.lineage.founding();
+    let height = Height::GENESIS;
+    let hash = state.lineage.network_at(height);
+    let previous = Hash::ZERO;
+    let created = genesis.created;
     GenesisBlock {
         height,
         hash,
@@ -153,7 +156,8 @@ pub async fn list(
     let from = Height::new(query.from);
     let results = if query.results { Results::OfAll } else { Results::OfFallible };
     // The size of a page is known only when it is made, so only a few are made at the same time.
-    let (reading, access) = (state.clone(), state.private.access(&caller.identity).ok());
+    let reading = state.clone();
+    let access = state.private.access(&caller.identity).ok();
     in_turn(&state.pages, &caller.identity, move || {
         page(&reading, from, limit, results, access.as_ref())
     })
@@ -169,11 +173,13 @@ fn page(
 ) -> Result<String, Problem> {
     let head = state.api.ledger.head().height;
     let mut blocks = PageItems::default();
-    let (mut height, mut count) = (from, 0);
+    let mut height = from;
+    let mut count = 0;
     while height <= head && count < limit && !blocks.is_full() {
         let Some(block) = text_of(state, height, results, access)? else { break };
         blocks.push(&block);
-        (height, count) = (height.next(), count + 1);
+        height = height.next();
+        count = count + 1;
     }
     blocks.within(&Blocks::<()> { blocks: Vec::new(), next: (height <= head).then_some(height) })
 }
@@ -184,7 +190,8 @@ pub async fn certified(
     Query(query): Query<CertifiedBlocksQuery>,
 ) -> Result<HttpResponse, Problem> {
     let limit = page_limit(query.limit, DEFAULT_PAGE_BLOCKS, PAGE_BLOCKS)?;
-    let (from, reading) = (query.from.max(1), state.clone());
+    let from = query.from.max(1);
+    let reading = state.clone();
     let page = made_in_turn(&state.pages, &caller.identity, move || {
         let last = reading.api.ledger.head().height.get().min(from.saturating_add(limit - 1));
         let mut page = Vec::new();
@@ -214,7 +221,8 @@ pub async fn get(
     path: web::Path<String>,
     Query(query): Query<BlockQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let (reading, access) = (state.clone(), state.private.access(&caller.identity).ok());
+    let reading = state.clone();
+    let access = state.private.access(&caller.identity).ok();
     // Another chain may have another block at this height: a network can be founded anew.
     let is_hash = path.parse::<Hash>().is_ok();
     let make = move || one(&reading, &path, query.certificate, access.as_ref());

@@ -329,7 +329,8 @@ fn name_record(
         private.records.log(&id);
         let is_common = keyed_type(&movement.record_type, &state.api.members.registry())
             .is_ok_and(|(_, it)| it.common);
-        (movement.key, movement.owner) = (key, Some(owner).filter(|_| !is_common));
+        movement.key = key;
+        movement.owner = Some(owner).filter(|_| !is_common);
     }
     Ok(())
 }
@@ -342,7 +343,8 @@ fn time(name: &str, text: Option<String>, parse: TimeParser) -> Result<Option<Ti
 
 /// The book's name and entry. Also checks the account: a misspelt one must not look empty.
 fn find_book(state: &State, book: &str, account: Option<&str>) -> Result<(Name, Book), Problem> {
-    let (name, registry) = (part::<Name>("book", book)?, state.api.members.registry());
+    let name = part::<Name>("book", book)?;
+    let registry = state.api.members.registry();
     let book = registry
         .books
         .get(&name)

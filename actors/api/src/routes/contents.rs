@@ -35,7 +35,8 @@ pub async fn get(
     Query(query): Query<ContentsQuery>,
 ) -> Result<HttpResponse, Problem> {
     let id: Hash = part("id", &path)?;
-    let (node, access) = (state.clone(), wait::access(&state, &caller.identity, id).await?);
+    let node = state.clone();
+    let access = wait::access(&state, &caller.identity, id).await?;
     in_turn(&state.pages, &caller.identity, move || encode(&page(&node, &access, id, &query)?))
         .await
 }
@@ -107,7 +108,8 @@ pub fn read(
             return Ok(None);
         }
     };
-    let (own, mut before) = (access.view().organisation, None);
+    let own = access.view().organisation;
+    let mut before = None;
     if with_before
         && let Some(PrivateEdit::Amend { replaces, .. }) = private.keyed
         && let Some((scope, replaced)) = entry(state, private, replaces)?

@@ -32,7 +32,8 @@ pub async fn put(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let user: Identity = part("user", &path)?;
-    let (own, organisation) = (&caller.identity, &user.organisation);
+    let own = &caller.identity;
+    let organisation = &user.organisation;
     let is_admin = own.organisation == *organisation && caller.require(Role::Admin).is_ok();
     if *own != user && !is_admin {
         return Err(Problem::forbidden(format!(

@@ -22,7 +22,8 @@ pub async fn post(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let body = body::read(&state, &caller.identity, &request, payload, EXPLANATION_BYTES).await?;
-    let (node, bytes) = (state.clone(), body.bytes.clone());
+    let node = state.clone();
+    let bytes = body.bytes.clone();
     let payer = Payer::direct(&caller.identity.organisation);
     let explained = blocking(move || explain(&node, &payer, &bytes)).await?;
     Ok(HttpResponse::Ok().json(explained))

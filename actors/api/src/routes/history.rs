@@ -31,7 +31,8 @@ pub async fn get(
     EntryPath(key): EntryPath,
     Query(query): Query<HistoryQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let (head, registry) = (state.api.members.head().height, state.api.members.registry());
+    let head = state.api.members.head().height;
+    let registry = state.api.members.registry();
     // Entries are never removed, so an entry that is missing now has no history. Proposed contracts
     // that were withdrawn are the only exception.
     if registry.encoded(&key).is_none() {

@@ -23,7 +23,8 @@ pub async fn get(state: web::Data<State>, By(caller): By) -> HttpResponse {
         Proof::Certificate(client) => client.validity().map(status::validity),
         Proof::Ticket(_) => None,
     };
-    let (identity, roles) = (caller.identity.clone(), caller.roles.clone());
+    let identity = caller.identity.clone();
+    let roles = caller.roles.clone();
     let host = Some(registry.host_of(&identity.organisation).clone())
         .filter(|host| *host != identity.organisation);
     HttpResponse::Ok().json(minidlt_wire::Caller { host, identity, roles, user, certificate })

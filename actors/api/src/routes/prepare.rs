@@ -53,7 +53,9 @@ pub async fn post(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let body = body::read(&state, &caller.identity, &request, payload, PREPARATION_BYTES).await?;
-    let (node, author, bytes) = (state.clone(), caller.clone(), body.bytes.clone());
+    let node = state.clone();
+    let author = caller.clone();
+    let bytes = body.bytes.clone();
     let text =
         state.preparations.run(&caller.identity, move || prepare(&node, &author.identity, &bytes));
     Ok(json_text(text.await?))
@@ -139,7 +141,8 @@ pub fn with_json<T>(
 }
 
 fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Problem> {
-    let (registry, shares) = (&state.api.members.registry(), state.api.members.cpu_shares());
+    let registry = &state.api.members.registry();
+    let shares = state.api.members.cpu_shares();
     let payer = Payer::direct(&author.organisation);
     let longest_s = max_lifetime_millis(registry.rules) / 1_000;
     let (operation, lifetime_s) =
@@ -168,7 +171,8 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
         conflict.map_or(Ok(parsed), |conflict| Err(Problem::refused(&conflict)))
     })?;
     let id = checked.id;
-    let (expires, message) = (body.expires, STANDARD.encode(checked.statement().message()));
+    let expires = body.expires;
+    let message = STANDARD.encode(checked.statement().message());
     encode(&PreparedTransaction {
         id,
         body: STANDARD.encode(encoded),

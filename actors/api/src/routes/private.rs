@@ -69,9 +69,11 @@ pub async fn secret(
     else {
         return Err(super::archive::other_certificate());
     };
-    let (node, turn) = (state.clone(), state.shown.wait(&caller.identity).await?);
+    let node = state.clone();
+    let turn = state.shown.wait(&caller.identity).await?;
     let message = blocking(move || {
-        let (_turn, found) = (turn, node.api.ledger.private_record(&id)?);
+        let _turn = turn;
+        let found = node.api.ledger.private_record(&id)?;
         let record = found.map(|found| found.record).filter(PrivateRecord::is_secret);
         let record = record.filter(|record| record.holders.contains(access.view().organisation));
         let record = record.ok_or_else(|| {
@@ -99,7 +101,8 @@ pub async fn read<T: Send + 'static>(
     no_record: impl FnOnce() -> Problem + Send + 'static,
     make: impl FnOnce(&Access, CommittedPrivate, PrivateContent) -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
-    let (node, turn) = (state.clone(), turn.clone());
+    let node = state.clone();
+    let turn = turn.clone();
     let made = blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.
         let _turn = turn;

@@ -54,7 +54,9 @@ impl BookAccess {
         let records = state.private.access(caller)?;
         let generation = state.api.vault.books.generation();
         caught_up(state, &keeper).await?;
-        let (node, name, own) = (state.clone(), book.clone(), caller.organisation.clone());
+        let node = state.clone();
+        let name = book.clone();
+        let own = caller.organisation.clone();
         let look = move |books: &Bookkeeping<'_>| {
             Ok((view_of(books, &own, &name)?, books.false_restatements(&name)?))
         };
@@ -161,11 +163,13 @@ fn behind(books: &Bookkeeping<'_>, keeper: &Name, decisions: u64) -> Result<u64,
 
 /// Waits until the node has followed all decisions of a keeper that are committed by now.
 pub async fn caught_up(state: &web::Data<State>, keeper: &Name) -> Result<(), Problem> {
-    let (deadline, mut changes, mut known) =
-        (Instant::now() + BOOKS_WAIT, state.api.vault.books.changes(), None);
+    let deadline = Instant::now() + BOOKS_WAIT;
+    let mut changes = state.api.vault.books.changes();
+    let mut known = None;
     loop {
         changes.borrow_and_update();
-        let (node, name) = (state.clone(), keeper.clone());
+        let node = state.clone();
+        let name = keeper.clone();
         let look = move |books: &Bookkeeping<'_>| {
             let decisions = known.map_or_else(
                 || KeeperEntry::read(books.ledger, &name).map(|it| it.decisions),

@@ -50,8 +50,10 @@ impl PagedQuery {
             until: None,
             order: Order::OldestFirst,
         };
-        let (mut limit, mut after, mut field, mut value) =
-            (DEFAULT_PAGE_TRANSACTIONS, None, None, None);
+        let mut limit = DEFAULT_PAGE_TRANSACTIONS;
+        let mut after = None;
+        let mut field = None;
+        let mut value = None;
         for (at, (name, text)) in parameters.iter().enumerate() {
             if name != "where" && parameters[..at].iter().any(|(earlier, _)| earlier == name) {
                 return Err(wrong(name, text, "it is given twice"));

@@ -40,7 +40,8 @@ pub async fn list(
     apply_type(&mut asked.question.conditions, record_type.as_ref(), &state.api.members.registry());
     let head = state.api.ledger.head();
     if let Some(begin) = asked.begin.filter(|begin| begin.height > head.height) {
-        let (theirs, own) = (begin.height, head.height);
+        let theirs = begin.height;
+        let own = head.height;
         let detail = format!(
             "the page before came from a node that has block {theirs}; this one ends with block \
              {own}"
@@ -74,7 +75,8 @@ fn page(
     let page = state.api.index.search(&asked.question, asked.begin, asked.limit, private)?;
     // Otherwise, the answer would leave out the blocks between, or say that there is nothing more.
     if let Some(begin) = asked.begin.filter(|begin| begin.height > page.to) {
-        let (theirs, own) = (begin.height, page.to);
+        let theirs = begin.height;
+        let own = page.to;
         let detail = format!(
             "the page before led to block {theirs}; this node's index goes only up to block {own}"
         );
@@ -92,7 +94,8 @@ fn page(
             Some(hit).zip(others.next())
         }
     };
-    let (mut transactions, mut next) = (PageItems::default(), page.next);
+    let mut transactions = PageItems::default();
+    let mut next = page.next;
     for (hit, outcome) in page.hits.into_iter().map_while(outcome) {
         if transactions.is_full() {
             next = Some(hit.place);
@@ -134,8 +137,10 @@ fn has_private(state: &State, question: &TransactionQuery) -> Result<bool, Probl
 fn found(state: &State, hit: Hit, result: ExecutionResult) -> Result<FoundTransaction, Problem> {
     let Hit { place, created, mut transaction, contents: matches } = hit;
     add_names(state, &mut transaction)?;
-    let (id, status, height, position) =
-        (transaction.id, CommittedTag::Tag, place.height, place.position);
+    let id = transaction.id;
+    let status = CommittedTag::Tag;
+    let height = place.height;
+    let position = place.position;
     let revisions = match &transaction.body.operation {
         Operation::Revise(edits) => {
             made_by_edits(state, &transaction.body, matches.iter().map(|at| &edits[*at]))?

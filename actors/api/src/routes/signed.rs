@@ -62,7 +62,8 @@ pub fn lowered(bytes: TransactionBytes, registry: &Registry) -> TransactionBytes
 }
 
 pub fn signature_of(member: &str, text: &str, kind: Option<KeyKind>) -> Result<Signature, Problem> {
-    let (bytes, kind) = (base64(member, text)?, kind.unwrap_or_default());
+    let bytes = base64(member, text)?;
+    let kind = kind.unwrap_or_default();
     Signature::normalise(kind, &bytes).map_err(|_| {
         let forms = if kind == KeyKind::Ed25519 { "64 bytes" } else { "64 bytes (R, S) or DER" };
         Problem::bad_request(format!(

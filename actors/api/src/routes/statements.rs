@@ -60,12 +60,11 @@ pub async fn of_period(
 ) -> Result<HttpResponse, Problem> {
     check_time("since", since)?;
     check_time("until", until)?;
-    let (record_type, caller): (Name, _) = (part("name", &name)?, &caller.identity);
+    let record_type: Name = part("name", &name)?;
+    let caller = &caller.identity;
     let organisation = organisation.unwrap_or_else(|| caller.organisation.clone());
-    let (account, disclose) = (
-        Account { record_type: record_type.clone(), organisation },
-        names::of_parameter(disclose.as_deref()),
-    );
+    let account = Account { record_type: record_type.clone(), organisation };
+    let disclose = names::of_parameter(disclose.as_deref());
     let view = View::new(&state, caller, !disclose.is_empty())?;
     respond(view, caller, &record_type, move |view| {
         Ok(Writer::period(&*view, account, (since, until), &disclose)?)
@@ -86,7 +85,8 @@ pub async fn of_record(
         holders.as_deref(),
         private,
     )?;
-    let (view, record_type) = (View::new(&state, caller, false)?, target.record_type.clone());
+    let view = View::new(&state, caller, false)?;
+    let record_type = target.record_type.clone();
     if state
         .api
         .members
@@ -122,8 +122,10 @@ pub async fn of_balance(
     check_time("at", query.at)?;
     require_asset(&query.asset, query.control)?;
     let value_date = query.value_date;
-    let (book, caller): (Name, _) = (part("book", &book)?, &caller.identity);
-    let (view, span) = (View::new(&state, caller, false)?, query.span(&book));
+    let book: Name = part("book", &book)?;
+    let caller = &caller.identity;
+    let view = View::new(&state, caller, false)?;
+    let span = query.span(&book);
     let Some(private) = BookAccess::of(&state, caller, &book).await? else {
         return respond(view, caller, &book, move |view| {
             Ok(Writer::balance_on(&*view, span, value_date)?)
@@ -146,11 +148,14 @@ async fn open(
     id: BalanceId,
 ) -> Result<(BalanceOpening, Head), Problem> {
     for _ in 0..OPENING_ATTEMPTS {
-        let (head, node, keeper, id) =
-            (state.api.ledger.head(), state.clone(), keeper.clone(), id.clone());
+        let head = state.api.ledger.head();
+        let node = state.clone();
+        let keeper = keeper.clone();
+        let id = id.clone();
         caught_up(state, &keeper).await?;
         let (opening, decision) = blocking(move || {
-            let (reader, organisation) = (&node.api.vault.books, &id.organisation(&keeper));
+            let reader = &node.api.vault.books;
+            let organisation = &id.organisation(&keeper);
             if read(&node, |books| books.awaits_root(&id.book, organisation))? {
                 return Err(Problem::busy(format!(
                     "the accounts of {organisation} were restated; they can be proven again once \

@@ -118,8 +118,10 @@ fn peer(peer: network::Peer, members: &Members) -> Peer {
 }
 
 fn rules(state: &State) -> RulesStatus {
-    let (me, members) = (&state.api.me, &state.api.members);
-    let (registry, latest) = (members.registry(), RulesVersion::LATEST);
+    let me = &state.api.me;
+    let members = &state.api.members;
+    let registry = members.registry();
+    let latest = RulesVersion::LATEST;
     let waits_for = members.validators_without(latest, me);
     let is_behind = |node: &Identity| {
         node != me
@@ -145,7 +147,8 @@ fn indexes(progress: &Progress) -> Indexes {
         height: index.height,
         state: state(index.is_being_made(progress)),
     });
-    let (height, failed) = (progress.height, progress.failed.clone());
+    let height = progress.height;
+    let failed = progress.failed.clone();
     Indexes { height, state: state(progress.is_being_made), fields: fields.collect(), failed }
 }
 

@@ -162,7 +162,8 @@ async fn on_ledger(
     id: Hash,
     caller: &Identity,
 ) -> Result<Option<HttpResponse>, Problem> {
-    let (reading, access) = (state.clone(), state.private.access(caller).ok());
+    let reading = state.clone();
+    let access = state.private.access(caller).ok();
     let made = made_in_turn(&state.shown, caller, move || {
         let id = transaction_of(&reading, id)?;
         let Some((located, bytes)) = reading.api.ledger.transaction(&id)? else { return Ok(None) };
@@ -199,7 +200,8 @@ pub async fn receipt(
     let reading = state.clone();
     // The first receipt of a block takes as long as a page of blocks.
     let made = made_in_turn(&state.pages, &caller.identity, move || {
-        let (ledger, id) = (&reading.api.ledger, transaction_of(&reading, id)?);
+        let ledger = &reading.api.ledger;
+        let id = transaction_of(&reading, id)?;
         if let Some(receipt) = ledger.receipt(&id)? {
             return Ok((receipt.to_text(), superseded(&reading, &receipt)?));
         }

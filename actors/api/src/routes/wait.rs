@@ -105,7 +105,8 @@ async fn until_found(
     resolve: Resolver,
 ) -> Result<Places, Problem> {
     let deadline = Instant::now() + time;
-    let (mut found, mut missing) = (Places::new(), ids);
+    let mut found = Places::new();
+    let mut missing = ids;
     let mut heads = state.api.ledger.heads();
     while !missing.is_empty() {
         // Mark the head as seen before the lookup, so that a block committed meanwhile wakes this
@@ -150,7 +151,8 @@ fn look(
 ) -> Result<(Places, Vec<Hash>), Problem> {
     // A block is in the database a moment before it is the head. Until then, the next request would
     // not see its effects.
-    let (head, mut still_missing) = (state.api.ledger.head().height, Vec::new());
+    let head = state.api.ledger.head().height;
+    let mut still_missing = Vec::new();
     for id in missing {
         match state
             .api

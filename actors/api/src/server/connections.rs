@@ -55,7 +55,8 @@ impl Connections {
 /// Limits how long sent bytes may stay unacknowledged. actix-http has no such limit: a peer that
 /// stops reading would keep its connection and its buffers for ever.
 pub fn limit_writing(state: &State, stream: &TcpStream) {
-    let (time, socket) = (state.api.limits.write_time, SockRef::from(stream));
+    let time = state.api.limits.write_time;
+    let socket = SockRef::from(stream);
     let keep_alive = TcpKeepalive::new().with_time(time).with_interval(time);
     if let Err(error) =
         socket.set_tcp_user_timeout(Some(time)).and_then(|()| socket.set_tcp_keepalive(&keep_alive))

@@ -112,7 +112,8 @@ mod tests {
             TestRequest::default().method(method).insert_header(("host", "node0.example:3401"));
         let request =
             headers.iter().fold(request, |request, header| request.append_header(*header));
-        let (request, app) = (request.to_srv_request(), "https://app.example".to_owned());
+        let request = request.to_srv_request();
+        let app = "https://app.example".to_owned();
         check_origin(&request, &[app])
             .and_then(|()| check_type(&request))
             .err()

@@ -24,7 +24,8 @@ pub fn page(reason: Option<String>, sign_in: Option<&str>) -> HttpResponse {
 /// A problem for somebody who was signing in at `url`.
 pub fn refusal(problem: &Problem, url: &str) -> HttpResponse {
     let (head, _) = PAGE.split_once("<h1>").expect("a heading");
-    let (detail, back) = (escaped(&problem.body.detail), link(url, "Back to the sign-in"));
+    let detail = escaped(&problem.body.detail);
+    let back = link(url, "Back to the sign-in");
     let body = format!(
         "<main><h1>You are not signed in</h1><p class=\"why\">{detail}.</p><p>{back}</p></main>"
     );

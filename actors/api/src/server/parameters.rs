@@ -71,7 +71,8 @@ pub fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
         // Parsed JSON can need 100 times its size. The library's own reason may repeat all of a
         // long value.
         if bytes.len() > SMALL_BODY_BYTES {
-            let (line, column) = (error.line(), error.column());
+            let line = error.line();
+            let column = error.column();
             let why = "a member is missing, is not known here, or has another type than expected";
             return Problem::bad_request(format!(
                 "the body, up to line {line}, column {column}: {why}"

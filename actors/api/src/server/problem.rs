@@ -149,10 +149,8 @@ impl Problem {
 
     /// Like [`Self::caller_share_full`], for event streams, which last long.
     pub fn caller_has_its_streams(caller: &Identity, share: usize) -> Self {
-        let (problem, like) = (
-            Self::caller_share_full(caller, format_args!("{share} streams of events")),
-            Kind::TooManySubscribers,
-        );
+        let problem = Self::caller_share_full(caller, format_args!("{share} streams of events"));
+        let like = Kind::TooManySubscribers;
         Self {
             retry_after_s: like.retry_after_s(),
             ..problem.with(|problem| problem.status = like.status())

@@ -92,8 +92,11 @@ mod tests {
     #[actix_rt::test]
     async fn turns_of_one_caller_are_limited_to_its_share() {
         let all = Turns::new(8);
-        let (a, b) = ("a@Org01".parse().unwrap(), "b@Org01".parse().unwrap());
-        let (first, again, other) = (all.of(&a), all.of(&a), all.of(&b));
+        let a = "a@Org01".parse().unwrap();
+        let b = "b@Org01".parse().unwrap();
+        let first = all.of(&a);
+        let again = all.of(&a);
+        let other = all.of(&b);
         let held = [all.turn(first.clone()).await, all.turn(again.clone()).await];
         assert!(all.turn(again.clone()).now_or_never().is_none(), "a quarter of eight");
         assert!(all.turn(other.clone()).now_or_never().is_some());

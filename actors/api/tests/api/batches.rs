@@ -42,17 +42,15 @@ fn invoices(bank: Option<&str>) -> (Operation, Vec<PrivateContent>) {
         );
         let content = PrivateContent::new(identity(TRADER), [number; 32], fields)
             .with_attachments(vec![file]);
-        let (mut record, tag) = (
-            PrivateRecord::new(content.root().unwrap(), names(&["Org01"])),
-            Hash::from_bytes([number; 32]),
-        );
-        (record.record_type, record.keyed) =
-            ("invoice".parse().ok(), Some(PrivateEdit::Create { tag }));
+        let mut record = PrivateRecord::new(content.root().unwrap(), names(&["Org01"]));
+        let tag = Hash::from_bytes([number; 32]);
+        record.record_type = "invoice".parse().ok();
+        record.keyed = Some(PrivateEdit::Create { tag });
         if bank.is_some() {
-            (record.keyed, record.joining) =
-                (Some(PrivateEdit::Amend { tag, replaces: 1 }), names(&["Org02"]));
-            (record.first_holders, record.holders) =
-                (names(&["Org01"]), names(&["Org01", "Org02"]));
+            record.keyed = Some(PrivateEdit::Amend { tag, replaces: 1 });
+            record.joining = names(&["Org02"]);
+            record.first_holders = names(&["Org01"]);
+            record.holders = names(&["Org01", "Org02"]);
         }
         (record, content)
     });
@@ -64,7 +62,8 @@ fn invoices(bank: Option<&str>) -> (Operation, Vec<PrivateContent>) {
 async fn start() -> (Ledger, Hash) {
     let mut network = Network::new();
     let keyed = json!({"key": ["number"], "private": {"holders": ["/seller", "/bank"]}});
-    let (schema, keyed) = (Content::from_json(&json!({})), serde_json::from_value(keyed).unwrap());
+    let schema = Content::from_json(&json!({}));
+    let keyed = serde_json::from_value(keyed).unwrap();
     let invoice = TypeDefinition {
         schema,
         policy: None,
@@ -75,12 +74,14 @@ async fn start() -> (Ledger, Hash) {
     };
     network.genesis.rules = RulesVersion::FOURTH;
     network.genesis.record_types = [("invoice".parse().unwrap(), invoice)].into();
-    let (mut ledger, (operation, contents)) = (Ledger::of(network), invoices(None));
+    let mut ledger = Ledger::of(network);
+    let (operation, contents) = invoices(None);
     let batch: Hash = ledger.commit(vec![(TRADER, operation)])[0].parse().unwrap();
     for (content, index) in contents.into_iter().zip(0..) {
         let id =
             ContentId { record: private_id(&batch, Some(index)), root: content.root().unwrap() };
-        let (by, expires) = (identity(TRADER).organisation, Timestamp::from_millis(u64::MAX));
+        let by = identity(TRADER).organisation;
+        let expires = Timestamp::from_millis(u64::MAX);
         ledger.node.vault.keep(&[New { id, by, expires, content }]).unwrap();
         let path = format!("/v1/transactions/{}/attachments/a.pdf", id.record);
         let answer =

@@ -54,7 +54,8 @@ impl Connection {
     async fn open(node: &Node, who: &str) -> Self {
         let organisation = identity(who).organisation;
         let paper = node.network.paper(who, organisation.as_str());
-        let (connector, port) = (node.connector(Some(&paper)).build(), node.running.address.port());
+        let connector = node.connector(Some(&paper)).build();
+        let port = node.running.address.port();
         // The actors behind the API run on this thread, so it must not be blocked.
         let connected = spawn_blocking(move || {
             let tcp = TcpStream::connect(("127.0.0.1", port)).unwrap();

@@ -60,7 +60,8 @@ impl Ledger {
         let chain = Chain::new(&network.genesis);
         let registries = watch::Sender::new(reader.registry());
         let limits = Limits { frame_time: Duration::from_secs(5), ..Limits::default() };
-        let (members, ledger) = (Members::of(&reader), Arc::new(reader.clone()));
+        let members = Members::of(&reader);
+        let ledger = Arc::new(reader.clone());
         let node = Node::over(limits, network, chain, registries, members, ledger);
         Self { node, writer, reader, nonce: 0, _directory: directory }
     }
@@ -102,7 +103,8 @@ impl Ledger {
 
     /// Commits a block, and returns the ids of its transactions.
     pub fn commit(&mut self, operations: Vec<(&str, Operation)>) -> Vec<String> {
-        let (head, registry) = (self.reader.head(), self.reader.registry());
+        let head = self.reader.head();
+        let registry = self.reader.registry();
         let network = self.node.network.genesis.id();
         let transactions: Vec<_> = operations
             .into_iter()
@@ -125,7 +127,8 @@ impl Ledger {
             &transactions,
         )
         .header;
-        let (height, hash) = (header.height, header.hash(&network));
+        let height = header.height;
+        let hash = header.hash(&network);
         let certificate = self.node.network.certify(height, hash, validators);
         self.writer
             .commit(&DecidedBlock::decided(header, hash, certificate, transactions))
@@ -162,7 +165,8 @@ impl Ledger {
 
 fn invoke(function: &str, arguments: Value) -> Operation {
     let arguments = Some(Content::from_json(&arguments));
-    let (contract, function) = ("keeper".parse().unwrap(), function.parse().unwrap());
+    let contract = "keeper".parse().unwrap();
+    let function = function.parse().unwrap();
     Operation::Invoke(Invoke { contract, function, arguments, fuel: 1_000_000, needs: None }.into())
 }
 
@@ -182,7 +186,8 @@ async fn a_contract_is_listed_and_told_with_proof_history_and_module() {
     let keeper = &listed["contracts"][0];
     let functions =
         json!(["drop", "keep", "last", "migrate", "raw", "spin", "trap", "whisper", "who"]);
-    let (bytes, work) = (module().as_slice().len(), accept(module().as_slice()).unwrap().work);
+    let bytes = module().as_slice().len();
+    let work = accept(module().as_slice()).unwrap().work;
     let module_told =
         json!({"hash": module().hash(), "bytes": bytes, "work": work, "functions": functions});
     assert_eq!(
@@ -542,7 +547,8 @@ async fn results_count_in_pages_and_are_told_once() {
     };
     ledger.commit(vec![(ADMIN, Operation::Contract(ContractChange::Deploy(deploy).into()))]);
     let shout = || {
-        let (contract, function) = ("loud".parse().unwrap(), "shout".parse().unwrap());
+        let contract = "loud".parse().unwrap();
+        let function = "shout".parse().unwrap();
         (
             TRADER,
             Operation::Invoke(
@@ -553,7 +559,9 @@ async fn results_count_in_pages_and_are_told_once() {
     ledger.commit((0..CALLS).map(|_| shout()).collect());
     let result_chars = 6 * MAX_OUTPUT_BYTES;
 
-    let (mut found, mut pages, mut after) = (0, 0, String::new());
+    let mut found = 0;
+    let mut pages = 0;
+    let mut after = String::new();
     loop {
         let path = format!("/v1/transactions?operation=invoke&limit=100{after}");
         let page = ledger.get(&path).await;

@@ -126,7 +126,8 @@ async fn packed_files_of_the_console_are_compressed_only_for_those_who_ask() {
                 answer.headers().get(name).map_or("", |value| value.to_str().unwrap()).to_owned()
             };
             assert!(header("vary").starts_with("accept-encoding"), "{path} {headers:?}");
-            let (encoding, tag) = (header("content-encoding"), header("etag"));
+            let encoding = header("content-encoding");
+            let tag = header("etag");
             (answer.status(), encoding, tag, answer.body().limit(64 << 20).await.unwrap())
         };
         let (_, encoding, packed_tag, packed) = fetch(&[("accept-encoding", "gzip, br")]).await;

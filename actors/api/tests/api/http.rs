@@ -23,7 +23,8 @@ fn parts(answer: &str) -> (Vec<&str>, &str) {
 }
 
 fn assert_head_is_that_of_get(path: &str, [get, head]: &[String; 2]) {
-    let ((get, body), (head, none)) = (parts(get), parts(head));
+    let (get, body) = parts(get);
+    let (head, none) = parts(head);
     assert_eq!(head, get, "{path}");
     assert!(!body.is_empty() && none.is_empty(), "{path}: {body} and {none}");
 }
@@ -92,7 +93,8 @@ async fn what_a_path_takes_is_told() {
 async fn a_page_of_another_site_gets_nowhere_with_its_readers_certificate() {
     let node = Node::start();
     let origin = |origin: &str| ("origin", origin.to_owned());
-    let (own, other) = (origin(&node.url("")), origin("https://other.example"));
+    let own = origin(&node.url(""));
+    let other = origin("https://other.example");
     let client = node.client(ADMIN);
 
     let form =

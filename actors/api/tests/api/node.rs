@@ -353,7 +353,8 @@ impl Node {
         members: Members,
         ledger: Arc<impl Ledger + index::Chain>,
     ) -> Self {
-        let (to_sign, directory) = (Arc::new(Mutex::default()), TempDir::new().unwrap());
+        let to_sign = Arc::new(Mutex::default());
+        let directory = TempDir::new().unwrap();
         let room = vault::Limits { organisation_bytes: u64::MAX, attachment_bytes: 1 << 20 };
         let own = identity(ME).organisation;
         let vault = Arc::new(Vault::open(directory.path(), own, Hash::ZERO, room).unwrap());
@@ -399,7 +400,8 @@ impl Node {
             to_sign: to_sign.clone(),
         }
         .start();
-        let (stop, metrics) = (Arc::new(Notify::new()), Arc::new(Metrics::new()));
+        let stop = Arc::new(Notify::new());
+        let metrics = Arc::new(Metrics::new());
         let authority = Arc::new(Authority::new(&network.genesis.organisations).unwrap());
         let own = network.paper(ME, "Org01").credentials();
         let tls = Live::new(identity(ME), own, authority, metrics.clone()).unwrap();

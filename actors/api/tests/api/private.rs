@@ -41,7 +41,8 @@ async fn names_of_attachments_are_told_only_to_readers() {
         PrivateContent::new(identity(TRADER), [7; 32], Content::from_json(&json!({"price": 1})));
     let content = content.with_attachments(vec![attachment]);
     let id = ContentId { record: Hash::from_bytes([9; 32]), root: content.root().unwrap() };
-    let (by, expires) = (identity(TRADER).organisation, Timestamp::from_millis(u64::MAX));
+    let by = identity(TRADER).organisation;
+    let expires = Timestamp::from_millis(u64::MAX);
     node.vault.keep(&[New { id, by, expires, content }]).unwrap();
 
     let put = async |who, name| {
@@ -66,7 +67,8 @@ async fn private_record_must_fit_its_type_although_its_content_is_here() {
         let schema = Schema::compile(&Content::from_json(
             &json!({"properties": {"price": {"type": "number"}}}),
         ));
-        let (policy, standing) = (None, MemberStatus::Active);
+        let policy = None;
+        let standing = MemberStatus::Active;
         let trade = RecordType {
             schema: schema.unwrap(),
             policy,
@@ -92,7 +94,8 @@ async fn private_record_must_fit_its_type_although_its_content_is_here() {
             [7; 32],
             Content::from_json(&json!({ "price": price })),
         );
-        let (root, record_type) = (content.root().unwrap(), Some("trade".parse().unwrap()));
+        let root = content.root().unwrap();
+        let record_type = Some("trade".parse().unwrap());
         let private =
             PrivateRecord { record_type, ..PrivateRecord::new(root, holders.clone().into()) };
         let body = Body {
@@ -101,7 +104,8 @@ async fn private_record_must_fit_its_type_although_its_content_is_here() {
         };
         let signed = SignedTransaction::sign(&body, &key_of(TRADER));
         let id = ContentId { record: id_of(&node.network.genesis.id(), &signed.body), root };
-        let (by, expires) = (identity(TRADER).organisation, body.expires);
+        let by = identity(TRADER).organisation;
+        let expires = body.expires;
         node.vault.keep(&[New { id, by, expires, content }]).unwrap();
         let answer = node.call(
             TRADER,

@@ -45,7 +45,8 @@ async fn propose(node: &Node, who: &str, signed: &SignedTransaction) -> Answer {
 #[actix_web::test]
 async fn proposal_waits_for_who_is_asked() {
     let node = Node::start();
-    let (mut signed, network) = (change(&node.network), node.network.genesis.id());
+    let mut signed = change(&node.network);
+    let network = node.network.genesis.id();
     let id = id_of(&network, &signed.body).to_string();
     let none = node.get(ADMIN, PATH).await.json();
     assert_eq!((&none["changes"], &none["proposals"]), (&json!(0), &json!([])));
@@ -53,7 +54,8 @@ async fn proposal_waits_for_who_is_asked() {
     let waiting = node.get(ADMIN2, &waiting);
     let (made, seen) = tokio::join!(propose(&node, ADMIN, &signed), waiting);
     assert_eq!(made.status, StatusCode::ACCEPTED, "{}", made.text);
-    let (made, seen) = (made.json(), seen.json());
+    let made = made.json();
+    let seen = seen.json();
     assert_eq!(
         (&made["id"], &made["asks_you"], &made["complete"]),
         (&json!(id), &json!(false), &json!(false))
@@ -111,7 +113,8 @@ async fn proposal_that_is_committed_cannot_be_withdrawn() {
 #[actix_web::test]
 async fn bad_endorsement_of_a_proposal_is_refused() {
     let node = Node::start();
-    let (change, network) = (change(&node.network), node.network.genesis.id());
+    let change = change(&node.network);
+    let network = node.network.genesis.id();
     let with = |endorser: &str, key: &str, body: &[u8]| {
         let signature = key_of(key).sign(&statement_of(&network, body));
         SignedTransaction {

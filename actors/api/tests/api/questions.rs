@@ -152,7 +152,8 @@ async fn what_is_asked_for_is_found() {
 async fn pages_lead_to_all_and_a_cursor_outlives_blocks() {
     let node = filled();
     for order in ["asc", "desc"] {
-        let (mut after, mut found) = (String::new(), Vec::new());
+        let mut after = String::new();
+        let mut found = Vec::new();
         let question = format!("where=ISIN:ge:A&order={order}&to=3&limit=1");
         loop {
             let page = asked(&node, &format!("{question}{after}")).await;
@@ -188,7 +189,8 @@ async fn a_node_with_fewer_blocks_does_not_go_on_with_a_page() {
 /// Otherwise, it would leave out the blocks that it has not indexed.
 #[actix_web::test]
 async fn a_node_with_fewer_indexed_blocks_does_not_go_on_with_a_page() {
-    let (node, mut late) = (filled(), filled());
+    let node = filled();
+    let mut late = filled();
     assert_eq!(asked(&late, "").await["to"], 3);
     late.stop_indexing();
     for one in [&node, &late] {
@@ -315,9 +317,10 @@ async fn blocks_tell_results_if_they_are_asked_to() {
 /// So a client generated from the document can read the history of any contract.
 #[test]
 fn history_of_a_contract_matches_the_openapi_document() {
-    let (name, proposal) = ("keeper", Hash::ZERO);
-    let (module, policy) =
-        (ModuleBytes::from(vec![0; 8]), json!({"organisation": "Org01", "role": "admin"}));
+    let name = "keeper";
+    let proposal = Hash::ZERO;
+    let module = ModuleBytes::from(vec![0; 8]);
+    let policy = json!({"organisation": "Org01", "role": "admin"});
     for change in [
         json!({
             "deploy": {

@@ -21,8 +21,8 @@ fn create(record_type: &str, content: Value) -> Edit {
 
 /// Amends the record that an edit made, or cancels it.
 fn replace(edit: &Edit, content: Option<Value>) -> Edit {
-    let (replaces, content) =
-        (Some(edit.replaces.unwrap_or(0) + 1), content.as_ref().map(Content::from_json));
+    let replaces = Some(edit.replaces.unwrap_or(0) + 1);
+    let content = content.as_ref().map(Content::from_json);
     Edit { replaces, before: edit.content.clone(), content, ..edit.clone() }
 }
 
@@ -34,7 +34,8 @@ fn revise(ledger: &mut Ledger, transactions: &[&[&Edit]]) {
 
 /// One value of each item in a list, from all pages.
 pub async fn all(ledger: &Ledger, path: &str, list: &str, pointer: &str) -> Value {
-    let (mut found, mut after) = (Vec::new(), String::new());
+    let mut found = Vec::new();
+    let mut after = String::new();
     loop {
         let page = ledger.found(&format!("{path}&limit=1{after}")).await;
         found.extend(
@@ -54,8 +55,8 @@ pub async fn all(ledger: &Ledger, path: &str, list: &str, pointer: &str) -> Valu
 async fn records_are_listed_recalled_searched_and_followed() {
     let mut network = Network::new();
     let define = |name: &str, keyed: Value| {
-        let (schema, keyed) =
-            (Content::from_json(&json!({})), serde_json::from_value(keyed).unwrap());
+        let schema = Content::from_json(&json!({}));
+        let keyed = serde_json::from_value(keyed).unwrap();
         (
             name.parse().unwrap(),
             TypeDefinition {
@@ -200,8 +201,8 @@ async fn records_are_listed_recalled_searched_and_followed() {
     ] {
         let mut filtered = try_watch(&ledger.node, &format!("?from=0&{filter}")).await.unwrap();
         for (height, count) in counts.into_iter().enumerate() {
-            let (frame, whole) =
-                (block(&mut filtered).await, ledger.found(&format!("/v1/blocks/{height}")).await);
+            let frame = block(&mut filtered).await;
+            let whole = ledger.found(&format!("/v1/blocks/{height}")).await;
             assert_eq!((&frame["hash"], &frame["previous"]), (&whole["hash"], &whole["previous"]));
             assert_eq!(
                 frame["content"].as_array().unwrap()[..],

@@ -26,8 +26,9 @@ impl Document {
         let mut json: Value =
             serde_json::from_str(include_str!("../../../wire/openapi.json")).unwrap();
         close(&mut json);
-        let (mut compiler, mut schemas, mut found) =
-            (Compiler::new(), Schemas::new(), BTreeMap::new());
+        let mut compiler = Compiler::new();
+        let mut schemas = Schemas::new();
+        let mut found = BTreeMap::new();
         compiler.set_default_draft(Draft::V2020_12);
         compiler.add_resource(LOCATION, json.clone()).unwrap();
         let named = json["components"]["schemas"].as_object().unwrap().keys();

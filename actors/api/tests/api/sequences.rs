@@ -303,8 +303,9 @@ async fn whatever_comes_is_answered_as_documented_and_the_next_caller_is_served(
         let sequence = sequence(&node, &mut random, &mut nonce);
         let connector = node.connector(Some(&node.network.paper(TRADER, "Org01"))).build();
         let address = node.running.address;
-        let (requests, is_whole, hangs_up) =
-            (sequence.requests, sequence.is_whole, sequence.hangs_up);
+        let requests = sequence.requests;
+        let is_whole = sequence.is_whole;
+        let hangs_up = sequence.hangs_up;
         let what = format!(
             "sequence {number}: {:?}",
             String::from_utf8_lossy(&sequence.bytes[..sequence.bytes.len().min(2_000)])

@@ -257,7 +257,9 @@ mod tests {
     fn login(user: &str, subject: usize) -> Login {
         let credential =
             Credential::Account { issuer: String::new(), subject: subject.to_string() };
-        let (user, id, device) = (user.parse().unwrap(), String::new(), String::new());
+        let user = user.parse().unwrap();
+        let id = String::new();
+        let device = String::new();
         Login {
             id,
             credential,

@@ -43,7 +43,8 @@ impl Logins {
     }
 
     fn of(items: Items) -> Self {
-        let (mut items, mut all) = (Vec::from_iter(items), Self::default());
+        let mut items = Vec::from_iter(items);
+        let mut all = Self::default();
         items.sort_by_key(|(_, (time, _))| *time);
         let mut excess =
             items.iter().filter(|(_, (_, item))| item.is_none()).count().saturating_sub(REMOVALS);
@@ -66,7 +67,8 @@ impl Logins {
     }
 
     pub(super) fn date_changes(&mut self, before: &Self, now: Timestamp) {
-        let (old, mut new) = (before.items(), self.items());
+        let old = before.items();
+        let mut new = self.items();
         old.keys().for_each(|key| _ = new.entry(key.clone()).or_default());
         for (key, (time, item)) in &mut new {
             if old.get(key).is_none_or(|(_, known)| known != item) {
@@ -104,7 +106,8 @@ impl Logins {
 
     /// `None` if the buckets have nothing new, or more than two nodes can have.
     pub(super) fn merged(&self, buckets: &[Vec<u8>]) -> Option<Self> {
-        let (mut all, mut is_changed) = (self.items(), false);
+        let mut all = self.items();
+        let mut is_changed = false;
         for bucket in buckets {
             is_changed |= merge(&mut all, bucket);
         }

@@ -101,8 +101,8 @@ impl Access {
         id: Hash,
         record: PrivateRecord,
     ) -> Result<Absence, ServiceError> {
-        let (head, mut searched) =
-            (self.records.ledger.head().height, self.records.vault.searched());
+        let head = self.records.ledger.head().height;
+        let mut searched = self.records.vault.searched();
         let has_reached = |height: &Height| *height >= head;
         // Known before the vault's rows are read, because those are written first.
         let is_searched = record.recipients().any(|name| *name == self.who.organisation)
@@ -118,7 +118,8 @@ impl Access {
         record: PrivateRecord,
         is_searched: bool,
     ) -> Result<Absence, VaultError> {
-        let (vault, own) = (&self.records.vault, self.who.organisation.clone());
+        let vault = &self.records.vault;
+        let own = self.who.organisation.clone();
         if record.is_secret() {
             return Ok(Absence::Secret(id));
         }

@@ -50,7 +50,8 @@ impl PrivateRecords {
         if !has_private && contents.iter().all(Option::is_none) {
             return Ok(admissions);
         }
-        let (records, caller) = (self.clone(), caller.clone());
+        let records = self.clone();
+        let caller = caller.clone();
         blocking::run(move || records.keep_all(&caller, admissions, contents)).await?
     }
 
@@ -112,7 +113,8 @@ impl PrivateRecords {
         transaction: &Transaction,
         full: &BTreeSet<ContentId>,
     ) -> Result<Result<(), Refusal>, ServiceError> {
-        let (vault, own) = (&self.vault, &self.me.organisation);
+        let vault = &self.vault;
+        let own = &self.me.organisation;
         let (to, ids) = match &transaction.effect {
             Effect::Custody(change) => match &**change {
                 CustodyChange::Share(share) => {
@@ -158,7 +160,8 @@ impl PrivateRecords {
         {
             return Ok(Err(PrivateRefused::Reader(caller.clone()).into()));
         }
-        let (payer, state) = (Payer::direct(&caller.organisation), self.ledger.state());
+        let payer = Payer::direct(&caller.organisation);
+        let state = self.ledger.state();
         let check = || {
             self.vault
                 .check(
@@ -241,7 +244,8 @@ impl PrivateRecords {
         record: Hash,
         name: String,
     ) -> Result<Upload, ServiceError> {
-        let (vault, may_read) = (self.vault.clone(), self.access(&sender).is_ok());
+        let vault = self.vault.clone();
+        let may_read = self.access(&sender).is_ok();
         let begun = blocking::run(move || {
             // Members of other organisations must not learn what there is.
             let found =

@@ -33,7 +33,8 @@ impl Inbox {
         (bare, endorsements): (SharedTransaction, &[Endorsement]),
         content: Option<PrivateContents>,
     ) -> Result<Arc<Proposal>, NotKept> {
-        let (registry, known) = (self.members.registry(), self.store.get(&bare.id));
+        let registry = self.members.registry();
+        let known = self.store.get(&bare.id);
         let new = known.as_deref().cloned().map_or_else(|| Proposal::new(bare, &registry), Ok)?;
         match new.transaction().private_records().first() {
             // Refusals tell whether a key has a tag, and what the revision before has.
@@ -137,7 +138,9 @@ impl Inbox {
         (bare, endorsements): (Option<SharedTransaction>, &[Endorsement]),
         copy: &ProposalCopy,
     ) -> Result<(), NotKept> {
-        let (registry, now, mut left_out) = (self.members.registry(), self.now(), None);
+        let registry = self.members.registry();
+        let now = self.now();
+        let mut left_out = None;
         let mut merged = |known: &Proposal| {
             let mut merged = self.endorsed(known, endorsements)?;
             for note in &copy.notes {
@@ -190,8 +193,9 @@ impl Inbox {
         from: &Name,
         payer: fn(&Name) -> Payer,
     ) -> Result<(), NotKept> {
-        let (transaction, vault, own) =
-            (proposal.transaction(), &self.vault, &self.me.organisation);
+        let transaction = proposal.transaction();
+        let vault = &self.vault;
+        let own = &self.me.organisation;
         let refused = |refusal: PrivateRefused| Err(NotKept::Refused(refusal.into()));
         let ids = self.contents_of(transaction);
         if ids.is_empty() {
@@ -204,7 +208,8 @@ impl Inbox {
         self.store.now().check_room(proposal, self.now())?;
         let contents = transaction.documents().map(PrivateContents::from).or(content);
         let contents = contents.or_else(|| sure(vault.get_all(&ids))).ok_or(NotKept::NoContent)?;
-        let (registry, state) = (self.members.registry(), self.ledger.state());
+        let registry = self.members.registry();
+        let state = self.ledger.state();
         let check = || {
             sure(vault.check(
                 vault.checker(from, transaction, &registry),
@@ -236,7 +241,8 @@ impl Inbox {
 
     /// Takes a note from a user.
     pub fn add_note(&self, id: &Hash, note: &SignedNote) -> Result<Arc<Proposal>, NotKept> {
-        let (registry, now) = (self.members.registry(), self.now());
+        let registry = self.members.registry();
+        let now = self.now();
         self.change(id, |known| {
             let current = self.after_withdrawals(known);
             let known = current.as_ref().unwrap_or(known);

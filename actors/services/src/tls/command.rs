@@ -113,14 +113,16 @@ impl RenewCommand {
         let new = output.parse(&TlsBytes { certificate, key: key.private_key_to_pem_pkcs8()? })?;
         self.check(old, &new)
             .map_err(|why| format!("tls.renew_command returned an unusable certificate: {why}"))?;
-        let (files, credentials) = (self.files.clone(), Credentials::from(&new));
+        let files = self.files.clone();
+        let credentials = Credentials::from(&new);
         blocking::or_stop(move || files.replace(&files.turn()?, new.chain(), &new.key)).await?;
         Ok(self.live.renew(credentials)?)
     }
 
     fn check(&self, old: &Chain, new: &Tls) -> Result<(), Failure> {
         fitness::check_use(new, NODE)?;
-        let (current, chain) = (self.live.now(), new.chain());
+        let current = self.live.now();
+        let chain = new.chain();
         NODE.iter().try_for_each(|purpose| current.authority.check(&chain, *purpose).map(drop))?;
         fitness::lost_hosts(hosts(&old.leaf), &hosts(&chain.leaf))?;
         self.live.revocation(&chain).map_or(Ok(()), Err)?;
@@ -154,7 +156,8 @@ async fn run(line: &str, directory: &Path, request: &[u8]) -> Result<Vec<u8>, Fa
     );
     // A request fits into the pipe. If the command has ended already, its exit code says more.
     let _unread = group.0.stdin.take().map(|mut input| input.write_all(request));
-    let (output, errors) = (collect(group.0.stdout.take())?, collect(group.0.stderr.take())?);
+    let output = collect(group.0.stdout.take())?;
+    let errors = collect(group.0.stderr.take())?;
     let ended = async {
         let output = output.await??;
         loop {
@@ -184,8 +187,9 @@ async fn run(line: &str, directory: &Path, request: &[u8]) -> Result<Vec<u8>, Fa
 fn collect(
     pipe: Option<impl Read + Send + 'static>,
 ) -> io::Result<oneshot::Receiver<io::Result<Vec<u8>>>> {
-    let (pipe, (done, result), mut bytes) =
-        (pipe.ok_or(io::ErrorKind::BrokenPipe)?, oneshot::channel(), Vec::new());
+    let pipe = pipe.ok_or(io::ErrorKind::BrokenPipe)?;
+    let (done, result) = oneshot::channel();
+    let mut bytes = Vec::new();
     thread::Builder::new().spawn(move || {
         done.send(pipe.take(MAX_RENEW_OUTPUT_BYTES).read_to_end(&mut bytes).map(|_| bytes))
     })?;

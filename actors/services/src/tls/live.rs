@@ -179,7 +179,8 @@ impl Live {
     /// Returns the acceptor for the server of the API. OpenSSL calls the callback for each
     /// `ClientHello`, whether it names a server or not.
     pub fn acceptor(self: &Arc<Self>) -> Result<SslAcceptorBuilder, TlsError> {
-        let (live, current) = (self.clone(), self.now());
+        let live = self.clone();
+        let current = self.now();
         let mut acceptor = api_acceptor(&current.credentials, &current.authority)?;
         acceptor.set_client_hello_callback(move |ssl, _| {
             let current = live.now();
@@ -222,10 +223,8 @@ impl Live {
     /// All nodes and CAs by their expiry, but the urgent ones first: a short-lived certificate must
     /// not hide them.
     pub fn expiries(&self) -> Vec<Expiry> {
-        let (current, peers) = (
-            self.now(),
-            self.peers.lock().unwrap_or_else(PoisonError::into_inner).certificates.clone(),
-        );
+        let current = self.now();
+        let peers = self.peers.lock().unwrap_or_else(PoisonError::into_inner).certificates.clone();
         let nodes =
             self.certificates().own.map(|own| (self.me.clone(), own)).into_iter().chain(peers);
         let nodes = nodes

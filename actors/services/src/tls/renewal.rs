@@ -119,7 +119,8 @@ impl Renewal {
     }
 
     fn take_up(&self) -> Result<RenewalOutcome, String> {
-        let (found, current) = (self.files.read().map_err(text)?, self.live.now());
+        let found = self.files.read().map_err(text)?;
+        let current = self.live.now();
         if current.chain() == Some(found.chain()) {
             return Ok(RenewalOutcome::Same);
         }
@@ -145,7 +146,8 @@ impl Renewal {
     /// Logs which certificates expire soon or have expired: at first once, then once a day. Returns
     /// those that it has logged now.
     pub fn say(&mut self, now: Instant) -> Vec<&'static str> {
-        let (lapses, mut said_now) = (self.lapses(), Vec::new());
+        let lapses = self.lapses();
+        let mut said_now = Vec::new();
         self.said.retain(|which, _| lapses.iter().any(|(other, _)| which == other));
         for (which, lapse) in lapses {
             let is_over = matches!(lapse, ExpiryNotice::Over(_));

@@ -46,7 +46,8 @@ impl CompiledModules {
 
     /// Stores a compiled contract, unless it is already there.
     pub fn put(&self, compiled: &CompiledModule) -> Result<(), StateError> {
-        let (code, name) = (compiled.code(), Self::name(compiled.code()));
+        let code = compiled.code();
+        let name = Self::name(compiled.code());
         if self.0.join(&name).exists() {
             return Ok(());
         }
@@ -111,8 +112,8 @@ mod tests {
         let dir = tempdir().unwrap();
         let compiled_modules = CompiledModules::at(dir.path().join("contracts")).unwrap();
         let compiled = compile(&Engine::default());
-        let (code, file) =
-            (compiled.code(), compiled_modules.0.join(CompiledModules::name(compiled.code())));
+        let code = compiled.code();
+        let file = compiled_modules.0.join(CompiledModules::name(compiled.code()));
         compiled_modules.put(&compiled).unwrap();
         let whole = fs::read(&file).unwrap();
         // A second engine uses the file. If it had compiled the module, the file would have been

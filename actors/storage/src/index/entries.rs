@@ -257,7 +257,8 @@ pub struct Pending<'a> {
 impl Pending<'_> {
     /// Returns whether the place is new: several records of a transaction may have a value.
     fn add(&mut self, key: Vec<u8>, place: TransactionPosition) -> bool {
-        let (bytes, place) = (key.len() + ENTRY_BYTES, place.to_bytes());
+        let bytes = key.len() + ENTRY_BYTES;
+        let place = place.to_bytes();
         let places = self.places.entry(key).or_default();
         let is_new = places.last() != Some(&place);
         if is_new {

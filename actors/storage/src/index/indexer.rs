@@ -133,7 +133,8 @@ impl Indexer {
         }
         kept.sort_by(|(one, _), (other, _)| one.cmp(other));
         let progress = watch::Sender::new(Progress { is_being_made: true, ..Progress::default() });
-        let (has_private, registry) = (table.had_private, chain.registry());
+        let has_private = table.had_private;
+        let registry = chain.registry();
         let mut follower = Self {
             table,
             chain,
@@ -170,7 +171,8 @@ impl Indexer {
         }
         let taken: BTreeSet<u16> =
             self.indexes.iter().map(|(_, standing)| standing.number).collect();
-        let (first, after) = (Height::GENESIS.next(), self.chain.network_at(Height::GENESIS));
+        let first = Height::GENESIS.next();
+        let after = self.chain.network_at(Height::GENESIS);
         let begin = |number| IndexProgress { number, next: first, after, part: first, places: 0 };
         let new: Indexes = wanted
             .into_iter()
@@ -250,7 +252,8 @@ impl Indexer {
         let nexts: BTreeSet<Height> =
             self.indexes.iter().map(|(_, standing)| standing.next).collect();
         let mut nexts = nexts.into_iter();
-        let (last, second) = (nexts.next().unwrap_or_default(), nexts.next());
+        let last = nexts.next().unwrap_or_default();
+        let second = nexts.next();
         let furthest = nexts.next_back().or(second).unwrap_or(last);
         // Up to the height of the next index. From there on both continue together. Otherwise the
         // slower one would always be behind by the blocks that the other one indexes meanwhile.
@@ -270,11 +273,13 @@ impl Indexer {
             self.indexes.iter().filter(|(_, standing)| standing.next == from).cloned().collect();
         let mut entries = Entries::new(&self.table, these, &self.registry, self.chain.state());
         let always = entries.has_always();
-        let (mut height, mut read, mut last) = (from, 0, None);
+        let mut height = from;
+        let mut read = 0;
+        let mut last = None;
         let before = from.previous().filter(|_| always);
         let mut total = self.table.transactions_up_to(before.unwrap_or_default())?;
-        let (mut piece_at, mut of_types) =
-            (self.chain.pieces(), transactions_of_types(&self.table, &entries.indexes));
+        let mut piece_at = self.chain.pieces();
+        let mut of_types = transactions_of_types(&self.table, &entries.indexes);
         for _ in 0..BATCH_BLOCKS {
             if height > to || read > BATCH_BYTES || entries.pending.batch.bytes() > BATCH_BYTES {
                 break;
@@ -290,7 +295,8 @@ impl Indexer {
             for (_, standing) in
                 entries.indexes.iter_mut().filter(|(_, standing)| standing.places >= PART_PLACES)
             {
-                (standing.part, standing.places) = (height, 0);
+                standing.part = height;
+                standing.places = 0;
             }
             let (header, count) = match self.chain.recent(height) {
                 Some(block) => {
@@ -329,7 +335,8 @@ impl Indexer {
             self.batches.is_multiple_of(PUT_TOGETHER_EVERY) && places.len() <= PUT_TOGETHER_ROWS;
         let added_to: Option<Vec<Vec<u8>>> = is_due.then(|| places.keys().cloned().collect());
         for (_, standing) in &mut entries.indexes {
-            (standing.next, standing.after) = (height, after);
+            standing.next = height;
+            standing.after = after;
         }
         let these = finish(entries)?;
         self.indexes.retain(|(_, standing)| standing.next != from);
@@ -401,7 +408,8 @@ fn add_recent(
     entries: &mut Entries<'_>,
     has_private: &mut bool,
 ) -> Result<usize, FollowError> {
-    let (mut place, mut bytes) = (TransactionPosition::first_of(block.header.height), 0);
+    let mut place = TransactionPosition::first_of(block.header.height);
+    let mut bytes = 0;
     for transaction in &block.transactions {
         let kind = transaction.effect.kind();
         *has_private |= matches!(kind, Kind::Private(_) | Kind::Batch { .. });
@@ -423,7 +431,8 @@ fn add_stored(
     entries: &mut Entries<'_>,
     has_private: &mut bool,
 ) -> Result<usize, FollowError> {
-    let (mut place, mut read) = (TransactionPosition::first_of(height), 0);
+    let mut place = TransactionPosition::first_of(height);
+    let mut read = 0;
     while place.position < count {
         let missing = || broken(height, &format_args!("transaction {} is missing", place.position));
         let piece = piece_at(place)?.ok_or_else(missing)?;

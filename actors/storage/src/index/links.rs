@@ -87,7 +87,9 @@ pub(super) fn page(
     if query.directions.contains(&Direction::In) && indexed < query.as_of.height {
         return Err(SearchError::Behind { indexed, asked: query.as_of.height });
     }
-    let (state, mut page, mut bytes) = (chain.state(), LinkPage::default(), 0);
+    let state = chain.state();
+    let mut page = LinkPage::default();
+    let mut bytes = 0;
     let records = RecordTable::at(&*state, query.as_of.moment);
     for &direction in query
         .directions
@@ -147,7 +149,8 @@ impl<'a> Walk<'a> {
         from: Option<&RecordId>,
         mut take: impl FnMut(&RecordId, Vec<Link>) -> ControlFlow<()>,
     ) -> Result<Option<RecordId>, SearchError> {
-        let (LinkQuery { record, depth: most, .. }, direction) = (self.query, self.direction);
+        let LinkQuery { record, depth: most, .. } = self.query;
+        let direction = self.direction;
         let mut queue = VecDeque::from([(record.clone(), 1)]);
         self.seen.insert(record.clone());
         while let Some((via, depth)) = queue.pop_front() {
@@ -232,7 +235,8 @@ impl<'a> Walk<'a> {
             links.retain(|link| from <= Some(link));
             return Ok(Box::new(links.into_iter().map(Ok)));
         }
-        let (table, prefix) = (self.table, links_key(of));
+        let table = self.table;
+        let prefix = links_key(of);
         let mut lists = vec![Candidates::Rows(vec![(prefix.clone(), table.parts(&prefix))])];
         if let Some(private) = self.private {
             lists.push(Candidates::Private(private, private.referrers(of)?));

@@ -305,7 +305,8 @@ fn few(
     table: &Table,
     [from, to]: [Vec<u8>; 2],
 ) -> Result<Option<Vec<TransactionPosition>>, IndexError> {
-    let (mut rows, mut found) = (table.keys(from, to), Vec::new());
+    let mut rows = table.keys(from, to);
+    let mut found = Vec::new();
     rows.seek_to_first();
     for _ in 0..FEW_ROWS {
         let Some((_, row)) = table.row(&rows)? else {
@@ -373,7 +374,9 @@ pub fn in_all(
     cost: &mut usize,
     most: usize,
 ) -> Result<SearchOutcome, IndexError> {
-    let (mut at, mut agreeing, mut turn) = (from, 0, 0);
+    let mut at = from;
+    let mut agreeing = 0;
+    let mut turn = 0;
     while agreeing < lists.len() {
         if *cost >= most && at != from {
             return Ok(SearchOutcome::Stopped(at));

@@ -256,7 +256,8 @@ impl Index {
         limit: usize,
         private: Option<MemberView<'_>>,
     ) -> Result<Page, SearchError> {
-        let (table, chain) = (&*self.table, &*self.chain);
+        let table = &*self.table;
+        let chain = &*self.chain;
         self.answer(|progress| {
             Search { table, chain, progress, question, private }.page(begin, limit)
         })
@@ -270,7 +271,8 @@ impl Index {
         limit: usize,
         private: Option<&PrivateSource<'_>>,
     ) -> Result<RecordPage, SearchError> {
-        let (table, chain) = (&*self.table, &*self.chain);
+        let table = &*self.table;
+        let chain = &*self.chain;
         self.answer(|progress| {
             Listing { table, chain, progress, query, private }.page(begin, limit)
         })

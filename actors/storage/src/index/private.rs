@@ -100,7 +100,8 @@ impl<'a> PrivateSource<'a> {
         (record_type, list): &List,
         from: &[u8],
     ) -> Result<Option<Vec<u8>>, HoldingsError> {
-        let (start, list) = (start_of(record_type), self.contents.prefix(record_type, &[list]));
+        let start = start_of(record_type);
+        let list = self.contents.prefix(record_type, &[list]);
         let Some(name) = from.max(start.as_slice()).strip_prefix(start.as_slice()) else {
             return Ok(None);
         };

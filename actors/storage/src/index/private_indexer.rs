@@ -186,10 +186,11 @@ struct Writer<'a> {
 
 impl<'a> Writer<'a> {
     fn resume(vault: &'a Vault, ledger: &'a Reader) -> Result<Self, Failure> {
-        let (index, mut height) = (&vault.index, Height::GENESIS);
+        let index = &vault.index;
+        let mut height = Height::GENESIS;
         let registry = ledger.registry();
-        let (is_damaged, moved) =
-            (index.status().is_damaged, registry.tenants(&vault.own).arrivals());
+        let is_damaged = index.status().is_damaged;
+        let moved = registry.tenants(&vault.own).arrivals();
         let found = if is_damaged { vec![] } else { index.set.marker()? };
         match codec::decode::<(u8, Height, Hash, u64)>(&found, MAX_ENTRY_BYTES) {
             Ok((_, last, ..))
@@ -216,7 +217,8 @@ impl<'a> Writer<'a> {
             }
         }
         index.status().arrivals = None;
-        let (state, awaiting) = (ledger.state(), BTreeSet::new());
+        let state = ledger.state();
+        let awaiting = BTreeSet::new();
         let (partitions, backlog, sweeps, entries, bytes, purged) = Default::default();
         let mut writer = Self {
             vault,
@@ -250,7 +252,8 @@ impl<'a> Writer<'a> {
         while !self.is_interrupted() {
             let (call, arrivals) =
                 index.update(|status| (status.requested, status.arrivals.replace(vec![])));
-            let (head, registry) = (self.ledger.head().height, self.ledger.registry());
+            let head = self.ledger.head().height;
+            let registry = self.ledger.registry();
             self.state = self.ledger.state();
             if !Arc::ptr_eq(&registry, &self.registry) {
                 if registry.tenants(&self.vault.own).arrivals() != self.moved {
@@ -290,10 +293,11 @@ impl<'a> Writer<'a> {
     /// Starts new indexes, and retires those that were dropped. Their entries stay, since a request
     /// may be reading them.
     fn adopt(&mut self, partition: Partition) -> Result<(), Failure> {
-        let (set, name) = (&self.vault.index.set, &partition.record_type);
+        let set = &self.vault.index.set;
+        let name = &partition.record_type;
         let Some(record_type) = self.registry.record_types.get(name) else { return Ok(()) };
-        let (wanted, all) =
-            (completions(&partition, record_type, &self.registry), partition.prefix(&[COMPLETE]));
+        let wanted = completions(&partition, record_type, &self.registry);
+        let all = partition.prefix(&[COMPLETE]);
         set.remove_where(&all, |entry| !wanted.contains(entry))?;
         if set.scan(&all, &[]).collect::<Result<BTreeSet<_>, _>>()? != wanted {
             log::info!("adding the private records of the type {name} to its new indexes");
@@ -570,7 +574,8 @@ impl<'a> Writer<'a> {
 
     /// Indexes those of these contents that are awaited. `None` stands for all.
     fn add_arrivals(&mut self, arrivals: Option<&[ContentId]>) -> Result<(), Failure> {
-        let (vault, mut done) = (self.vault, Vec::new());
+        let vault = self.vault;
+        let mut done = Vec::new();
         let lists = mem::take(&mut self.awaiting).into_iter().flat_map(|partition| {
             [AWAITED_AS_HOLDER, AWAITED_AS_READER].map(|it| (partition.clone(), it))
         });

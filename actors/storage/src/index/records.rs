@@ -128,12 +128,14 @@ pub(super) struct Listing<'a> {
 impl<'a> Listing<'a> {
     /// The first records from `begin` on that match the query.
     pub fn page(&self, begin: Option<&RecordId>, limit: usize) -> Result<RecordPage, SearchError> {
-        let (state, registry) = (self.chain.state(), self.chain.registry());
+        let state = self.chain.state();
+        let registry = self.chain.registry();
         let records = RecordTable::at(&*state, self.query.as_of.moment);
         let key = registry.record_types.get(&self.query.record_type).and_then(sole_key);
         let [first, end] = self.span(key);
         let mut from = begin.map(RecordId::state_key).unwrap_or_default().max(first);
-        let (mut sides, ahead) = (Vec::new(), VecDeque::new);
+        let mut sides = Vec::new();
+        let ahead = VecDeque::new;
         if self.private.is_none_or(|private| private.view.holders.is_empty()) {
             sides.push(Side {
                 private: None,
@@ -150,7 +152,10 @@ impl<'a> Listing<'a> {
                 ahead: ahead(),
             });
         }
-        let (mut page, mut cost, mut bytes, mut has_ranges) = (RecordPage::default(), 0, 0, false);
+        let mut page = RecordPage::default();
+        let mut cost = 0;
+        let mut bytes = 0;
+        let mut has_ranges = false;
         while from < end {
             let needs_ranges =
                 !has_ranges && page.looked_at >= MISSES + (1 + MISSES_PER_HIT) * page.records.len();
@@ -275,7 +280,8 @@ impl<'a> Listing<'a> {
         records: &Records<'_>,
         key: Option<&str>,
     ) -> Result<Vec<Candidates<'a>>, SearchError> {
-        let (RecordQuery { record_type, conditions, .. }, mut lists) = (self.query, Vec::new());
+        let RecordQuery { record_type, conditions, .. } = self.query;
+        let mut lists = Vec::new();
         for values in key.into_iter().flat_map(|key| equalities(conditions, key)) {
             let found = with_key(records, record_type, values)?;
             lists.push(Candidates::Few(found.iter().map(|(id, _)| id.state_key()).collect()));
@@ -311,7 +317,8 @@ impl<'a> Listing<'a> {
         from: &[u8],
     ) -> Result<Option<Candidates<'a>>, IndexError> {
         let [first, end] = range.map(|key| records_key(number, &key));
-        let (mut found, mut read) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut read = 0;
         let many = Some(self.table.parts(&records_key(number, MANY)));
         for mut rows in many.into_iter().chain((first < end).then(|| self.table.keys(first, end))) {
             rows.seek_to_first();
@@ -336,7 +343,8 @@ impl<'a> Listing<'a> {
         &self,
         private: &'a PrivateSource<'a>,
     ) -> Result<Vec<&'a str>, SearchError> {
-        let (name, mut fields) = (&self.query.record_type, Vec::new());
+        let name = &self.query.record_type;
+        let mut fields = Vec::new();
         for field in private.view.registry.record_types.get(name).into_iter().flat_map(fields_of) {
             fields.extend(
                 private.is_indexed(name, &subject(VALUES, field))?.then_some(field.as_str()),
@@ -351,7 +359,8 @@ impl<'a> Listing<'a> {
         private: &'a PrivateSource<'a>,
         key: Option<&str>,
     ) -> Result<Vec<Candidates<'a>>, SearchError> {
-        let (RecordQuery { record_type, conditions, .. }, mut lists) = (self.query, Vec::new());
+        let RecordQuery { record_type, conditions, .. } = self.query;
+        let mut lists = Vec::new();
         for values in key.into_iter().flat_map(|key| equalities(conditions, key)) {
             let mut found = BTreeSet::new();
             for key in values.iter().filter_map(Scalar::record_key) {
@@ -383,7 +392,8 @@ impl<'a> Listing<'a> {
         &self,
         private: &'a PrivateSource<'a>,
     ) -> Result<Vec<Candidates<'a>>, SearchError> {
-        let (RecordQuery { record_type, conditions, .. }, mut lists) = (self.query, Vec::new());
+        let RecordQuery { record_type, conditions, .. } = self.query;
+        let mut lists = Vec::new();
         for field in self.privately_indexed(private)? {
             let under =
                 |key: &[u8]| private.contents.prefix(record_type, &[&subject(VALUES, field), key]);
@@ -412,7 +422,8 @@ impl<'a> Listing<'a> {
         [from, end]: [&[u8]; 2],
         cost: &mut usize,
     ) -> Result<Option<RecordId>, SearchError> {
-        let (mut at, mut agreeing) = (from.to_vec(), 0);
+        let mut at = from.to_vec();
+        let mut agreeing = 0;
         for turn in (0..lists.len()).cycle() {
             let Some(found) =
                 lists[turn].seek(self.table, &at)?.filter(|found| found.as_slice() < end)

@@ -140,7 +140,8 @@ impl Search<'_> {
             Order::OldestFirst => begin.max(Some(TransactionPosition::first_of(from))),
             Order::NewestFirst => begin.into_iter().chain([TransactionPosition::last_of(to)]).min(),
         };
-        let (piece_at, blocks) = (self.chain.pieces(), Blocks::new(self.table));
+        let piece_at = self.chain.pieces();
+        let blocks = Blocks::new(self.table);
         let mut making = PageBuilder {
             search: self,
             lists,
@@ -160,8 +161,8 @@ impl Search<'_> {
         let Self { table, chain, progress, question, .. } = self;
         let head = chain.head();
         let asked = question.to.map_or(head, |to| to.min(head));
-        let (mut from, mut to) =
-            (question.from.max(Height::GENESIS.next()), asked.min(progress.height));
+        let mut from = question.from.max(Height::GENESIS.next());
+        let mut to = asked.min(progress.height);
         if let Some(since) = question.since {
             from = from.max(self.first_created(|created| created >= since)?);
         }
@@ -195,7 +196,8 @@ impl Search<'_> {
                     fields.into_iter().map(str::to_owned).collect(),
                 ));
             };
-            (to, is_partial) = (index.height, true);
+            to = index.height;
+            is_partial = true;
             lists.extend(self.lists(&index.field, index.number)?);
         }
         Ok(Plan { lists, from, to, is_partial })
@@ -204,7 +206,8 @@ impl Search<'_> {
     /// The first block for whose time `holds` is true, found by binary search. It must then be true
     /// for all later blocks, too. If there is none, the height after the last one.
     fn first_created(&self, holds: impl Fn(Timestamp) -> bool) -> Result<Height, SearchError> {
-        let (mut below, mut from) = (0, self.progress.height.get() + 1);
+        let mut below = 0;
+        let mut from = self.progress.height.get() + 1;
         let mut blocks = Blocks::new(self.table);
         while from - below > 1 {
             let middle = below + (from - below) / 2;
@@ -271,7 +274,8 @@ impl Search<'_> {
         record_type: &Name,
         lists: &mut Vec<List<'l>>,
     ) -> Result<bool, ReadError> {
-        let (registry, state) = (self.chain.registry(), self.chain.state());
+        let registry = self.chain.registry();
+        let state = self.chain.state();
         let key = registry.record_types.get(record_type).and_then(sole_key);
         let Some(values) = key.and_then(|key| equalities(&self.question.conditions, key).next())
         else {

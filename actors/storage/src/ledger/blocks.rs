@@ -62,7 +62,10 @@ impl Piece {
 
 /// Divides the transactions of a block into pieces.
 pub fn cut<'a>(transactions: impl IntoIterator<Item = &'a TransactionBytes>) -> Vec<Piece> {
-    let (mut pieces, mut piece, mut bytes, mut last) = (Vec::new(), Vec::new(), 0, 0);
+    let mut pieces = Vec::new();
+    let mut piece = Vec::new();
+    let mut bytes = 0;
+    let mut last = 0;
     for (transaction, place) in transactions.into_iter().zip(0..) {
         piece.push(transaction);
         bytes += transaction.as_slice().len();

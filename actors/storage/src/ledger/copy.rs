@@ -63,7 +63,8 @@ pub fn copy_as(
     let _until_copied = lock_to_read(from)?;
     let files = files(from)?;
     DirBuilder::new().mode(DIRECTORY_MODE).create(to).map_err(failed(to))?;
-    let (mut done, total) = (0, files.values().map(Metadata::len).sum());
+    let mut done = 0;
+    let total = files.values().map(Metadata::len).sum();
     for (name, metadata) in files {
         options.tell(Progress::of(Stage::Copy, done, total)).map_err(|_| CopyError::Interrupted)?;
         copy_file(&from.join(&name), &to.join(&name)).map_err(failed(&from.join(&name)))?;
@@ -127,7 +128,8 @@ fn adopt(directory: &Path, node: &Identity) -> Result<(), CopyError> {
 /// Writes the tables of a verified copy anew. The check has read their rows, but not their Bloom
 /// filters, with which whoever made the copy could hide a row from this node alone.
 pub fn renew_filters(directory: &Path) -> Result<(), CopyError> {
-    let (db, mut options) = (open_to_write(directory)?, CompactOptions::default());
+    let db = open_to_write(directory)?;
+    let mut options = CompactOptions::default();
     options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
     for family in Family::WITH_FILTER {
         db.compact_range_cf_opt(handle(&db, family), None::<&[u8]>, None::<&[u8]>, &options);

@@ -163,8 +163,8 @@ pub(super) fn open_with(
             .map_or_else(Engine::default, |stored| Engine::default().with(stored)),
     );
     engine.check_node().map_err(|StateError(reason)| OpenError::Contracts(reason))?;
-    let (database, compiler) =
-        (Arc::new(database), Compiler::new(engine.clone()).with(compiled_modules));
+    let database = Arc::new(database);
+    let compiler = Compiler::new(engine.clone()).with(compiled_modules);
     compiler.prepare(&*database, &registry, head.state_version);
     let (tips, tip) = watch::channel(registry);
     let (heads, head) = watch::channel(head);
@@ -178,7 +178,8 @@ fn registry_at(
     database: &Database,
     head: &Head,
 ) -> Result<Arc<Registry>, OpenError> {
-    let (genesis, path) = (database.lineage.genesis(), || directory.to_owned());
+    let genesis = database.lineage.genesis();
+    let path = || directory.to_owned();
     let registry = state::registry(database, head.state_version, genesis.consensus);
     let registry =
         registry.map_err(|error| OpenError::Damaged { path: path(), reason: error.to_string() })?;
@@ -298,7 +299,8 @@ pub(super) fn open_to_write(directory: &Path) -> Result<DB, OpenError> {
 
 /// Converts an error of RocksDB. Either the files are damaged, or the cause may be temporary.
 pub(super) fn refused(directory: &Path, error: &rocksdb::Error) -> OpenError {
-    let (path, reason) = (directory.to_owned(), error.to_string());
+    let path = directory.to_owned();
+    let reason = error.to_string();
     match error.kind() {
         ErrorKind::Corruption => OpenError::Damaged { path, reason },
         _ => OpenError::Unreadable { path, reason },
@@ -441,7 +443,8 @@ fn check_families(directory: &Path) -> Result<(), OpenError> {
     }
     match names.into_iter().find(|name| Family::ALL.iter().all(|family| family.name() != name)) {
         Some(name) => {
-            let (found, takes) = (format!("family {name}"), "a release".into());
+            let found = format!("family {name}");
+            let takes = "a release".into();
             Err(OpenError::NewerSchema { path: directory.to_owned(), found, takes })
         }
         None => Ok(()),

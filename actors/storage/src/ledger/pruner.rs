@@ -112,7 +112,8 @@ impl Pruner {
         let mut compaction: Option<JoinHandle<()>> = None;
         let mut done = self.reader.database.pruned()?.height;
         let note = |reader: &Reader| (reader.head().height, Instant::now());
-        let (mut due, mut next) = (done, note(&self.reader));
+        let mut due = done;
+        let mut next = note(&self.reader);
         loop {
             observer.pruned(done);
             let pause =
@@ -121,7 +122,8 @@ impl Pruner {
                 return Ok(());
             }
             if next.1.elapsed() >= after {
-                (due, next) = (next.0, note(&self.reader));
+                due = next.0;
+                next = note(&self.reader);
             }
             if self.reader.registry().rules < FROM_RULES {
                 due = done;
@@ -155,8 +157,10 @@ impl Pruner {
         if self.reader.registry().rules < FROM_RULES || certified(to)? <= position.version {
             return Ok(to);
         }
-        let (pages, history) = (handle(&database.db, PAGES), handle(&database.db, Family::History));
-        let (mut batch, mut read) = (database.batch(0), 0);
+        let pages = handle(&database.db, PAGES);
+        let history = handle(&database.db, Family::History);
+        let mut batch = database.batch(0);
+        let mut read = 0;
         while position.height < to && read + batch.len() < BATCH_WORK {
             let height = position.height.next();
             let version = certified(height)?;
@@ -193,7 +197,8 @@ impl Pruner {
         let db = &self.reader.database.db;
         let in_memory =
             db.property_int_value_cf(handle(db, PAGES), properties::NUM_DELETES_ACTIVE_MEM_TABLE)?;
-        let (mut deletions, mut rows) = (in_memory.unwrap_or(0), 0);
+        let mut deletions = in_memory.unwrap_or(0);
+        let mut rows = 0;
         for file in db.live_files()?.iter().filter(|file| file.column_family_name == PAGES.name()) {
             deletions += file.num_deletions;
             rows += file.num_entries;
@@ -225,7 +230,8 @@ impl Pruner {
 }
 
 fn signers(block: &Block) -> Result<BTreeSet<Identity>, ReadError> {
-    let (height, mut signers) = (block.header.height, BTreeSet::new());
+    let height = block.header.height;
+    let mut signers = BTreeSet::new();
     for bytes in &block.transactions {
         let (signed, body) = open(bytes.as_slice())
             .map_err(|error| ReadError(format!("block {height}: {error}")))?;

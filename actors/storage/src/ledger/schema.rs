@@ -222,7 +222,8 @@ pub fn table_options(cache: &Cache) -> BlockBasedOptions {
 }
 
 fn family_options(family: Family, cache: &Cache) -> Options {
-    let (mut table, mut options) = (table_options(cache), Options::default());
+    let mut table = table_options(cache);
+    let mut options = Options::default();
     if Family::WITH_FILTER.contains(&family) {
         table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
         options.set_memtable_whole_key_filtering(true);

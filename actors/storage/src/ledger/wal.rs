@@ -120,7 +120,9 @@ fn newest(directory: &Path) -> io::Result<Option<PathBuf>> {
 }
 
 fn end(log: &[u8], mark: Option<&[u8]>) -> End {
-    let (mut at, mut write, mut within) = (0, 0, false);
+    let mut at = 0;
+    let mut write = 0;
+    let mut within = false;
     while at < log.len() {
         let left = BLOCK_BYTES - at % BLOCK_BYTES;
         if left < HEAD_BYTES {
@@ -275,7 +277,9 @@ mod tests {
     /// A write at `at` with its mark, in as many records as it needs.
     fn write(at: usize, bytes: &[u8]) -> Vec<u8> {
         let write = [&[0; 12][..], &[3, MARK_BYTES as u8], &MARK, bytes].concat();
-        let (mut rest, mut log, mut first) = (&write[..], Vec::new(), true);
+        let mut rest = &write[..];
+        let mut log = Vec::new();
+        let mut first = true;
         loop {
             let left = BLOCK_BYTES - (at + log.len()) % BLOCK_BYTES;
             if left < HEAD_BYTES {
@@ -290,7 +294,8 @@ mod tests {
                 (false, true) => 4,
             };
             log.extend(record(kind, part));
-            (rest, first) = (after, false);
+            rest = after;
+            first = false;
             if rest.is_empty() {
                 return log;
             }

@@ -178,7 +178,8 @@ impl Writer {
         }
         let leaves: Vec<Hash> =
             block.transactions.iter().map(|transaction| transaction.leaf).collect();
-        let (computed, claimed) = (merkle::root(&leaves), block.header.transactions_root);
+        let computed = merkle::root(&leaves);
+        let claimed = block.header.transactions_root;
         if computed != claimed {
             return Err(CommitError::TransactionsRoot { computed, claimed });
         }
@@ -239,7 +240,8 @@ impl Writer {
         let db = &self.database.db;
         let height = block.header.height;
         let key = height_key(height);
-        let (header, count) = (block.header.clone(), block.transactions.len() as u32);
+        let header = block.header.clone();
+        let count = block.transactions.len() as u32;
         batch.put_cf(
             handle(db, Family::Blocks),
             key,

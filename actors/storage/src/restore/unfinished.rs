@@ -76,7 +76,8 @@ impl PartialLedger {
         verify: impl Fn(&Path) -> Result<Summary, VerifyError>,
     ) -> Result<(Self, Summary), RestoreError> {
         let mut this = Self { directory: data_dir.join(DIRECTORY), stays: false };
-        let (directory, ledger) = (&this.directory, this.directory.join(LEDGER));
+        let directory = &this.directory;
+        let ledger = this.directory.join(LEDGER);
         let is_begun = ledger.is_dir()
             && fs::read(directory.join(SOURCE)).is_ok_and(|it| it == source.as_bytes());
         let verified = match is_begun.then(|| verify(&ledger)) {

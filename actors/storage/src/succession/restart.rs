@@ -47,7 +47,8 @@ pub fn keep_predecessor(
         return Ok(None);
     }
     predecessors(data_dir)?;
-    let (ledger, chain) = (data_dir.join(LEDGER), kept_at(data_dir, predecessor));
+    let ledger = data_dir.join(LEDGER);
+    let chain = kept_at(data_dir, predecessor);
     // A damaged file would keep the node from starting. So this error must come before anything is
     // moved.
     let forked = fork::load(data_dir)?.is_some_and(|fork| fork.is_of(&predecessor.genesis.id()));
@@ -96,7 +97,8 @@ fn is_of(from: &Path, predecessor: &Predecessor, data_dir: &Path) -> Result<bool
 }
 
 fn check_end(summary: Summary, predecessor: &Predecessor) -> Result<Summary, RestoreError> {
-    let (last, head) = (&predecessor.last, &summary.head);
+    let last = &predecessor.last;
+    let head = &summary.head;
     if (head.height, head.hash) != (last.header.height, last.hash) {
         return Err(RestoreError::OtherEnd { found: head.height, last: last.clone().into() });
     }

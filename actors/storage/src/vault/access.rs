@@ -45,7 +45,8 @@ impl MemberView<'_> {
         record: &Hash,
         private: &PrivateRecord,
     ) -> Result<Visibility, VaultError> {
-        let (vault, id) = (self.vault, ContentId { record: *record, root: private.root });
+        let vault = self.vault;
+        let id = ContentId { record: *record, root: private.root };
         if !vault.shows(record, private, self.organisation, self.now)? {
             return Ok(Visibility::Nothing);
         }
@@ -81,7 +82,8 @@ impl Vault {
 
     /// The contents of a transaction, if it has any, all are here, and they fit into a message.
     pub fn get_all(&self, ids: &[ContentId]) -> Result<Option<PrivateContents>, VaultError> {
-        let (mut all, mut room) = (Vec::new(), MAX_PROPOSED_BYTES);
+        let mut all = Vec::new();
+        let mut room = MAX_PROPOSED_BYTES;
         for id in ids {
             let Some(content) = self.get(id)?.filter(|content| content.size() <= room) else {
                 return Ok(None);
@@ -106,7 +108,8 @@ impl Vault {
             id.record
         );
         let term = self.read(HELD, id)?;
-        let (mut batch, mut doomed) = (WriteBatch::default(), Erasure::default());
+        let mut batch = WriteBatch::default();
+        let mut doomed = Erasure::default();
         self.doom(room, &mut batch, id, &mut doomed)?;
         term.into_iter()
             .for_each(|until| batch.put_term(&mut room.next_expiry, LACKING, id, until));

@@ -105,7 +105,8 @@ impl Vault {
         };
         let Some(content) = self.get(id)? else { return Ok(Vec::new()) };
         let expires = self.read(WAITING, id)?.unwrap_or_default();
-        let (is_proposed, mut missing) = (self.has(PROPOSED, id)?, Vec::new());
+        let is_proposed = self.has(PROPOSED, id)?;
+        let mut missing = Vec::new();
         for (leaf, attachment) in content.attached().unwrap_or_default() {
             let id = ContentId { root: leaf, ..*id };
             if !self.holds(&id)? {
@@ -160,7 +161,8 @@ impl Vault {
         wanted: MissingAttachment,
     ) -> Result<Option<IncomingAttachment>, VaultError> {
         let mut room = self.change();
-        let (bytes, waits) = (wanted.size_on_disk(), !self.has(LACKING, &wanted.id)?);
+        let bytes = wanted.size_on_disk();
+        let waits = !self.has(LACKING, &wanted.id)?;
         // Room for the rest, too: otherwise, records of which a part is here would wait for each
         // other.
         if !self.has_disk(&mut room, bytes)?
@@ -196,7 +198,8 @@ impl Vault {
 
     /// Gives back the room of an attachment that does not arrive any more.
     fn no_more(&self, wanted: &MissingAttachment, waits: bool) {
-        let (mut room, bytes) = (self.change(), wanted.size_on_disk());
+        let mut room = self.change();
+        let bytes = wanted.size_on_disk();
         room.give_back(&wanted.by, bytes, waits);
         room.arriving = room.arriving.saturating_sub(bytes);
     }
@@ -360,7 +363,8 @@ impl IncomingAttachment {
     }
 
     fn keep(&mut self) -> Result<(), VaultError> {
-        let (vault, id) = (self.vault.clone(), self.wanted.id);
+        let vault = self.vault.clone();
+        let id = self.wanted.id;
         let failed = |error: io::Error| vault.failed(format!("{}: {error}", self.path.display()));
         self.file.sync_all().map_err(failed)?;
         let mut room = vault.change();

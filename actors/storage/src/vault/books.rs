@@ -68,8 +68,9 @@ impl BookStore {
             .as_ref()
             .inspect_err(|error| log::warn!(error:%; "{}: {error}", path.display()))
             .is_err();
-        let (files, writing, written) =
-            (opened.unwrap_or_default().into(), RwLock::default(), watch::Sender::default());
+        let files = opened.unwrap_or_default().into();
+        let writing = RwLock::default();
+        let written = watch::Sender::default();
         Self {
             path,
             wrapping,
@@ -98,8 +99,8 @@ impl BookStore {
     }
 
     pub fn clear(&self) -> io::Result<()> {
-        let (_writing, mut files) =
-            (self.writing.write(), self.files.write().unwrap_or_else(PoisonError::into_inner));
+        let _writing = self.writing.write();
+        let mut files = self.files.write().unwrap_or_else(PoisonError::into_inner);
         self.generation.fetch_add(1, Ordering::SeqCst);
         *files = None;
         if self.path.exists() {
@@ -268,7 +269,8 @@ impl Files {
             })?;
         }
         // Each row has a key of its own, so one random nonce serves all rows of a write.
-        let (mut batch, mut number) = (WriteBatch::default(), [0; 8]);
+        let mut batch = WriteBatch::default();
+        let mut number = [0; 8];
         rand_bytes(&mut number).map_err(io::Error::other)?;
         let rows =
             writes.iter().filter_map(|(key, value)| Some((key.as_slice(), value.as_deref()?)));

@@ -47,7 +47,8 @@ pub fn open_part(
 /// As [`seal_part`], for anything that has a name. The tag also covers the name.
 pub fn encrypt(name: &[u8], key: &Key, number: u64, plain: &[u8]) -> Result<Vec<u8>, ErrorStack> {
     with_context(|context| {
-        let (mut sealed, mut tag) = (Vec::with_capacity(plain.len() + TAG_BYTES), [0; TAG_BYTES]);
+        let mut sealed = Vec::with_capacity(plain.len() + TAG_BYTES);
+        let mut tag = [0; TAG_BYTES];
         context.encrypt_init(None, Some(key), Some(&nonce(number)))?;
         context.cipher_update(name, None)?;
         context.cipher_update_vec(plain, &mut sealed)?;
@@ -127,8 +128,9 @@ mod tests {
     #[test]
     fn reused_context_encrypts_as_a_new_one_does() {
         for number in 0..3 {
-            let (key, plain, mut tag) =
-                (new_key().unwrap(), vec![7; number as usize * 21], [0; TAG_BYTES]);
+            let key = new_key().unwrap();
+            let plain = vec![7; number as usize * 21];
+            let mut tag = [0; TAG_BYTES];
             let cipher = openssl::symm::Cipher::aes_256_gcm();
             let mut sealed = openssl::symm::encrypt_aead(
                 cipher,

@@ -36,7 +36,8 @@ impl Vault {
 
     /// Refuses contents whose attachments are missing. Each name is listed once.
     pub fn check_attached(&self, ids: &[ContentId]) -> Result<Result<(), Refusal>, VaultError> {
-        let (mut names, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut names = Vec::new();
+        let mut seen = BTreeSet::new();
         for id in ids {
             let missing = self.missing(id)?.into_iter().map(|wanted| wanted.attachment.name);
             names.extend(missing.filter(|name| seen.insert(name.clone())));
@@ -53,7 +54,8 @@ impl Vault {
         state: &SharedReader,
     ) -> Result<bool, VaultError> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(true) };
-        let (table, mut missing) = (TagTable::at(state, Moment::LATEST), self.missing(id)?);
+        let table = TagTable::at(state, Moment::LATEST);
+        let mut missing = self.missing(id)?;
         for revision in (1..keyed.revision()).rev() {
             let entry =
                 table.get(&scope, keyed.tag(), revision).map_err(|error| self.failed(error))?;

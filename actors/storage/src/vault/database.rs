@@ -11,8 +11,8 @@ const BLOOM_BITS_PER_KEY: f64 = 10.0;
 const BLOOM_SHARE: f64 = 0.02;
 
 pub fn options(max_open_files: usize, cache_bytes: usize) -> Options {
-    let (mut options, mut table) =
-        (Options::default(), table_options(&Cache::new_lru_cache(cache_bytes)));
+    let mut options = Options::default();
+    let mut table = table_options(&Cache::new_lru_cache(cache_bytes));
     table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
     options.set_block_based_table_factory(&table);
     options.set_memtable_whole_key_filtering(true);

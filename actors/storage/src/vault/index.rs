@@ -315,7 +315,8 @@ impl IndexedContents<'_> {
         prefix: &[u8],
         from: &[u8],
     ) -> impl Iterator<Item = Result<Vec<u8>, HoldingsError>> + use<'s> {
-        let (index, generation): (&'s PrivateIndex, _) = (&self.vault.index, self.generation);
+        let index: &'s PrivateIndex = &self.vault.index;
+        let generation = self.generation;
         let mut entries = index.set.scan(prefix, from);
         iter::from_fn(move || {
             let next = entries.next();

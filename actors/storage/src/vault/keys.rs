@@ -70,8 +70,11 @@ impl Keys {
     /// order.
     pub fn free(&self, owned: &[Slot]) -> io::Result<Free> {
         let from = owned.last().map_or(0, |last| last + 1);
-        let (mut between, mut left, mut owned) = (Vec::new(), Vec::new(), owned.iter().peekable());
-        let (mut file, mut key) = (BufReader::with_capacity(READ_BYTES, &self.file), NONE);
+        let mut between = Vec::new();
+        let mut left = Vec::new();
+        let mut owned = owned.iter().peekable();
+        let mut file = BufReader::with_capacity(READ_BYTES, &self.file);
+        let mut key = NONE;
         // A torn last key belongs to no content.
         let count = Slot::try_from(self.file.metadata()?.len().div_ceil(KEY_BYTES as u64))
             .map_err(io::Error::other)?;

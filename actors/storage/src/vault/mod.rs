@@ -129,7 +129,8 @@ impl New {
         ids: &[ContentId],
         contents: PrivateContents,
     ) -> Vec<Self> {
-        let (by, expires) = (&transaction.author.organisation, transaction.expires);
+        let by = &transaction.author.organisation;
+        let expires = transaction.expires;
         ids.iter()
             .zip(contents.0)
             .map(|(id, content)| Self { id: *id, by: by.clone(), expires, content })
@@ -231,7 +232,8 @@ impl Vault {
         wrapping: &WrappingKeys,
     ) -> Result<Self, VaultError> {
         let key_file = KeyFile { directory: data_dir, name: KEYS_FILE, keys: wrapping };
-        let (path, attachments) = (data_dir.join(DIRECTORY), data_dir.join(ATTACHMENTS));
+        let path = data_dir.join(DIRECTORY);
+        let attachments = data_dir.join(ATTACHMENTS);
         let failed = |reason: String| VaultError { path: path.clone(), reason };
         let keys = open_keys(&key_file)
             .and_then(Keyring::new)
@@ -243,11 +245,12 @@ impl Vault {
         })?;
         let db = DB::open(&options, &path).map_err(|error| failed(error.to_string()))?;
         let room = Mutex::new(DiskSpace::new(limits));
-        let (min_free_bytes, searched) = (MIN_FREE_BYTES, watch::Sender::default());
+        let min_free_bytes = MIN_FREE_BYTES;
+        let searched = watch::Sender::default();
         let index = index::PrivateIndex::open(data_dir, &key_file.wrapping())
             .map_err(|error| failed(format!("its index: {error}")))?;
-        let (checks, books) =
-            (check::RecentChecks::default(), books::BookStore::open(data_dir, key_file.wrapping()));
+        let checks = check::RecentChecks::default();
+        let books = books::BookStore::open(data_dir, key_file.wrapping());
         let vault = Self {
             own,
             index,
@@ -384,7 +387,8 @@ impl Vault {
     /// has endorsed may still be committed, and stays until its transaction expires.
     pub fn discard(&self, ids: &[ContentId]) -> Result<(), VaultError> {
         let mut room = self.change();
-        let (mut batch, mut doomed) = (WriteBatch::default(), Erasure::default());
+        let mut batch = WriteBatch::default();
+        let mut doomed = Erasure::default();
         let mut parts = BTreeSet::new();
         for id in ids {
             if self.has(PROPOSED, id)? {
@@ -402,8 +406,10 @@ impl Vault {
     ) -> Result<BTreeSet<ContentId>, VaultError> {
         let mut room = self.change();
         let has_disk = new.is_empty() || self.has_disk(&mut room, 0)?;
-        let (mut fresh, mut batch, mut seen, mut full) =
-            (vec![], WriteBatch::default(), BTreeSet::new(), BTreeSet::new());
+        let mut fresh = vec![];
+        let mut batch = WriteBatch::default();
+        let mut seen = BTreeSet::new();
+        let mut full = BTreeSet::new();
         let stored = self.bulk_reader();
         for New { id, by, expires, content } in new {
             // A second key for one content would outlive the first.
@@ -458,7 +464,8 @@ impl Vault {
         if !self.has_disk(&mut room, 0)? {
             return Ok(0);
         }
-        let (mut batch, mut fresh) = (WriteBatch::default(), BTreeMap::new());
+        let mut batch = WriteBatch::default();
+        let mut fresh = BTreeMap::new();
         for FetchedContent { id, by, content } in fetched {
             if let Some(until) = self.read(LACKING, id)?.filter(|_| !fresh.contains_key(id)) {
                 let one = NewContent { id: *id, by, content };
@@ -607,7 +614,8 @@ impl Vault {
         // A purge is final, so it may come before the other events.
         self.purge(&mut room, events)?;
         let destroyed = self.purge_for_signers(&mut room, events)?;
-        let (mut batch, mut seen) = (WriteBatch::default(), BTreeSet::new());
+        let mut batch = WriteBatch::default();
+        let mut seen = BTreeSet::new();
         let stored = self.bulk_reader();
         for event in events {
             match event {
@@ -636,8 +644,9 @@ impl Vault {
 
     /// Destroys all records that these events purge, in one write.
     fn purge(&self, room: &mut DiskSpace, events: &[Event]) -> Result<(), VaultError> {
-        let (mut batch, mut doomed, mut seen) =
-            (WriteBatch::default(), Erasure::default(), BTreeSet::new());
+        let mut batch = WriteBatch::default();
+        let mut doomed = Erasure::default();
+        let mut seen = BTreeSet::new();
         for event in events {
             if let Event::Purged(record) = event
                 && seen.insert(record)
@@ -712,7 +721,9 @@ impl Vault {
 
     fn forget_some(&self, ledger: Timestamp, now: Timestamp) -> Result<(usize, bool), VaultError> {
         let mut room = self.change();
-        let (mut batch, mut over, mut is_all) = (WriteBatch::default(), BTreeSet::new(), true);
+        let mut batch = WriteBatch::default();
+        let mut over = BTreeSet::new();
+        let mut is_all = true;
         let mut overdue: BTreeMap<Name, u64> = BTreeMap::new();
         let mut next = now.max(ledger);
         for row in
@@ -722,7 +733,8 @@ impl Vault {
             let Some((time, id)) = key.get(1..).and_then(<[u8]>::split_first_chunk) else { break };
             let time = Timestamp::from_millis(u64::from_be_bytes(*time));
             if batch.len() == FORGOTTEN_AT_ONCE {
-                (is_all, next) = (false, next.min(time));
+                is_all = false;
+                next = next.min(time);
                 break;
             }
             let Some(id) = ContentId::from_bytes(id) else { continue };
@@ -816,7 +828,8 @@ fn open_keys(file: &KeyFile<'_>) -> io::Result<Keys> {
             .map_err(io::Error::other)
             .and_then(|()| books::BookStore::erase(data_dir))
     };
-    let (path, contents) = (file.rewrap(erase)?, data_dir.join(DIRECTORY));
+    let path = file.rewrap(erase)?;
+    let contents = data_dir.join(DIRECTORY);
     // The directory may be there and empty, where a disk is not mounted.
     let lacking = match (path.exists(), contents.join(CURRENT_FILE).exists()) {
         (false, true) => Some((&path, &contents)),

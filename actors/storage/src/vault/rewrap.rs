@@ -54,7 +54,8 @@ impl KeyFile<'_> {
             [] => return Ok(None),
             [path] => path.clone(),
             [one, other, ..] => {
-                let (one, other) = (one.display(), other.display());
+                let one = one.display();
+                let other = other.display();
                 return Err(io::Error::other(format!(
                     "{one} and {other} both exist; move away the one that does not belong to this \
                      data"

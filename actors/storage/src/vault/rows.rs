@@ -237,7 +237,8 @@ impl Vault {
 
     /// Stops waiting for something of a member that has moved away.
     pub fn give_up(&self, id: &ContentId) -> Result<(), VaultError> {
-        let (_alone, mut batch) = (self.change(), WriteBatch::default());
+        let _alone = self.change();
+        let mut batch = WriteBatch::default();
         batch.delete_row(LACKING, id);
         self.write(batch, false)
     }

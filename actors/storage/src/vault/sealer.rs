@@ -22,7 +22,8 @@ pub struct Sealer(Vec<Key>);
 impl Sealer {
     /// `None` if the node never had a wrapping key.
     pub fn open(directory: &Path, keys: &WrappingKeys) -> io::Result<Option<Self>> {
-        let (file, mut has_changed) = (KeyFile { directory, name: KEYS_FILE, keys }, false);
+        let file = KeyFile { directory, name: KEYS_FILE, keys };
+        let mut has_changed = false;
         let path = file.rewrap(|| {
             has_changed = true;
             Ok(())

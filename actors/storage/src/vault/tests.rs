@@ -65,7 +65,8 @@ fn slot(vault: &Vault, new: &New) -> Slot {
 #[test]
 fn vault_keeps_contents_encrypted_until_they_expire() {
     let (directory, vault) = vault();
-    let (all, late) = ([new(1, 100), new(2, 100), new(3, 100)], new(4, 0));
+    let all = [new(1, 100), new(2, 100), new(3, 100)];
+    let late = new(4, 0);
     vault.keep(&all).unwrap();
     vault
         .follow(
@@ -125,7 +126,8 @@ fn content_of_a_proposal_is_discarded_unless_this_node_has_promised_to_hold_it()
 #[test]
 fn purged_content_is_gone_for_good() {
     let (_directory, vault) = vault();
-    let (one, other) = (new(1, 100), new(2, 100));
+    let one = new(1, 100);
+    let other = new(2, 100);
     // The same content in another record stays.
     let copy = New { id: ContentId { record: Hash::from_bytes([9; 32]), ..one.id }, ..new(1, 100) };
     let copied = copy.id;
@@ -201,7 +203,8 @@ fn vault_remembers_with_whom_a_record_was_shared() {
 #[test]
 fn crash_while_a_content_is_forgotten_leaves_no_key_and_harms_no_other_content() {
     let (directory, vault) = vault();
-    let (one, other) = (new(1, 100), new(2, 100));
+    let one = new(1, 100);
+    let other = new(2, 100);
     vault.keep(std::slice::from_ref(&one)).unwrap();
     let place = slot(&vault, &one);
     // All that `forget` does before it destroys the key.
@@ -238,7 +241,9 @@ fn content_is_kept_as_long_as_any_transaction_may_need_it() {
 #[test]
 fn organisation_has_only_its_own_share_of_the_disk() {
     let (directory, vault) = vault();
-    let (one, two, three) = (new(1, 100), new(2, 100), new(3, 100));
+    let one = new(1, 100);
+    let two = new(2, 100);
+    let three = new(3, 100);
     assert!(vault.keep(std::slice::from_ref(&one)).unwrap().is_empty());
     let bytes = vault.read::<Entry>(ENTRY, &one.id).unwrap().unwrap().bytes;
     drop(vault);
@@ -262,7 +267,8 @@ fn organisation_has_only_its_own_share_of_the_disk() {
 #[test]
 fn vault_without_its_keys_or_with_damage_fetches_again() {
     let (directory, vault) = vault();
-    let (one, two) = (new(1, 100), new(2, 100));
+    let one = new(1, 100);
+    let two = new(2, 100);
     vault.keep(&[new(1, 100), new(2, 100)]).unwrap();
     vault.follow(Height::new(7), &Hash::ZERO, &[held(&one, None), held(&two, None)]).unwrap();
     vault.keys.destroy(&[slot(&vault, &one)]).unwrap();
@@ -337,7 +343,8 @@ fn vault_searches_the_ledger_of_a_new_network_from_its_beginning() {
 #[test]
 fn term_ends_by_the_clock_and_a_transaction_by_the_ledger() {
     let (_directory, vault) = vault();
-    let (held_one, waiting) = (new(1, 100), new(2, 100));
+    let held_one = new(1, 100);
+    let waiting = new(2, 100);
     vault.keep(&[new(1, 100), new(2, 100)]).unwrap();
     vault.follow(Height::new(1), &Hash::ZERO, &[held(&held_one, Some(100))]).unwrap();
     assert_eq!(vault.forget_expired(at(50), at(101)).unwrap(), 1);
@@ -350,7 +357,9 @@ fn term_ends_by_the_clock_and_a_transaction_by_the_ledger() {
 #[test]
 fn place_of_a_content_is_not_given_away_if_its_key_is_gone() {
     let (directory, vault) = vault();
-    let (one, two, three) = (new(1, 100), new(2, 100), new(3, 100));
+    let one = new(1, 100);
+    let two = new(2, 100);
+    let three = new(3, 100);
     vault.keep(&[new(1, 100), new(2, 100)]).unwrap();
     drop(vault);
     // A copy of the keys that is older than the contents, and has a key that belongs to nothing.
@@ -408,8 +417,9 @@ fn read(vault: &Arc<Vault>, new: &New) -> Option<Vec<u8>> {
 fn attachment_lives_and_ends_with_its_record() {
     let (directory, vault) = vault();
     let vault = Arc::new(vault);
-    let ((one, file), (two, _), (late, _)) =
-        (with_file(1, 100), with_file(2, 100), with_file(3, 100));
+    let (one, file) = with_file(1, 100);
+    let (two, _) = with_file(2, 100);
+    let (late, _) = with_file(3, 100);
     assert!(vault.keep(&[with_file(1, 100).0, with_file(2, 100).0]).unwrap().is_empty());
     assert_eq!(read(&vault, &one), None);
     receive(&vault, &one, &file).unwrap();
@@ -487,7 +497,8 @@ fn attachment_that_is_cut_off_or_changed_leaves_nothing() {
 fn attachments_are_offered_until_the_ledger_says_who_holds_them() {
     let (_directory, vault) = vault();
     let (one, _) = with_file(1, 100);
-    let (to, other): (Name, Name) = ("Org03".parse().unwrap(), "Org04".parse().unwrap());
+    let to: Name = "Org03".parse().unwrap();
+    let other: Name = "Org04".parse().unwrap();
     vault.keep(&[with_file(1, 100).0]).unwrap();
     vault.offer_attachments(&one.id, std::slice::from_ref(&to), at(100)).unwrap();
     let is_offered = |to, now| vault.is_offered(&one.id.record, to, at(now)).unwrap();
@@ -517,7 +528,8 @@ fn nearly_full_disk_is_no_full_share() {
 #[test]
 fn what_was_given_up_keeps_nothing_new_out() {
     let (_directory, vault) = vault();
-    let (one, bytes) = (new(1, 100), disk_space::MAX_WAITING_BYTES);
+    let one = new(1, 100);
+    let bytes = disk_space::MAX_WAITING_BYTES;
     vault.keep(std::slice::from_ref(&one)).unwrap();
     let entry = vault.read::<Entry>(ENTRY, &one.id).unwrap().unwrap();
     let mut batch = WriteBatch::default();
@@ -531,7 +543,8 @@ fn what_was_given_up_keeps_nothing_new_out() {
 
 #[test]
 fn term_that_ended_before_the_last_search_still_expires() {
-    let ((_directory, vault), all) = (vault(), [new(1, 900)]);
+    let (_directory, vault) = vault();
+    let all = [new(1, 900)];
     vault.keep(&all).unwrap();
     assert_eq!(vault.forget_expired(at(500), at(500)).unwrap(), 0);
     vault.follow(Height::new(1), &Hash::ZERO, &[held(&all[0], Some(100))]).unwrap();

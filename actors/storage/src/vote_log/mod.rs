@@ -261,7 +261,8 @@ pub fn of_a_new_node() -> Result<[(&'static str, Vec<u8>); 2], ErrorStack> {
 /// Two heads, and an empty batch which says that all heights below `height` are done.
 fn new_log(height: Height) -> Result<[(&'static str, Vec<u8>); 2], ErrorStack> {
     let secret = Secret::draw()?;
-    let (mut first, second) = (secret.head(), secret.head());
+    let mut first = secret.head();
+    let second = secret.head();
     first.extend(scan::batch(&secret, height, HEAD_BYTES as u64, &[]));
     Ok([(FILES[0], first), (FILES[1], second)])
 }
@@ -302,7 +303,9 @@ impl VoteLog {
             log::warn!(path:%; "{path}: the last write was cut short at byte {end}; nothing of it \
                                 had left this node");
         }
-        let (end, pending, pending_promise) = (end as u64, Vec::new(), false);
+        let end = end as u64;
+        let pending = Vec::new();
+        let pending_promise = false;
         Ok(Some((Self { halves, secret, active, height, end, pending, pending_promise }, records)))
     }
 

@@ -309,7 +309,10 @@ fn vote_log_keeps_synced_records_whatever_a_crash_leaves() {
     const CRASHES: usize = 150;
     let dir = TempDir::new().unwrap();
     let mut random = Random::new(SEED);
-    let (mut height, mut round, mut crashes, mut torn_batches) = (1, 0, 0, 0);
+    let mut height = 1;
+    let mut round = 0;
+    let mut crashes = 0;
+    let mut torn_batches = 0;
     let mut synced: Vec<Record> = Vec::new();
     while crashes < CRASHES {
         let (mut journal, records) = open(dir.path());
@@ -317,7 +320,8 @@ fn vote_log_keeps_synced_records_whatever_a_crash_leaves() {
         loop {
             let crash = random.below(4) == 0;
             if !synced.is_empty() && random.below(3) == 0 {
-                (height, round) = (height + 1, 0);
+                height = height + 1;
+                round = 0;
             }
             let batch: Vec<Record> = (0..1 + random.below(3))
                 .map(|_| {

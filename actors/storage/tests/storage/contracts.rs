@@ -103,13 +103,15 @@ pub fn invoke(
 
 #[test]
 fn contract_is_deployed_called_verified_and_kept_by_a_restart() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let compiled_modules = tempdir().unwrap();
     let settings = || Settings {
         contracts: Some(compiled_modules.path().into()),
         ..network.settings(dir.path())
     };
-    let (first, second) = (settings(), settings());
+    let first = settings();
+    let second = settings();
     let (mut writer, reader) = open(first).unwrap();
     let deploy = deploy(&mut network, &reader.head());
     let record = network.record(&reader.head(), &json!({"ISIN": "CH0000000001"}));
@@ -176,7 +178,8 @@ fn contract_is_deployed_called_verified_and_kept_by_a_restart() {
 
 #[test]
 fn contract_query_runs_at_any_height_and_changes_nothing() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let deploy = deploy(&mut network, &reader.head());
     network.commit(&mut writer, &reader, vec![deploy]);
@@ -210,7 +213,8 @@ fn contract_query_at_a_height_runs_the_module_of_that_time() {
         (memory (export "memory") 1)
         (data (i32.const 0) "other")
         (func (export "last") (call $output (i32.const 0) (i32.const 5))))"#;
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let deploy = deploy(&mut network, &reader.head());
     network.commit(&mut writer, &reader, vec![deploy]);
@@ -234,8 +238,8 @@ fn contract_query_at_a_height_runs_the_module_of_that_time() {
     );
     network.commit(&mut writer, &reader, vec![update]);
 
-    let (invoke, signers) =
-        (call("last", json!(null)).try_into().unwrap(), [TRADER.0.parse().unwrap()]);
+    let invoke = call("last", json!(null)).try_into().unwrap();
+    let signers = [TRADER.0.parse().unwrap()];
     let question = ContractQuery { invoke: &invoke, signers: &signers, mode: QUERY };
     let answered = |height| {
         let Answer { outcome, .. } = reader.ask(&question, height).unwrap();

@@ -42,7 +42,8 @@ impl LoggedLedger {
 
     /// A ledger whose last block has these transactions.
     fn ending(transactions: impl FnOnce(&mut Network, &Head) -> Vec<Transaction>) -> Self {
-        let (dir, mut network) = (tempdir().unwrap(), Network::new());
+        let dir = tempdir().unwrap();
+        let mut network = Network::new();
         let whole = dir.path().join("whole");
         let (mut writer, reader) = network.open(&whole).unwrap();
         let mut blocks = network.grow(&mut writer, &reader, 4, 2);
@@ -109,7 +110,8 @@ impl LoggedLedger {
     /// Removes one sector of the last write at a time, and all sectors but one. Tries about `most`
     /// of them.
     fn heals_without_any_part(&self, most: usize, what: &str) {
-        let (length, last) = (self.log.len(), self.last);
+        let length = self.log.len();
+        let last = self.last;
         for size in SECTORS {
             let sectors: Vec<_> = (last / size * size..length).step_by(size).collect();
             for sector in sectors.iter().step_by(1 + sectors.len() / most) {

@@ -90,8 +90,8 @@ impl Site {
                 [identity(0)].into(),
             )
         }));
-        let (network, keys) =
-            (Network::of(Arc::new(genesis)), variable("TEST_DISK_KEYS", 1_000_000));
+        let network = Network::of(Arc::new(genesis));
+        let keys = variable("TEST_DISK_KEYS", 1_000_000);
         Self { dir: tempdir().unwrap(), network, keys, signers, sizes: BTreeMap::new() }
     }
 
@@ -118,7 +118,8 @@ impl Site {
         make: impl Fn(&mut Self, &Reader, u64) -> Transaction,
     ) -> (f64, BTreeMap<String, f64>) {
         let (mut writer, reader) = self.network.open(self.dir.path()).unwrap();
-        let (pruned, mut bytes) = (Arc::new(PrunerWatch::default()), 0);
+        let pruned = Arc::new(PrunerWatch::default());
+        let mut bytes = 0;
         let pruner =
             Pruner::new(reader.clone()).start(Duration::from_millis(200), pruned.clone()).unwrap();
         for first in (0..count).step_by(in_block as usize) {
@@ -135,7 +136,8 @@ impl Site {
                 .for_each(|outcome| assert!(outcome.is_ok(), "{outcome:?}"));
         }
         self.network.commit(&mut writer, &reader, vec![]);
-        let (head, ended) = (reader.head().height, Instant::now());
+        let head = reader.head().height;
+        let ended = Instant::now();
         let waited =
             pruned.1.wait_timeout_while(pruned.0.lock().unwrap(), Duration::from_secs(60), |at| {
                 *at < head
@@ -221,8 +223,9 @@ fn party(n: u64) -> String {
 }
 
 fn trade(n: u64) -> Value {
-    let (seller, price, volume) =
-        (scattered(n, PARTIES), scattered(n, 9_973), 1 + scattered(n, 9_967));
+    let seller = scattered(n, PARTIES);
+    let price = scattered(n, 9_973);
+    let volume = 1 + scattered(n, 9_967);
     let (seller, buyer) = (party(seller), party(seller + 1 + scattered(n, PARTIES - 1)));
     let price = price as f64 / 100.0;
     json!({
@@ -273,7 +276,8 @@ fn settlement_takes_disk_in_proportion() {
     let module =
         fs::read(env::var("TEST_SETTLEMENT").expect("TEST_SETTLEMENT names the module")).unwrap();
     let call = |site: &mut Site, reader: &Reader, n, function: &str, arguments: Value| {
-        let (contract, function) = ("settlement".parse().unwrap(), function.parse().unwrap());
+        let contract = "settlement".parse().unwrap();
+        let function = function.parse().unwrap();
         let arguments = Some(Content::from_json(&arguments));
         let invoke = Invoke { contract, function, arguments, fuel: 500_000, needs: None };
         site.sign(reader, n, Operation::Invoke(invoke.into()), true)

@@ -19,7 +19,8 @@ use crate::support::{Network, certified, identity, node_key};
 
 #[test]
 fn evidence_is_recorded_and_proven_and_fails_the_second_time() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     network.grow(&mut writer, &reader, 1, 2);
     assert_eq!(reader.evidence(&identity(3)).unwrap(), []);
@@ -27,7 +28,8 @@ fn evidence_is_recorded_and_proven_and_fails_the_second_time() {
 
     let head = reader.head();
     let [first, again] = [1, 2].map(|author| network.report(&head, author, network.lie(3, 1)));
-    let (id, again_id) = (first.id, again.id);
+    let id = first.id;
+    let again_id = again.id;
     let record = network.transaction(&head);
     let block = network.decide(&head, vec![first, record]);
     writer.commit(&block).unwrap();
@@ -42,7 +44,8 @@ fn evidence_is_recorded_and_proven_and_fails_the_second_time() {
     let changed = (reader.head().state_version, reader.head().state_root);
     assert_eq!(changed.0, 1);
     assert_ne!(changed.1, at_genesis.1);
-    let (key, genesis) = ("evidence/node3@Org01", network.genesis.clone());
+    let key = "evidence/node3@Org01";
+    let genesis = network.genesis.clone();
     let proven = || {
         let proof = reader.state_proof(key).unwrap().unwrap();
         let height = proof.verify(&genesis).unwrap();
@@ -90,7 +93,9 @@ fn evidence_is_recorded_and_proven_and_fails_the_second_time() {
 
 #[test]
 fn evidence_gives_the_same_state_on_a_node_that_catches_up() {
-    let (dir, other_dir, mut network) = (tempdir().unwrap(), tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let other_dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let (mut other, behind) = network.open(other_dir.path()).unwrap();
     for byzantine in [3, 2, 3] {
@@ -113,7 +118,8 @@ fn evidence_gives_the_same_state_on_a_node_that_catches_up() {
 /// A quorum has accepted the evidence, but verification checks its signatures again.
 #[test]
 fn evidence_with_a_forged_vote_is_detected_by_verify() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     network.grow(&mut writer, &reader, 2, 1);
     let honest = network.report(&reader.head(), 1, network.lie(3, 1));
@@ -141,7 +147,8 @@ fn evidence_with_a_forged_vote_is_detected_by_verify() {
 
 #[test]
 fn evidence_in_a_block_round_trips_through_the_ledger() {
-    let (dir, network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let block =
         network.decide(&reader.head(), vec![network.report(&reader.head(), 0, network.lie(3, 1))]);

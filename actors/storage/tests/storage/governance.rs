@@ -42,8 +42,9 @@ fn registry_and_its_history_are_the_same_after_a_restart() {
     let ledger = Ledger::with_two_changes_of_voters();
     let registry = ledger.registry();
     let validators = |height| names(registry.validators_at(Height::new(height)));
-    let (first, second, third) =
-        (["node0", "node1", "node2", "node3"], 5, ["node0", "node1", "node2", "node4"]);
+    let first = ["node0", "node1", "node2", "node3"];
+    let second = 5;
+    let third = ["node0", "node1", "node2", "node4"];
     assert_eq!(
         (validators(0), validators(3)),
         (first.map(String::from).to_vec(), first.map(String::from).to_vec())
@@ -106,7 +107,8 @@ fn history_of_an_entry_comes_in_pages() {
         });
         network.commit(writer, reader, vec![first, second]);
     }
-    let (mut all, mut after) = (Vec::new(), None);
+    let mut all = Vec::new();
+    let mut after = None;
     loop {
         let page = ledger.reader.history(&node(1).to_bytes(), after, 3).unwrap();
         after = page.last().copied();
@@ -128,7 +130,8 @@ fn history_of_an_entry_comes_in_pages() {
 #[test]
 fn receipt_verifies_after_two_changes_of_validators() {
     let ledger = Ledger::with_two_changes_of_voters();
-    let (reader, genesis) = (&ledger.reader, &ledger.network.genesis);
+    let reader = &ledger.reader;
+    let genesis = &ledger.network.genesis;
     let mut checked = 0;
     for block in &ledger.blocks[..LAST as usize - 1] {
         let height = block.header.height;
@@ -229,7 +232,9 @@ fn validator_sets_no_longer_in_memory_are_read_from_the_state() {
         sets.push(network.registry.validators_at(Height::new(height + 1)).clone());
         ledger.blocks.push(block);
     }
-    let (reader, genesis, registry) = (&ledger.reader, &ledger.network.genesis, ledger.registry());
+    let reader = &ledger.reader;
+    let genesis = &ledger.network.genesis;
+    let registry = ledger.registry();
     assert_eq!(registry.validator_epochs.iter().count(), REMEMBERED);
     let oldest = registry.validator_epochs.iter().next().unwrap().from;
     assert!(oldest > Height::new(6), "{oldest}");
@@ -257,7 +262,8 @@ fn validator_sets_no_longer_in_memory_are_read_from_the_state() {
 #[test]
 fn registry_is_the_same_on_a_node_that_catches_up() {
     let ledger = Ledger::with_two_changes_of_voters();
-    let (dir, network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     for block in &ledger.blocks {
         let certified: CertifiedBlock = crate::support::certified(block);

@@ -27,7 +27,8 @@ fn records_are_proven_and_verified_row_by_row() {
         record_types: record_types.unwrap(),
         ..support::genesis("test")
     };
-    let (dir, mut network) = (tempdir().unwrap(), Network::of(Arc::new(genesis)));
+    let dir = tempdir().unwrap();
+    let mut network = Network::of(Arc::new(genesis));
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let id =
         |n: u32| RecordId { record_type: "lot".parse().unwrap(), key: n.to_string(), owner: None };

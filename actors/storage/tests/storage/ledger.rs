@@ -23,7 +23,8 @@ use crate::support::{self, Network, certified, identity};
 
 #[test]
 fn ledger_begins_at_genesis_and_keeps_its_blocks() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let data = dir.path().join("deep/data");
     let (mut writer, reader) = network.open(&data).unwrap();
     assert_eq!(reader.head(), genesis_head(&network.genesis).unwrap().0);
@@ -47,7 +48,8 @@ fn ledger_begins_at_genesis_and_keeps_its_blocks() {
 
 #[test]
 fn latest_blocks_are_in_memory_and_agree_with_the_ledger() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     assert!(reader.recent(Height::GENESIS).is_none());
     let blocks = network.grow(&mut writer, &reader, 12, 3);
@@ -79,7 +81,8 @@ fn latest_blocks_are_in_memory_and_agree_with_the_ledger() {
 
 #[test]
 fn committed_blocks_and_transactions_are_found() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let blocks = network.grow(&mut writer, &reader, 4, 5);
     for block in &blocks {
@@ -114,7 +117,8 @@ fn committed_blocks_and_transactions_are_found() {
 
 #[test]
 fn blocks_for_catching_up_are_limited_by_count_and_size() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let blocks = network.grow(&mut writer, &reader, 6, 4);
     let all: Vec<_> = blocks.iter().map(certified).collect();
@@ -137,7 +141,8 @@ fn blocks_for_catching_up_are_limited_by_count_and_size() {
 
 #[test]
 fn receipt_verifies_with_only_the_genesis() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let blocks: Vec<_> = [1, 2, 3, 4, 5, 8, 33]
         .into_iter()
@@ -160,7 +165,8 @@ fn receipt_verifies_with_only_the_genesis() {
 
 #[test]
 fn receipt_with_another_position_is_refused() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let blocks = network.grow(&mut writer, &reader, 2, 3);
     // The inclusion path of the first of three leaves is also valid for the first of four. That of
@@ -168,7 +174,8 @@ fn receipt_with_another_position_is_refused() {
     for (at, position, count) in [(0, 0, 4), (2, 1, 2)] {
         let mut receipt = reader.receipt(&blocks[0].transactions[at].id).unwrap().unwrap();
         for inclusion in [&mut receipt.inclusion, &mut receipt.result_inclusion] {
-            (inclusion.position, inclusion.count) = (position, count);
+            inclusion.position = position;
+            inclusion.count = count;
         }
         assert!(
             receipt.verify(&network.genesis).is_err(),
@@ -179,9 +186,11 @@ fn receipt_with_another_position_is_refused() {
 
 #[test]
 fn state_proof_shows_presence_or_absence_of_an_entry() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
-    let (there, absent) = ("node/node0@Org01", "node/node9@Org01");
+    let there = "node/node0@Org01";
+    let absent = "node/node9@Org01";
     let expected = Some(codec::encode(&network.genesis.nodes[0]));
     assert_eq!(reader.entry(there).unwrap(), (Height::GENESIS, expected.clone()));
     assert_eq!(reader.entry(absent).unwrap(), (Height::GENESIS, None));
@@ -200,11 +209,13 @@ fn state_proof_shows_presence_or_absence_of_an_entry() {
 
 #[test]
 fn commit_of_an_invalid_block_is_refused_and_changes_nothing() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let first = network.next(&reader.head(), 2);
     writer.commit(&first).unwrap();
-    let (head, good) = (reader.head(), network.next(&reader.head(), 2));
+    let head = reader.head();
+    let good = network.next(&reader.head(), 2);
 
     let again = network.decide(&head, vec![(**first.transactions[1]).clone()]);
     let id = first.transactions[1].id;
@@ -237,7 +248,8 @@ fn commit_of_an_invalid_block_is_refused_and_changes_nothing() {
 
 #[test]
 fn ledger_of_another_node_or_network_is_refused_in_one_line() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let data = dir.path().join("data");
     let (mut writer, reader) = network.open(&data).unwrap();
     network.grow(&mut writer, &reader, 2, 2);
@@ -271,7 +283,8 @@ fn ledger_of_another_node_or_network_is_refused_in_one_line() {
 
 #[test]
 fn ledger_creation_that_was_interrupted_is_repeated() {
-    let (dir, network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let network = Network::new();
     rocksdb::DB::open_default(dir.path()).map(drop).unwrap();
     let (_writer, reader) = network.open(dir.path()).unwrap();
     assert_eq!(reader.head().height, Height::GENESIS);
@@ -280,9 +293,11 @@ fn ledger_creation_that_was_interrupted_is_repeated() {
 #[test]
 #[ignore = "ci"]
 fn readers_see_only_whole_blocks_while_blocks_are_committed() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
-    let (done, transactions) = (AtomicBool::new(false), 20);
+    let done = AtomicBool::new(false);
+    let transactions = 20;
     let looked = std::thread::scope(|scope| {
         let look = || {
             let mut looked = 0u64;

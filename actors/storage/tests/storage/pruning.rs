@@ -86,7 +86,8 @@ fn revise(
     Ledger { network, reader, .. }: &mut Ledger,
     lots: impl Iterator<Item = u64>,
 ) -> Transaction {
-    let (head, state) = (reader.head(), reader.state());
+    let head = reader.head();
+    let state = reader.state();
     let edit = |n| {
         let content = Content::from_json(&json!({"n": n, "after": head.height}));
         match RecordTable::at(&*state, Moment::LATEST).get(&lot(n)).unwrap() {
@@ -134,9 +135,10 @@ fn eventful() -> Ledger {
 
 /// All that a node tells of the past and proves at the head.
 fn answers(reader: &Reader) -> Vec<String> {
-    let (head, mut answers) = (reader.head(), Vec::new());
-    let (get, signers) =
-        (call("get", json!("05")).try_into().unwrap(), [TRADER.0.parse().unwrap()]);
+    let head = reader.head();
+    let mut answers = Vec::new();
+    let get = call("get", json!("05")).try_into().unwrap();
+    let signers = [TRADER.0.parse().unwrap()];
     for height in (0..=head.height.get()).map(Height::new) {
         answers.push(format!("{:?}", reader.range_at(b"", b"record/", 1_000, height).unwrap()));
         answers.push(format!(
@@ -173,7 +175,8 @@ fn assert_answers(reader: &Reader, expected: &[String]) {
 }
 
 fn prune(reader: &Reader, to: u64) {
-    let (mut pruner, to) = (Pruner::new(reader.clone()), Height::new(to));
+    let mut pruner = Pruner::new(reader.clone());
+    let to = Height::new(to);
     while pruner.step(to).unwrap() < to {}
 }
 
@@ -193,7 +196,8 @@ fn rows(directory: &Path, family: &str) -> Vec<StoredPair> {
 #[ignore = "ci"]
 fn pruned_ledger_gives_the_same_answers_byte_for_byte() {
     let Ledger { dir, network, writer, reader, .. } = eventful();
-    let (expected, pages) = (answers(&reader), rows(dir.path(), "state-pages").len());
+    let expected = answers(&reader);
+    let pages = rows(dir.path(), "state-pages").len();
     // Blocks 40 to 42 follow the same version.
     for to in [41, 42] {
         prune(&reader, to);
@@ -271,7 +275,9 @@ fn pruner_gives_the_disk_back_while_readers_go_on() {
             (0..21).map(|at| reader.value_at(b"state/keeper/05", Height::new(at)).unwrap()),
         )
     };
-    let (before, expected, began) = (tables(), past(), Instant::now());
+    let before = tables();
+    let expected = past();
+    let began = Instant::now();
     let pruner =
         Pruner::new(reader.clone()).start(Duration::from_millis(10), Arc::new(())).unwrap();
     while tables() > before - pages as u64 / 2 {
@@ -306,7 +312,8 @@ fn verify_finds_what_pruning_must_not_have_done() {
     };
     // Interrupted after every few blocks, and run again until it has a verdict.
     let in_pieces = || {
-        let (scratch, told) = (tempdir().unwrap(), Cell::new(0));
+        let scratch = tempdir().unwrap();
+        let told = Cell::new(0);
         let progress = |progress| {
             told.set(
                 told.get()
@@ -328,7 +335,8 @@ fn verify_finds_what_pruning_must_not_have_done() {
         let error = in_pieces().unwrap_err().to_string();
         assert!(error.contains(&format!("{family}: ")), "{error}");
     };
-    let (pages, history) = (rows(dir.path(), "state-pages"), rows(dir.path(), "history"));
+    let pages = rows(dir.path(), "state-pages");
+    let history = rows(dir.path(), "history");
     let [leaf, path] =
         [0xfe, 0xff].map(|tag| history.iter().find(|(key, _)| key[0] == tag).unwrap());
     for (family, (key, value)) in [("state-pages", &pages[0]), ("history", leaf), ("history", path)]
@@ -353,7 +361,8 @@ fn verify_finds_what_pruning_must_not_have_done() {
 
 #[test]
 fn verify_goes_on_from_a_checkpoint_however_far_the_ledger_is_pruned_since() {
-    let (mut ledger, scratch) = (with_rules(RulesVersion::THIRD), tempdir().unwrap());
+    let mut ledger = with_rules(RulesVersion::THIRD);
+    let scratch = tempdir().unwrap();
     let options = verify::Options {
         scratch: ScratchSpace::Checkpoint(scratch.path().into()),
         ..Default::default()
@@ -390,7 +399,8 @@ impl Blocks for Chain<'_> {
 #[test]
 #[ignore = "ci"]
 fn ledger_that_is_made_of_blocks_is_pruned_as_it_grows() {
-    let (ledger, scratch) = (eventful(), tempdir().unwrap());
+    let ledger = eventful();
+    let scratch = tempdir().unwrap();
     let options = verify::Options {
         scratch: ScratchSpace::Checkpoint(scratch.path().into()),
         ..Default::default()

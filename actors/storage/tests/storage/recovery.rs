@@ -47,7 +47,8 @@ impl Chain {
         let (mut writer, reader) = chain.open();
         chain.enrol(&mut writer, &reader, 4);
         chain.grow(&mut writer, &reader, 4);
-        let (network, head) = (&mut chain.network, reader.head());
+        let network = &mut chain.network;
+        let head = reader.head();
         let suspend = network
             .change_user(&head, BROKER.0, |user| user.standing = Some(MemberStatus::Suspended));
         let last = vec![network.enrol(&head, 5), suspend];
@@ -128,7 +129,8 @@ fn recovered_chain_proves_every_transaction_and_is_the_same_on_a_new_node() {
     let (mut writer, reader) = chain.open();
     chain.grow(&mut writer, &reader, 2);
 
-    let (genesis, head) = (chain.network.genesis.clone(), reader.head());
+    let genesis = chain.network.genesis.clone();
+    let head = reader.head();
     assert_eq!(genesis::check(&genesis), Ok(()));
     let lineage = Lineage::of(&genesis);
     let history =
@@ -182,7 +184,8 @@ fn recovered_chain_proves_every_transaction_and_is_the_same_on_a_new_node() {
 fn ledger_that_is_shorter_or_a_copy_is_taken_over_and_only_its_owner_votes_at_once() {
     let chain = Chain::halted();
     let successor = Arc::new(chain.successor(&[3]));
-    let (behind, empty) = (chain.shorter(&chain.network.genesis, 4), tempdir().unwrap());
+    let behind = chain.shorter(&chain.network.genesis, 4);
+    let empty = tempdir().unwrap();
     let own = behind.path().join("ledger");
     drop(VoteLog::begin_at(behind.path(), Height::new(5)).unwrap());
     assert!(matches!(
@@ -191,8 +194,8 @@ fn ledger_that_is_shorter_or_a_copy_is_taken_over_and_only_its_owner_votes_at_on
     ));
     for (data, from, height, votes) in [(&behind, own, 4, true), (&empty, chain.ledger(), 6, false)]
     {
-        let (taken, ledger) =
-            (take(data.path(), &successor, &from).unwrap(), data.path().join("ledger"));
+        let taken = take(data.path(), &successor, &from).unwrap();
+        let ledger = data.path().join("ledger");
         assert_eq!((taken.height.get(), taken.votes), (height, votes));
         assert_eq!(
             verify_directory(&taken.kept.unwrap(), &chain.network.genesis)
@@ -260,8 +263,10 @@ fn successor_that_the_chain_does_not_lead_to_is_refused() {
     assert!(check(|it| it.users.push(it.users[2].clone())).contains("users: not the members"));
 
     // One ledger has a later block, the other one another last block.
-    let (successor, founding) = (chain.successor(&[3]), chain.network.genesis.clone());
-    let (forked, mut network) = (chain.shorter(&founding, 5), Network::of(founding));
+    let successor = chain.successor(&[3]);
+    let founding = chain.network.genesis.clone();
+    let forked = chain.shorter(&founding, 5);
+    let mut network = Network::of(founding);
     let (mut writer, reader) = network.open(&forked.path().join("ledger")).unwrap();
     network.follow(&reader);
     let other = network.commit(&mut writer, &reader, vec![]);

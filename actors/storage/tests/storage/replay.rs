@@ -72,7 +72,8 @@ impl Ledger {
 
     /// A backup, in which this is changed.
     fn copy(&self, change: impl FnOnce(&DB)) -> TempDir {
-        let (copy, options) = (tempdir().unwrap(), rocksdb::Options::default());
+        let copy = tempdir().unwrap();
+        let options = rocksdb::Options::default();
         fs::remove_dir(copy.path()).unwrap();
         self.reader.backup(copy.path()).unwrap();
         change(
@@ -148,9 +149,11 @@ fn names(directory: &Path) -> Vec<String> {
 
 #[test]
 fn state_beyond_the_memory_is_recomputed_on_disk_and_nothing_stays() {
-    let (ledger, within) = (varied(), tempdir().unwrap());
+    let ledger = varied();
+    let within = tempdir().unwrap();
     for (memory_bytes, needs_disk) in [(0, true), (2_000, true), (1 << 20, false)] {
-        let (used_disk, shares) = (Cell::new(false), RefCell::new(Vec::new()));
+        let used_disk = Cell::new(false);
+        let shares = RefCell::new(Vec::new());
         let progress = &|progress| {
             used_disk.set(used_disk.get() || !names(within.path()).is_empty());
             if let Progress::At { stage: Stage::Blocks, share, total: HEAD, .. } = progress {
@@ -183,7 +186,8 @@ fn state_beyond_the_memory_is_recomputed_on_disk_and_nothing_stays() {
 
 #[test]
 fn verify_goes_on_from_a_checkpoint_and_trusts_only_what_is_before_it() {
-    let (mut ledger, (_directory, scratch)) = (varied(), checkpoint());
+    let mut ledger = varied();
+    let (_directory, scratch) = checkpoint();
     let mut last = None;
     for stop in [1, 3, 5, LAST + 2, HEAD - 1] {
         let (verified, resumed) =
@@ -221,13 +225,14 @@ fn checkpoint_of_another_chain_is_refused() {
         ledger
     };
     let foreign = {
-        let (dir, network) =
-            (tempdir().unwrap(), Network::of(crate::support::genesis("another").into()));
+        let dir = tempdir().unwrap();
+        let network = Network::of(crate::support::genesis("another").into());
         let (writer, reader) = network.open(dir.path()).unwrap();
         grown(Ledger { dir, network, writer, reader, blocks: vec![] }, 3, 1)
     };
-    let (ours, shorter, fork) =
-        (grown(Ledger::new(), 3, 1), grown(Ledger::new(), 2, 1), grown(Ledger::new(), 4, 2));
+    let ours = grown(Ledger::new(), 3, 1);
+    let shorter = grown(Ledger::new(), 2, 1);
+    let fork = grown(Ledger::new(), 4, 2);
     let (_directory, scratch) = checkpoint();
     for as_blocks in [false, true] {
         let check = |ledger: &Ledger| {
@@ -363,7 +368,8 @@ impl Blocks for BlockList {
 fn blocks_from_elsewhere_are_verified_with_their_results() {
     let mut ledger = varied();
     ledger.add(|_, _| vec![]);
-    let (sound, genesis) = (BlockList::of(&ledger.reader), &ledger.network.genesis);
+    let sound = BlockList::of(&ledger.reader);
+    let genesis = &ledger.network.genesis;
     assert_eq!(verify_blocks(&sound, genesis, &Options::default()).unwrap(), ledger.summary());
     type Change = fn(&mut Vec<(CertifiedBlock, Vec<ExecutionResult>)>);
     let changes: [(Change, u64, &str); 6] = [
@@ -375,7 +381,8 @@ fn blocks_from_elsewhere_are_verified_with_their_results() {
         (|blocks| blocks[HEAD as usize].1.push(ExecutionResult::Ok), HEAD + 1, "the results"),
     ];
     for (change, height, what) in changes {
-        let (mut blocks, (_directory, scratch)) = (sound.clone(), checkpoint());
+        let mut blocks = sound.clone();
+        let (_directory, scratch) = checkpoint();
         change(&mut blocks.0);
         for time in ["at first", "from the checkpoint"] {
             let bad = first_bad(
@@ -415,7 +422,8 @@ fn balances_are_recomputed_and_survive_restore_and_recovery() {
     assert_eq!(verify(&ledger.reader).unwrap(), expected);
     assert!(expected.to_string().ends_with("; 71 balances recomputed from their records"));
 
-    let (data, blocks) = (tempdir().unwrap(), BlockList::of(&ledger.reader));
+    let data = tempdir().unwrap();
+    let blocks = BlockList::of(&ledger.reader);
     let restored = restore_blocks(
         data.path(),
         &ledger.network.genesis,
@@ -443,9 +451,11 @@ fn assert_restored(data: &Path, ledger: &Ledger) {
 #[test]
 #[ignore = "ci"]
 fn restore_goes_on_only_with_what_it_made_of_the_same_source() {
-    let (ledger, data) = (varied(), tempdir().unwrap());
-    let (data, genesis, unused) =
-        (data.path(), &ledger.network.genesis, Options::default().scratch);
+    let ledger = varied();
+    let data = tempdir().unwrap();
+    let data = data.path();
+    let genesis = &ledger.network.genesis;
+    let unused = Options::default().scratch;
     let from_copy = |copy: &TempDir, stop| {
         run(&unused, stop, |options| {
             restore_with(data, genesis, &identity(1), copy.path(), options)
@@ -465,7 +475,8 @@ fn restore_goes_on_only_with_what_it_made_of_the_same_source() {
         fs::remove_dir_all(data.join("ledger")).unwrap();
         resumed
     };
-    let (sound, blocks) = (ledger.copy(|_| ()), BlockList::of(&ledger.reader));
+    let sound = ledger.copy(|_| ());
+    let blocks = BlockList::of(&ledger.reader);
     let damaged_at =
         |height: u64| ledger.copy(|db| remove(db, "certificates", height.to_be_bytes()));
 
@@ -500,7 +511,8 @@ fn restore_from_blocks_goes_on_after_a_kill() {
     // More than RocksDB keeps in memory, so the first ones are in tables for certain.
     const BLOCKS: u64 = 40;
     if let Some(directory) = env::var_os(KILLED_IN) {
-        let (directory, genesis) = (Path::new(&directory), Network::new().genesis);
+        let directory = Path::new(&directory);
+        let genesis = Network::new().genesis;
         let blocks = BlockList::of(&open_copy(&directory.join("copy"), genesis.clone()).unwrap());
         let progress = &|progress| match progress {
             Progress::At { done, .. } if done == BLOCKS - 1 => {
@@ -518,7 +530,8 @@ fn restore_from_blocks_goes_on_after_a_kill() {
             &options,
         ));
     }
-    let (mut ledger, directory) = (Ledger::new(), tempdir().unwrap());
+    let mut ledger = Ledger::new();
+    let directory = tempdir().unwrap();
     (0..BLOCKS).for_each(|_| ledger.add(|network, head| vec![bulk(network, head)]));
     ledger.reader.backup(&directory.path().join("copy")).unwrap();
     let mut restoring = Command::new(env::current_exe().unwrap());
@@ -528,7 +541,8 @@ fn restore_from_blocks_goes_on_after_a_kill() {
     let output = restoring.output().unwrap();
     assert_eq!(output.status.signal(), Some(Signal::SIGKILL as i32), "{output:?}");
 
-    let (data, blocks) = (directory.path().join("data"), BlockList::of(&ledger.reader));
+    let data = directory.path().join("data");
+    let blocks = BlockList::of(&ledger.reader);
     assert_eq!(names(&data), [".ledger.unfinished"]);
     let restore = |options: &Options<'_>| {
         restore_blocks(&data, &ledger.network.genesis, &identity(1), &blocks, options)

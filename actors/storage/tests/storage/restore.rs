@@ -39,7 +39,8 @@ struct LostLedger {
 
 impl LostLedger {
     fn new() -> Self {
-        let (dir, mut network) = (tempdir().unwrap(), Network::new());
+        let dir = tempdir().unwrap();
+        let mut network = Network::new();
         let copy = dir.path().join("copy");
         let (mut writer, reader) = network.open(&copy).unwrap();
         network.grow(&mut writer, &reader, BLOCKS, 2);
@@ -57,7 +58,8 @@ impl LostLedger {
 
     /// Opens the restored ledger as the node does, and commits more blocks.
     fn goes_on(&mut self, blocks: u64) {
-        let (directory, genesis) = (self.data().join("ledger"), self.network.genesis.clone());
+        let directory = self.data().join("ledger");
+        let genesis = self.network.genesis.clone();
         let (mut writer, reader) =
             open(Settings::new(directory, genesis, identity(OTHER))).unwrap();
         assert_eq!(reader.head().height, Height::new(blocks));
@@ -105,7 +107,8 @@ fn restored_ledger_has_the_rows_that_a_filter_of_the_copy_hides() {
         .id;
 
     // Opening it moves the log into tables. These have one small filter each, and no checksums.
-    let (mut table, mut options) = (BlockBasedOptions::default(), Options::default());
+    let mut table = BlockBasedOptions::default();
+    let mut options = Options::default();
     table.set_bloom_filter(10.0, false);
     table.set_optimize_filters_for_memory(false);
     table.set_checksum_type(ChecksumType::NoChecksum);
@@ -296,7 +299,8 @@ fn keep(data: &Path, genesis: &Genesis, from: &Path) -> Result<FormerChain, Rest
 
 #[test]
 fn recovery_genesis_continues_the_state_of_a_ledger() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let copy = dir.path().join("copy");
     let (mut writer, reader) = network.open(&copy).unwrap();
     let enrol = network.enrol(&reader.head(), 4);
@@ -315,7 +319,8 @@ fn recovery_genesis_continues_the_state_of_a_ledger() {
     assert_eq!((&after.users, &after.policies), (&before.users, &before.policies));
     assert_eq!(after.orderers().as_slice().len(), before.orderers().as_slice().len() - 1);
 
-    let (directory, genesis) = (lost.dir.path().join("new"), Arc::new(successor));
+    let directory = lost.dir.path().join("new");
+    let genesis = Arc::new(successor);
     let (writer, reader) =
         open(Settings::new(directory.clone(), genesis.clone(), identity(OTHER))).unwrap();
     assert_eq!(*reader.registry(), after);
@@ -383,7 +388,8 @@ fn voted(data: &Path, at: u64) {
 #[test]
 fn recovery_genesis_never_resets_votes_in_the_new_network() {
     let lost = LostLedger::new();
-    let (genesis, data) = (lost.successor(), lost.data());
+    let genesis = lost.successor();
+    let data = lost.data();
     let again = |from: &Path| keep(&data, &genesis, from).unwrap();
     restore(&data, &lost.network.genesis, &identity(OTHER), &lost.copy).unwrap();
     voted(&data, 4);
@@ -437,7 +443,8 @@ fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
         let data = dir.path().join("data");
         restore(&data, &lost.network.genesis, &identity(OTHER), &lost.copy).unwrap();
         let kept = data.join("predecessors").join(&lost.network.id.to_string()[..16]);
-        let (seen, beside) = (data.join(FORK_FILE), kept.with_extension(FORK_FILE));
+        let seen = data.join(FORK_FILE);
+        let beside = kept.with_extension(FORK_FILE);
         let proof = lost.fork(&lost.network.genesis);
         fork::store(&data, &proof).unwrap();
         if !reached("votes forgotten") {
@@ -474,7 +481,8 @@ fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
 #[test]
 fn recovery_genesis_keeps_the_fork_proof_of_the_new_network() {
     let lost = LostLedger::new();
-    let (genesis, data) = (lost.successor(), lost.data());
+    let genesis = lost.successor();
+    let data = lost.data();
     fs::create_dir(&data).unwrap();
     let proof = lost.fork(&genesis);
     fork::store(&data, &proof).unwrap();
@@ -490,7 +498,8 @@ fn recovery_genesis_keeps_the_fork_proof_of_the_new_network() {
 #[test]
 fn restore_from_a_missing_copy_is_refused() {
     let lost = LostLedger::new();
-    let (genesis, data) = (lost.successor(), lost.data());
+    let genesis = lost.successor();
+    let data = lost.data();
     keep(&data, &genesis, &lost.copy).unwrap();
     let nowhere = keep(&data, &genesis, &lost.dir.path().join("nowhere")).unwrap_err();
     assert!(matches!(nowhere, RestoreError::Open(OpenError::Missing(_))), "{nowhere}");

@@ -22,7 +22,8 @@ const LONGEST_START: Duration = Duration::from_secs(2);
 
 #[test]
 fn ledger_with_100_000_transactions_opens_quickly() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     let mut writing = Duration::ZERO;
     let mut last = None;

@@ -76,8 +76,8 @@ pub fn genesis(network: &str) -> Genesis {
         Node::new(identity(node), node_key(node).public_key(), both_roles(), address_of(node))
     });
     let user = |(who, seed): (&str, u8), roles: &[Role]| {
-        let (roles, gateways) =
-            (roles.iter().copied().collect(), (0..NODES).map(identity).collect());
+        let roles = roles.iter().copied().collect();
+        let gateways = (0..NODES).map(identity).collect();
         User::new(who.parse().unwrap(), key(seed).public_key(), roles, gateways)
     };
     let orderers = Policy::Leaf { organisation: name("Org01"), role: Role::Admin.into() };
@@ -106,7 +106,8 @@ pub fn genesis(network: &str) -> Genesis {
 
 /// The recovery genesis after the last block of this ledger, without these nodes.
 pub fn successor(reader: &Reader, without: &[u8]) -> Genesis {
-    let (before, end) = (reader.lineage().genesis(), reader.end().unwrap().unwrap());
+    let before = reader.lineage().genesis();
+    let end = reader.end().unwrap().unwrap();
     signed(
         make_recovery_genesis(
             before,
@@ -162,7 +163,8 @@ impl Network {
 
     /// Enrols a new validator.
     pub fn enrol(&mut self, head: &Head, node: u8) -> Transaction {
-        let (public_key, address) = (node_key(node).public_key(), address_of(node));
+        let public_key = node_key(node).public_key();
+        let address = address_of(node);
         self.change(
             head,
             Change::EnrolNode(EnrolNode {
@@ -255,7 +257,8 @@ impl Network {
 
     /// A prevote of a validator.
     pub fn prevote(&self, node: u8, height: u64, block: Option<u8>) -> SignedVote {
-        let (height, block) = (Height::new(height), block.map(|byte| Hash::from_bytes([byte; 32])));
+        let height = Height::new(height);
+        let block = block.map(|byte| Hash::from_bytes([byte; 32]));
         let vote = Vote { phase: Phase::Prevote, height, round: Round::ZERO, block };
         SignedVote {
             voter: identity(node),

@@ -69,7 +69,8 @@ struct Ledger {
 
 impl Ledger {
     fn new() -> Self {
-        let (dir, mut network) = (tempdir().unwrap(), Network::new());
+        let dir = tempdir().unwrap();
+        let mut network = Network::new();
         let (mut writer, reader) = network.open(dir.path()).unwrap();
         let mut blocks = network.grow(&mut writer, &reader, BLOCKS - 2, 4);
         // This block enrols a node, which becomes a validator two blocks later.
@@ -84,7 +85,8 @@ impl Ledger {
             (summary.head.clone(), summary.transactions),
             (reader.head(), 4 * BLOCKS as u64)
         );
-        let (mut heights, mut receipts) = (BTreeMap::new(), Vec::new());
+        let mut heights = BTreeMap::new();
+        let mut receipts = Vec::new();
         for block in &blocks {
             let height = block.header.height;
             heights.insert(height.get().to_be_bytes().to_vec(), height);
@@ -156,9 +158,11 @@ fn verify_detects_any_changed_byte_of_a_stored_value() {
     let db = ledger.raw();
     let mut random = Random::new(SEED);
     let mut examples = BTreeMap::new();
-    let (mut flips, started) = (0, Instant::now());
+    let mut flips = 0;
+    let started = Instant::now();
     for family in FAMILIES {
-        let (handle, rows) = (db.cf_handle(family).unwrap(), rows(&db, family));
+        let handle = db.cf_handle(family).unwrap();
+        let rows = rows(&db, family);
         assert!(!rows.is_empty(), "{family}");
         let times = if family == "blocks" || family == "certificates" { 25 } else { 12 };
         for _ in 0..size(times, 10 * times) {
@@ -185,7 +189,8 @@ fn verify_detects_moved_missing_and_added_entries() {
     let mut random = Random::new(SEED);
     let mut cases = 0;
     for family in FAMILIES {
-        let (handle, rows) = (db.cf_handle(family).unwrap(), rows(&db, family));
+        let handle = db.cf_handle(family).unwrap();
+        let rows = rows(&db, family);
         let step = size(4, 1);
         for (at, (key, value)) in rows.iter().enumerate() {
             let mut other = key.clone();
@@ -247,7 +252,8 @@ fn verify_detects_forged_entries_that_are_consistent() {
 fn verify_detects_a_certificate_without_a_valid_quorum() {
     let ledger = Ledger::new();
     let db = ledger.raw();
-    let (handle, key) = (db.cf_handle("certificates").unwrap(), 3u64.to_be_bytes());
+    let handle = db.cf_handle("certificates").unwrap();
+    let key = 3u64.to_be_bytes();
     let kept = db.get_cf(handle, key).unwrap().unwrap();
     let good: Certificate = codec::decode(&kept, kept.len()).unwrap();
     let mut few = good.clone();
@@ -273,7 +279,8 @@ fn verify_detects_a_certificate_without_a_valid_quorum() {
 /// A quorum has accepted the signature, but verification does not rely on that.
 #[test]
 fn verify_detects_a_bad_signature_that_a_quorum_accepted() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     network.grow(&mut writer, &reader, 2, 3);
     let mut block = network.next(&reader.head(), 3).block();
@@ -320,7 +327,8 @@ fn verify_detects_changed_bytes_in_table_files() {
     let tables: Vec<_> =
         files.iter().filter(|path| path.extension().is_some_and(|ext| ext == "sst")).collect();
     assert_eq!(tables.len(), FAMILIES.len());
-    let (mut noticed, times) = (0, size(40, 400));
+    let mut noticed = 0;
+    let times = size(40, 400);
     for flip in 0..times {
         let path = tables[random.below(tables.len())];
         let kept = fs::read(path).unwrap();
@@ -341,7 +349,8 @@ fn verify_detects_changed_bytes_in_table_files() {
 
 #[test]
 fn damaged_log_is_not_taken_for_a_shorter_chain() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let (mut writer, reader) = network.open(dir.path()).unwrap();
     network.grow(&mut writer, &reader, 5, 2);
     drop((writer, reader));
@@ -359,7 +368,8 @@ fn damaged_log_is_not_taken_for_a_shorter_chain() {
 /// If a process is killed during a write, the log can end anywhere in its last part.
 #[test]
 fn truncated_log_opens_at_a_whole_block() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let whole = dir.path().join("whole");
     let (mut writer, reader) = network.open(&whole).unwrap();
     let blocks = network.grow(&mut writer, &reader, 5, 2);
@@ -392,7 +402,8 @@ fn truncated_log_opens_at_a_whole_block() {
 
 #[test]
 fn verify_offline_changes_no_file_and_needs_a_stopped_node() {
-    let (dir, mut network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let mut network = Network::new();
     let data = dir.path().join("data");
     let verify_data = |network: &Network| verify_directory(&data, &network.genesis);
     assert!(matches!(verify_data(&network), Err(VerifyError::Open(OpenError::Missing(_)))));
@@ -420,7 +431,8 @@ fn verify_offline_changes_no_file_and_needs_a_stopped_node() {
 
 #[test]
 fn ledger_with_another_schema_is_refused_and_not_changed() {
-    let (dir, network) = (tempdir().unwrap(), Network::new());
+    let dir = tempdir().unwrap();
+    let network = Network::new();
     drop(network.open(dir.path()).unwrap());
     let sealed = |version: u32| {
         let bytes = codec::encode(&version);

@@ -212,7 +212,8 @@ mod tests {
 
     #[test]
     fn query_compares_only_values_of_the_same_kind() {
-        let (nine, ten) = (scalar(&json!(9)), scalar(&json!(10)));
+        let nine = scalar(&json!(9));
+        let ten = scalar(&json!(10));
         let at_least = |inclusive| Test::AtLeast { least: ten.clone(), inclusive };
         let at_most = |inclusive| Test::AtMost { most: ten.clone(), inclusive };
         assert!(

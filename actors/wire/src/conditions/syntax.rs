@@ -34,7 +34,8 @@ impl FromStr for Condition {
         let written =
             "write FIELD:OP:VALUE, with eq, ge, gt, le or lt for OP, such as ISIN:eq:US0378331005";
         let (field, operator, value) = found.ok_or_else(|| wrong(text, written))?;
-        let (field, inclusive) = (field_name(field)?, operator.ends_with('e'));
+        let field = field_name(field)?;
+        let inclusive = operator.ends_with('e');
         let test = match operator {
             "eq" => Test::equal_to(value)?,
             "ge" | "gt" => Test::AtLeast { least: bound(value)?, inclusive },

@@ -28,7 +28,8 @@ pub const INTRODUCTION: &str = "HTTP/1.1 over TLS 1.3, with the client certifica
 
 pub fn document() -> Value {
     let mut generator = schemas::settings().for_serialize().into_generator();
-    let (mut paths, mut tags) = (json!({}), Vec::new());
+    let mut paths = json!({});
+    let mut tags = Vec::new();
     for endpoint in endpoints() {
         let path = &mut paths[&endpoint.path];
         path[endpoint.method.to_lowercase()] = operation(&endpoint, &mut generator);
@@ -46,7 +47,9 @@ pub fn document() -> Value {
     // OpenAPI has no place for the frames of a websocket.
     generator.subschema_for::<(BlockIds, ContractEvents, RecordEvents, ProposalsNotice, Problem)>();
     let problems = ProblemKind::all().map(|kind| {
-        let (name, status, title) = (kind.name(), kind.status(), kind.title());
+        let name = kind.name();
+        let status = kind.status();
+        let title = kind.title();
         json!({
             "kind": name,
             "status": status,
@@ -130,8 +133,8 @@ fn parameters(endpoint: &Endpoint, generator: &mut SchemaGenerator) -> Vec<Value
     let mut parameters: Vec<Value> =
         variables.chain(endpoint.query.into_iter().flat_map(query)).collect();
     if endpoint.is_cacheable {
-        let (meaning, schema) =
-            ("The ETag of an answer that the caller has kept.", json!({ "type": "string" }));
+        let meaning = "The ETag of an answer that the caller has kept.";
+        let schema = json!({ "type": "string" });
         parameters.push(json!({
             "name": "If-None-Match",
             "in": "header",
@@ -197,7 +200,8 @@ fn responses(endpoint: &Endpoint, generator: &mut SchemaGenerator) -> Value {
 }
 
 fn content(bodies: impl Iterator<Item = Payload>, generator: &mut SchemaGenerator) -> Value {
-    let (mut content, mut shapes) = (json!({}), Vec::new());
+    let mut content = json!({});
+    let mut shapes = Vec::new();
     for body in bodies {
         match body {
             Payload::Json(schema) => shapes.extend(alternatives(plain(schema(generator)))),

@@ -21,8 +21,9 @@ pub fn with_order<'de, D: Deserializer<'de>>(schema: Value, source: D) -> Result
         let found = objects.iter().find(|(object, _)| ptr::eq(*object, properties));
         found.map(|(_, names)| names.clone()).unwrap_or_default()
     };
-    let (document, fields, mut ordered) =
-        (Document::new(&schema), sorted(&schema["properties"]), schema.clone());
+    let document = Document::new(&schema);
+    let fields = sorted(&schema["properties"]);
+    let mut ordered = schema.clone();
     for list in fields.iter().map(|name| Some(name.as_str())).chain([None]) {
         let object = document.object(list);
         let written = names(&object, as_written);

@@ -30,7 +30,8 @@ impl<'a> Document<'a> {
 
     /// These schemas, each after those that it includes.
     pub fn parts(&self, schemas: impl IntoIterator<Item = &'a Value>) -> Vec<&'a Value> {
-        let (mut seen, mut parts) = (HashSet::new(), Vec::new());
+        let mut seen = HashSet::new();
+        let mut parts = Vec::new();
         schemas.into_iter().for_each(|schema| self.follow(schema, &mut seen, &mut parts));
         parts
     }

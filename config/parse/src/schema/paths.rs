@@ -27,7 +27,8 @@ impl Fields {
     /// Refuses a pointer in `x-unit` that names no field of an enclosing object, or lacks its
     /// slash.
     pub fn check_units(&self) -> Result<(), String> {
-        let (document, mut seen) = (Document::new(&self.schema), BTreeSet::new());
+        let document = Document::new(&self.schema);
+        let mut seen = BTreeSet::new();
         let mut open = vec![("", document.root, Vec::<&Value>::new())];
         while let Some((name, schema, mut enclosing)) = open.pop() {
             let parts = possible(&document, vec![schema]);
@@ -101,7 +102,8 @@ fn members<'a>(object: &[&'a Value]) -> BTreeSet<&'a str> {
 
 /// All parts that may apply to a value of these schemas, or to its items.
 fn possible<'a>(document: &Document<'a>, mut open: Vec<&'a Value>) -> Vec<&'a Value> {
-    let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut all = Vec::new();
+    let mut seen = BTreeSet::new();
     while let Some(part) = open.pop() {
         if seen.insert(ptr::from_ref(part)) {
             all.push(part);

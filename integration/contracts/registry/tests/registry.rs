@@ -23,7 +23,9 @@ fn list_returns_pages() {
         ledger.query(&Signers::of("bo@Org02"), "list", &list).unwrap().result
     };
     let hash = |number: u32| format!("\"{number:064x}\"");
-    let (first, second, third) = (page("null"), page(&hash(24)), page(&hash(49)));
+    let first = page("null");
+    let second = page(&hash(24));
+    let third = page(&hash(49));
     for (page, from, to, more) in
         [(first, 0, 24, "true"), (second, 25, 49, "true"), (third, 50, 59, "false")]
     {

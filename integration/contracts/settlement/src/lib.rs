@@ -163,7 +163,9 @@ fn exchange(reference: String, trade: Trade) -> Result<Money> {
     let Trade { ISIN: isin, volume, seller, buyer, .. } = &trade;
     let [payer, payee] = [buyer, seller].map(|party| purse(party));
     let [from, to] = [seller, buyer].map(|party| depot(party, isin));
-    let (volume, paid, delivered): (_, Money, u64) = (*volume, load(&payer)?, load(&from)?);
+    let volume = *volume;
+    let paid: Money = load(&payer)?;
+    let delivered: u64 = load(&from)?;
     ensure!(paid >= cash, "{buyer} has {paid}, {cash} is to be paid");
     ensure!(
         delivered >= volume,
@@ -175,7 +177,8 @@ fn exchange(reference: String, trade: Trade) -> Result<Money> {
     keep(&payee, load::<Money>(&payee)?.plus(cash)?);
     keep(&from, delivered - volume);
     keep(&to, received);
-    let (seller, buyer) = (seller.clone(), buyer.clone());
+    let seller = seller.clone();
+    let buyer = buyer.clone();
     emit("settled", &Event { reference, ISIN: isin.clone(), volume, cash, seller, buyer });
     state::store(&done, &Settled { trade, cash, time: time() });
     Ok(cash)

@@ -96,7 +96,8 @@ fn settlement_of_all_sample_trades_keeps_the_totals() {
 
 /// Returns the total cash and the total of each security.
 fn totals(ledger: &Ledger) -> (i128, BTreeMap<String, u64>) {
-    let (mut cash, mut held) = (0, BTreeMap::new());
+    let mut cash = 0;
+    let mut held = BTreeMap::new();
     for (key, value) in ledger.state() {
         match key.split('/').collect::<Vec<_>>()[..] {
             ["cash", _] => cash += read::<Amount<2>>(&value).unwrap().units(),

@@ -154,8 +154,8 @@ fn commit(cluster: &Cluster, nonce: u64, ahead: Duration) -> Memory {
     let author = Author::of(cluster, "trader");
     let mut body = author.body(nonce, &json!({ "nonce": nonce }));
     let ahead = ahead.as_millis() as u64;
-    (body.created, body.expires) =
-        (body.created.plus_millis(ahead), body.expires.plus_millis(ahead));
+    body.created = body.created.plus_millis(ahead);
+    body.expires = body.expires.plus_millis(ahead);
     let bytes = author.sign(&body);
     let mut fate = Fate::default();
     until("it is committed", || {

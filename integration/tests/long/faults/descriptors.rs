@@ -87,7 +87,8 @@ impl Flood {
             [cluster.api_port(VICTIM), cluster.peers_port(VICTIM), cluster.health_port(VICTIM)];
         let until = stop.clone();
         let thread = thread::spawn(move || {
-            let (mut held, mut made) = (VecDeque::new(), 0);
+            let mut held = VecDeque::new();
+            let mut made = 0;
             while !until.load(Ordering::Relaxed) {
                 let connection = connect(made, ports[made / SOURCES % ports.len()]);
                 made += 1;
@@ -136,7 +137,8 @@ fn commit_much(cluster: &Cluster) -> Memory {
             operation: Operation::records(contents.clone()),
             ..author.body(nonce, &Value::Null)
         };
-        let (bytes, mut fate) = (author.sign(&body), Fate::default());
+        let bytes = author.sign(&body);
+        let mut fate = Fate::default();
         until("it is committed", || {
             let answer = cluster.post(0, "trader", "?wait=committed&timeout=10s", CBOR, &bytes);
             fate.hear(answer.status, &answer.body);

@@ -99,7 +99,8 @@ fn links_that_are_cut_or_refused_block_until_healed() {
 #[test]
 fn links_that_are_slow_or_lossy_deliver_all_data_late() {
     let Some(net) = echo() else { return };
-    let (delay, jitter) = (Duration::from_millis(50), Duration::from_millis(20));
+    let delay = Duration::from_millis(50);
+    let jitter = Duration::from_millis(20);
     net.links().between(&[0], &[1], Link { delay, ..Link::OPEN });
     let stream = connect(&net).expect("a slow link");
     stream.set_read_timeout(Some(PATIENCE)).expect("a socket");

@@ -77,7 +77,8 @@ fn partition_of_one_link_and_bad_links_do_not_stop_commits() {
         net.heal();
         net.go_on(&bad(Link { loss_percent: 20, ..Link::OPEN }), 2 * MIDDLE);
         net.heal();
-        let (delay, jitter) = (Duration::from_millis(150), Duration::from_millis(100));
+        let delay = Duration::from_millis(150);
+        let jitter = Duration::from_millis(100);
         net.go_on(&bad(Link { delay, jitter, ..Link::OPEN }), 2 * MIDDLE);
         net.heal();
         net.go_on(&bad(Link { bytes_per_second: Some(64 << 10), ..Link::OPEN }), MIDDLE);

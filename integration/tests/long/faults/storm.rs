@@ -30,8 +30,8 @@ fn random_faults_lose_no_transactions() {
         states: [State::Up; 4],
         random: Random::seeded(),
     };
-    let (since, lasts) =
-        (Instant::now(), Duration::from_secs(figures::knob("TEST_STORM_SECONDS", SECONDS)));
+    let since = Instant::now();
+    let lasts = Duration::from_secs(figures::knob("TEST_STORM_SECONDS", SECONDS));
     while since.elapsed() < lasts {
         storm.event();
         let pause = storm.random.below(BETWEEN_MILLIS) as u64;

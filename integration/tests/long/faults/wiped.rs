@@ -90,7 +90,8 @@ fn wiped_node_catches_up_under_load_and_votes_again() {
         let others = run.cluster.height(0);
         run.cluster.height(VICTIM) >= others
     });
-    let (took, known) = (since.elapsed().as_secs_f64(), run.load.known());
+    let took = since.elapsed().as_secs_f64();
+    let known = run.load.known();
     until("it votes", || {
         states.push(voting(&run.cluster, VICTIM));
         states.last().is_some_and(|voting| voting["state"] == "voting")
@@ -126,12 +127,13 @@ fn wiped_node_catches_up_while_others_commit_at_full_speed() {
         submission(&cluster, 2 * lost).stdout(Stdio::piped()).spawn().expect("submit starts");
     until("the others commit", || committed(&cluster, 0) > before);
 
-    let (since, before) = (Instant::now(), committed(&cluster, 0));
+    let since = Instant::now();
+    let before = committed(&cluster, 0);
     start_wiped(&mut cluster, VICTIM);
     until("it votes", || voting(&cluster, VICTIM)["state"] == "voting");
     let took = since.elapsed().as_secs_f64();
-    let (caught_up, meanwhile) =
-        (committed(&cluster, VICTIM) / took, (committed(&cluster, 0) - before) / took);
+    let caught_up = committed(&cluster, VICTIM) / took;
+    let meanwhile = (committed(&cluster, 0) - before) / took;
     println!(
         "{caught_up:.0} transactions/s, while the others committed {meanwhile:.0}, for {took:.1} s"
     );

@@ -41,7 +41,8 @@ fn bench(cluster: &Cluster, extra: &[&str]) -> Value {
 
 /// The median and 99 of 100 at 100 a second, and how many are committed a second at most.
 fn measure(cluster: &Cluster) -> [f64; 3] {
-    let (calm, most) = (bench(cluster, &["--rate", "100"]), bench(cluster, &[]));
+    let calm = bench(cluster, &["--rate", "100"]);
+    let most = bench(cluster, &[]);
     [
         figure(&calm, "latency_p50_ms"),
         figure(&calm, "latency_p99_ms"),
@@ -59,10 +60,8 @@ fn leave(cluster: &mut Cluster, node: usize, how: Absence) {
         Absence::Pauses => {}
         Absence::Late => cluster.links().set(&[node], &all, Link { delay: DELAY, ..Link::OPEN }),
         Absence::SlowDisk => {
-            let (source, library) = (
-                root().join("integration/tests/long/speed/slow_disk.c"),
-                cluster.node(node).join("slow.so"),
-            );
+            let source = root().join("integration/tests/long/speed/slow_disk.c");
+            let library = cluster.node(node).join("slow.so");
             run(Command::new("cc").args(["-shared", "-fPIC", "-o"]).args([&library, &source]));
             assert_eq!(cluster.stop_node(node), 0);
             cluster.start_node_by(node, &["env", &format!("LD_PRELOAD={}", library.display())]);

@@ -68,10 +68,12 @@ fn latency(
     first: u64,
     what: &str,
 ) -> Latency {
-    let (mut took, mut most_blocks) = (Vec::new(), 0);
+    let mut took = Vec::new();
+    let mut most_blocks = 0;
     for nonce in first..first + SAMPLES {
         let bytes = author.sign(&author.body(nonce, &json!({ "number": nonce })));
-        let (head, since) = (cluster.height(node), Instant::now());
+        let head = cluster.height(node);
+        let since = Instant::now();
         let answer = cluster.post(node, user, "?wait=committed&timeout=60s", CBOR, &bytes);
         took.push(since.elapsed());
         assert_eq!(
@@ -113,7 +115,8 @@ fn submit_large(cluster: &Cluster, author: &Author, flooder: u64, over: &AtomicB
 #[test]
 fn flooding_user_does_not_delay_other_users() {
     let mut cluster = Cluster::start(3, Mode::FullConsent);
-    let (trader, admin) = (Author::of(&cluster, "trader"), Author::of(&cluster, "admin"));
+    let trader = Author::of(&cluster, "trader");
+    let admin = Author::of(&cluster, "admin");
     let calm = latency(&cluster, 0, &admin, "admin", 0, "without a flood");
     // Without node 2 nothing is committed, so the flood can fill the user's whole share of the
     // mempool.
@@ -136,7 +139,8 @@ fn flooding_user_does_not_delay_other_users() {
 fn flood_while(cluster: &Cluster, author: &Author, time: u64, doing: impl FnOnce(&Cluster)) {
     let over = AtomicBool::new(false);
     scope(|scope| {
-        let (stop, over) = (Stop(&over), &over);
+        let stop = Stop(&over);
+        let over = &over;
         (0..FLOODERS).for_each(|flooder| {
             scope.spawn(move || submit_large(cluster, author, time * FLOODERS + flooder, over));
         });
@@ -153,7 +157,8 @@ fn large_attachment_does_not_delay_users() {
         ["delivery.json", "plans.zip"].map(|name| cluster.directory.path().join(name));
     fs::write(&record, r#"{"delivery": 17}"#).expect("written");
     fs::write(&attached, vec![7; ATTACHED_BYTES]).expect("written");
-    let (mut calm, mut busy) = (Vec::new(), Vec::new());
+    let mut calm = Vec::new();
+    let mut busy = Vec::new();
     for round in 0..ROUNDS {
         let first = 2 * round * SAMPLES;
         calm.push(latency(&cluster, 0, &admin, "admin", first, "without an attachment").median);
@@ -196,7 +201,8 @@ fn flooding_node_does_not_delay_users() {
     });
     latency(&cluster, 1, &admin, "admin-Org02", 0, "with one node missing");
     let junk = junk(&cluster);
-    let (over, sent) = (AtomicBool::new(false), AtomicU64::new(0));
+    let over = AtomicBool::new(false);
+    let sent = AtomicU64::new(0);
     scope(|scope| {
         let stop = Stop(&over);
         let flooding: Vec<_> =
@@ -253,8 +259,8 @@ fn flood<'scope>(
 ) -> ScopedJoinHandle<'scope, ()> {
     let network = cluster.genesis().id();
     scope.spawn(move || {
-        let (voice, credentials) =
-            (PeerSigner::of(cluster, BYZANTINE, victim), Credentials::of(&cluster.node(BYZANTINE)));
+        let voice = PeerSigner::of(cluster, BYZANTINE, victim);
+        let credentials = Credentials::of(&cluster.node(BYZANTINE));
         while !over.load(Ordering::Relaxed) {
             let mut stream = tls(cluster.peers_port(victim), &credentials);
             let alive = voice.alive(&stream, &network);

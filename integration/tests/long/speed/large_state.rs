@@ -44,7 +44,8 @@ const MEMORY: Aim = Aim::AtMost(480.0);
 const WAIT: Duration = Duration::from_secs(20);
 
 fn fill(cluster: &Cluster, keys: usize) {
-    let (author, mut client) = (Author::of(cluster, "trader"), Client::new(cluster, 0, "trader"));
+    let author = Author::of(cluster, "trader");
+    let mut client = Client::new(cluster, 0, "trader");
     let started = Instant::now();
     for call in 0..keys / KEYS_PER_CALL {
         let mut body = author.body(call as u64, &json!({}));
@@ -53,7 +54,8 @@ fn fill(cluster: &Cluster, keys: usize) {
         body.operation = Operation::Invoke(
             Invoke { contract, function, arguments, fuel: MAX_FUEL, needs: None }.into(),
         );
-        let (mut status, mut answer) = (0, String::new());
+        let mut status = 0;
+        let mut answer = String::new();
         minidlt_integration::until(
             "the organisation's share of the processor allows the call",
             || {

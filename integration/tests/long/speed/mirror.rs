@@ -12,8 +12,8 @@ const TABLES: [&str; 3] = ["ledger_blocks", "ledger_transactions", "ledger_recor
 
 #[test]
 fn mirror_is_nearly_as_fast_as_copy_and_has_new_rows_at_once() {
-    let (mut cluster, server) =
-        (Cluster::init_with(1, Mode::Bft, &["--keys", "ed25519"]), Postgres::start());
+    let mut cluster = Cluster::init_with(1, Mode::Bft, &["--keys", "ed25519"]);
+    let server = Postgres::start();
     cluster.start_all();
     let bench = |flags: &str| {
         run(program(&[])
@@ -40,11 +40,12 @@ fn mirror_is_nearly_as_fast_as_copy_and_has_new_rows_at_once() {
         .args(["mirror", "--to", "postgresql:///ledger", "--as"])
         .arg(cluster.user("trader"))
         .envs(server.variables());
-    let (began, mut mirror) = (Instant::now(), Foreground::start(command));
+    let began = Instant::now();
+    let mut mirror = Foreground::start(command);
     mirror.wait_for("has all blocks", Duration::from_secs(600));
     let took = began.elapsed();
-    let (records, peak_mib) =
-        (number(&server, "select count(*) from ledger_records"), mirror.peak_memory());
+    let records = number(&server, "select count(*) from ledger_records");
+    let peak_mib = mirror.peak_memory();
 
     let file = |table: &str| cluster.directory.path().join(table).display().to_string();
     for table in TABLES {
@@ -55,7 +56,8 @@ fn mirror_is_nearly_as_fast_as_copy_and_has_new_rows_at_once() {
     TABLES.iter().for_each(|table| {
         drop(server.query(&format!("\\copy plain_{table} from {}", file(table))))
     });
-    let (rate, plain) = (records / took.as_secs_f64(), records / began.elapsed().as_secs_f64());
+    let rate = records / took.as_secs_f64();
+    let plain = records / began.elapsed().as_secs_f64();
     server.administer("checkpoint");
 
     let before = cluster.height(0);

@@ -16,10 +16,9 @@ fn in_postgres(server: &Postgres, spread: usize, (clients, batch): (usize, usize
     server.administer("checkpoint");
     let script = tempfile::NamedTempFile::new().expect("a file");
     fs::write(&script, format!("select transfer({batch}, {spread})")).expect("written");
-    let (before, flags) = (
-        server.cpu_seconds(),
-        format!("--no-vacuum --protocol prepared --time {SECONDS} --client {clients} --file"),
-    );
+    let before = server.cpu_seconds();
+    let flags =
+        format!("--no-vacuum --protocol prepared --time {SECONDS} --client {clients} --file");
     run(server.pgbench().args(flags.split(' ')).arg(script.path()));
     let cpu = server.cpu_seconds() - before;
     assert_eq!(

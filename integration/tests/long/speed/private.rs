@@ -84,7 +84,8 @@ fn many_private_records_are_found_quickly_in_bounded_memory() {
         cluster.request(0, "trader", "/v1/records/invoice?limit=1", &[]).0 == 200
     });
 
-    let (mut client, mut random) = (Client::new(&cluster, 0, "trader").patient(), Random::seeded());
+    let mut client = Client::new(&cluster, 0, "trader").patient();
+    let mut random = Random::seeded();
     // Returns the 95th percentile. Each path ends with a random number, and its answer has at least
     // `least` records.
     let mut measure = |name: &str, path: &str, bound: usize, least: usize| {
@@ -121,10 +122,8 @@ fn start_with_keeper() -> Cluster {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let fields =
         ["number", "seller", "buyer", "amount"].map(|field| (field, json!({"type": "string"})));
-    let (schema, private) = (
-        json!({"properties": Value::from_iter(fields)}),
-        json!({"holders": ["/seller", "/buyer", "Org04"]}),
-    );
+    let schema = json!({"properties": Value::from_iter(fields)});
+    let private = json!({"holders": ["/seller", "/buyer", "Org04"]});
     let of = |moves: Value| {
         json!({
             "schema": schema,
@@ -214,7 +213,9 @@ fn decision_arrives_within_three_latencies_of_a_private_record() {
         };
         let rows = author.compare(of, &Vec::from_iter((0..600).map(content)), false).expect("rows");
         let all = Vec::from_iter(rows.chunks(1).map(|row| author.sign(of, row, []).1));
-        let (began, all, cluster) = (Instant::now() + Duration::from_millis(200), &all, &cluster);
+        let began = Instant::now() + Duration::from_millis(200);
+        let all = &all;
+        let cluster = &cluster;
         let send = move |first: usize| {
             let mut client = Client::new(cluster, 0, "trader").patient();
             let latency = |at: usize| {

@@ -34,7 +34,9 @@ fn submit(cluster: &Cluster, transactions: usize, random: &mut Random) {
     let file = cluster.directory.path().join("trades.csv");
     let mut text = String::from("ISIN,price,volume,seller,buyer\n");
     for number in 0..transactions {
-        let (isin, seller, buyer) = (random.below(ISINS), random.below(40), random.below(40));
+        let isin = random.below(ISINS);
+        let seller = random.below(40);
+        let buyer = random.below(40);
         writeln!(text, "XX{isin:010},{}.5,{number},Seller {seller},Buyer {buyer}", number % 500)
             .expect("in memory");
     }

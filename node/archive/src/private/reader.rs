@@ -147,7 +147,8 @@ impl<'a> PrivateReader<'a> {
 
     pub(super) fn records(&self, path: &Path) -> Result<Contents, ArchiveError> {
         let plain = self.plain(path)?;
-        let (rest, mut contents) = (&mut plain.as_slice(), Vec::new());
+        let rest = &mut plain.as_slice();
+        let mut contents = Vec::new();
         match item(path, rest)? {
             VERSION => {}
             version => return Err(ArchiveError::Version { path: path.into(), version }),
@@ -177,7 +178,8 @@ impl<'a> PrivateReader<'a> {
         attachment: &Attachment,
         mut take: impl FnMut(&[u8]) -> Result<(), E>,
     ) -> Result<bool, E> {
-        let (path, mut hasher) = (self.folder.attachment(record, index), Sha256::new());
+        let path = self.folder.attachment(record, index);
+        let mut hasher = Sha256::new();
         if !path.exists() {
             return Ok(false);
         }

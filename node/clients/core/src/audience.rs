@@ -57,7 +57,8 @@ impl fmt::Display for Audience {
 
 impl Audiences {
     pub fn of(operation: &Operation) -> Self {
-        let (mut all, rows) = (Self::default(), operation.edits().len()..);
+        let mut all = Self::default();
+        let rows = operation.edits().len()..;
         operation
             .private_records()
             .iter()

@@ -87,8 +87,9 @@ pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
         targets.chain(change.after.iter().filter_map(|row| rows.get(row))).copied().collect()
     };
     let named: Vec<Vec<usize>> = changes.iter().map(named).collect();
-    let (mut batches, mut batch_of, mut latest) =
-        (Vec::new(), vec![0; changes.len()], BTreeMap::new());
+    let mut batches = Vec::new();
+    let mut batch_of = vec![0; changes.len()];
+    let mut latest = BTreeMap::new();
     for group in groups(&named) {
         let signers: BTreeSet<_> = group
             .iter()
@@ -119,14 +120,18 @@ pub fn cut(batches: &[Vec<Change>], most: usize) -> Vec<&[Change]> {
     let mut parts = Vec::new();
     for batch in batches.iter().filter(|batch| !batch.is_empty()) {
         let most = if batch[0].is_private() && !batch[0].is_batched { 1 } else { most };
-        let (mut start, mut end, mut filled) = (0, 0, 0);
+        let mut start = 0;
+        let mut end = 0;
+        let mut filled = 0;
         for group in batch.split_inclusive(|change| !change.is_tied) {
             let size: usize = group.iter().map(size).sum();
             if start < end && (end - start + group.len() > most || filled + size > CONTENT_BYTES) {
                 parts.push(&batch[start..end]);
-                (start, filled) = (end, 0);
+                start = end;
+                filled = 0;
             }
-            (end, filled) = (end + group.len(), filled + size);
+            end = end + group.len();
+            filled = filled + size;
         }
         parts.push(&batch[start..]);
     }
@@ -151,7 +156,8 @@ pub(crate) async fn send_all<T, E>(
     report: impl Fn(&[Change], Result<T, E>),
 ) {
     let send_part = async |part: &[Change]| {
-        let (mut open, mut refusals) = (vec![part], 0);
+        let mut open = vec![part];
+        let mut refusals = 0;
         while let Some(part) = open.pop().filter(|_| continues()) {
             let outcome = send(part).await;
             let is_refused = outcome.as_ref().is_err_and(|error| error.is(REFUSED_BY_KEEPER));

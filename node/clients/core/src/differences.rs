@@ -43,10 +43,11 @@ impl Differences {
     pub fn of(before: &Draft, after: &Draft, keys: &KeyFields) -> Self {
         let by_row =
             [before, after].iter().any(|draft| matches!(draft.body.operation, Operation::Batch(_)));
-        let ((old, old_files, old_rest), (new, files, rest)) =
-            (parts(before, by_row), parts(after, by_row));
+        let (old, old_files, old_rest) = parts(before, by_row);
+        let (new, files, rest) = parts(after, by_row);
         let record = |(from, to): (Option<usize>, Option<usize>)| {
-            let (before, after) = (from.map(|at| old[at].clone()), to.map(|at| new[at].clone()));
+            let before = from.map(|at| old[at].clone());
+            let after = to.map(|at| new[at].clone());
             let [mut one, mut other] =
                 [&before, &after].map(|edit| edit.clone().unwrap_or_else(|| json!({})));
             let [was, is] = [&mut one, &mut other].map(|edit| match remove(edit, "content") {
@@ -55,7 +56,8 @@ impl Differences {
                 }
                 content => content.unwrap_or_default(),
             });
-            let (fields, terms) = (changes(&was, &is), nested_changes("", &one, &other));
+            let fields = changes(&was, &is);
+            let terms = nested_changes("", &one, &other);
             RecordDifference { row: to.or(from).unwrap_or(0), before, after, fields, terms }
         };
         let records = pairs(&old, &new, keys).into_iter().map(record).collect();
@@ -162,11 +164,12 @@ fn pairs(old: &[Value], new: &[Value], keys: &KeyFields) -> Vec<(Option<usize>, 
             fields.map(|field| &edit.get("before").unwrap_or(&edit["content"])[field]).collect();
         fingerprint(&json!([edit["type"], edit["owner"], edit.get("content").is_some(), key]))
     };
-    let (mut candidates, mut ranked) = (BTreeMap::<_, Vec<usize>>::new(), BTreeSet::new());
+    let mut candidates = BTreeMap::<_, Vec<usize>>::new();
+    let mut ranked = BTreeSet::new();
     removed.iter().for_each(|at| candidates.entry(identity(&old[*at])).or_default().push(*at));
     for &to in &added {
-        let (alike, most) =
-            (candidates.entry(identity(&new[to])).or_default(), COMPARED_PAIRS / added.len());
+        let alike = candidates.entry(identity(&new[to])).or_default();
+        let most = COMPARED_PAIRS / added.len();
         let nearby = alike
             .iter()
             .skip(alike.partition_point(|from| *from < to).saturating_sub(most / 2))

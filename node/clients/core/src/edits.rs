@@ -81,11 +81,13 @@ impl HeldEdit {
         accept_keys: bool,
         all: &[Self],
     ) -> Result<Change, H::Error> {
-        let (Self { edit, holders }, private) = (self.clone(), self.has_private_type(types));
+        let Self { edit, holders } = self.clone();
+        let private = self.has_private_type(types);
         let content =
             content_of(&edit).ok_or_else(|| Error::refused("bad-request", "it has no content"))?;
         let rows = vec![SheetRow { content, revision: edit.replaces, owner: edit.owner.clone() }];
-        let (insist, cancel) = (accept_keys || edit.replaces.is_some(), edit.content.is_none());
+        let insist = accept_keys || edit.replaces.is_some();
+        let cancel = edit.content.is_none();
         let asked =
             Rows { rows, insist, cancel, holders: holders.clone(), private, ..Rows::default() };
         // An edit repeats the fields that its author has not touched.

@@ -64,14 +64,15 @@ impl Impact {
         if before.keyed.is_none() || (terms[0] == terms[1] && !is_new_version) {
             return Ok(None);
         }
-        let ((old, known), (new, skipped)) = (without_context(before)?, without_context(after)?);
+        let (old, known) = without_context(before)?;
+        let (new, skipped) = without_context(after)?;
         let added =
             skipped.into_iter().filter(|(_, rule)| known.iter().all(|(_, other)| other != rule));
         let notes = added.map(|(name, _)| {
             format!("check {name} was not run: it depends on more than the record")
         });
-        let (report, deadline) =
-            (Report { notes: notes.collect(), ..Report::default() }, now.plus_millis(MAX_MILLIS));
+        let report = Report { notes: notes.collect(), ..Report::default() };
+        let deadline = now.plus_millis(MAX_MILLIS);
         Ok(Some(Self {
             types: [old, new],
             deadline,
@@ -106,7 +107,8 @@ impl Impact {
     }
 
     pub fn report(&self) -> Report {
-        let (mut report, already) = (self.report.clone(), self.already_unfit);
+        let mut report = self.report.clone();
+        let already = self.already_unfit;
         let records = if report.open == 1 { "record" } else { "records" };
         report.summary = format!(
             "{} of {} open {records} that you can see would no longer fit",
@@ -129,8 +131,8 @@ impl Impact {
     }
 
     fn examine(&mut self, record: &Record) {
-        let (content, [before, after]) =
-            (record.content.to_json().unwrap_or_default(), &self.types);
+        let content = record.content.to_json().unwrap_or_default();
+        let [before, after] = &self.types;
         let [was, is] = [before, after].map(|of| dead_end(of.states()?, &content));
         let is_closed = match before.states() {
             Some(_) => matches!(was, Some((true, _))) && (is.is_some() || after.states().is_none()),
@@ -176,7 +178,8 @@ fn dead_end<'a>(
 /// The type with only the checks that a content alone decides, and the name and rule of each other
 /// check.
 fn without_context(of: &RecordType) -> Result<(RecordType, Vec<(String, String)>), String> {
-    let (mut checks, mut skipped) = (of.checks.clone(), Vec::new());
+    let mut checks = of.checks.clone();
+    let mut skipped = Vec::new();
     for (at, one) in of.compiled_checks().map_err(|error| error.to_string())?.iter().enumerate() {
         let uses = one.rule.uses();
         if uses.old || uses.now || !uses.refs.is_empty() || at >= checks.len() {
@@ -265,8 +268,8 @@ mod tests {
 
     #[test]
     fn impact_is_bounded_and_says_so() {
-        let (before, after) =
-            (definition(&[], &[], &["issued"]), definition(&["due"], &[], &["issued"]));
+        let before = definition(&[], &[], &["issued"]);
+        let after = definition(&["due"], &[], &["issued"]);
         let mut impact = Impact::new(&before, &after, START).unwrap().unwrap();
         let page = vec![record(json!({"id": "1", "status": "issued"})); 4];
         assert!(impact.add(&page, true, Some(1), START));

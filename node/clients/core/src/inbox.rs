@@ -277,7 +277,8 @@ fn forms(
     edits: &[Option<Edit>],
     known @ Definitions { types, .. }: &Definitions<'_>,
 ) -> Vec<Forms> {
-    let (operation, author) = (&draft.body.operation, &draft.body.author.organisation);
+    let operation = &draft.body.operation;
+    let author = &draft.body.author.organisation;
     let of_match = |edit: &Edit, kept: (Option<&PrivateRecord>, &[Attachment])| {
         let as_row = |rules: &KeyRules, steps| {
             matching_row(rules, Some(&json!(edit.before)), json!(edit.content), steps)
@@ -433,8 +434,8 @@ pub async fn breaks<H: Host>(
             let rules = types.of_edit(edit)?;
             matching_of(rules, edit)
                 .filter(|kind| *kind == Matching::Break && edit.record_type == *of)?;
-            let (name, before) =
-                (edit.id(rules, &body.author.organisation).ok()?.name(), json!(edit.before));
+            let name = edit.id(rules, &body.author.organisation).ok()?.name();
+            let before = json!(edit.before);
             let changes =
                 changes(&before, &matching_row(rules, Some(&before), json!(edit.content), false));
             Some(Break { proposal, name, author: body.author.clone(), asks_you, changes })

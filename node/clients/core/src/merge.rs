@@ -104,7 +104,8 @@ fn fill_lines(lines: &mut [Value], old: &[Value], columns: &[&Column], depth: us
             .unwrap_or(&Value::Null)
     }
     let paths = Vec::from_iter(columns.iter().map(|column| &column.path[depth..]));
-    let (mut unused, mut changed) = (Vec::from_iter(old), Vec::new());
+    let mut unused = Vec::from_iter(old);
+    let mut changed = Vec::new();
     for line in lines.iter_mut().filter(|line| line.is_object()) {
         match unused
             .iter()

@@ -4,7 +4,9 @@
 /// group; any other row is alone. `named` has the rows that each row names. This is Gabow's
 /// algorithm for strongly connected components.
 pub fn groups(named: &[Vec<usize>]) -> Vec<Vec<usize>> {
-    let (mut groups, mut path, mut starts) = (Vec::new(), Vec::new(), Vec::new());
+    let mut groups = Vec::new();
+    let mut path = Vec::new();
+    let mut starts = Vec::new();
     let mut places = vec![None; named.len()];
     let mut work: Vec<(usize, bool)> = (0..named.len()).rev().map(|row| (row, false)).collect();
     while let Some((row, is_leaving)) = work.pop() {

@@ -100,7 +100,8 @@ pub(crate) fn check_holders<E>(changes: &[Change]) -> Result<(), E> {
         changes.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
     let Some(first) = all.next() else { return Ok(()) };
     let Some(other) = all.find(|other| *other != first) else { return Ok(()) };
-    let (first, other) = (listed(first), listed(other));
+    let first = listed(first);
+    let other = listed(other);
     let detail = format!(
         "records for {first} and for {other} cannot share a transaction; send them separately"
     );
@@ -115,7 +116,8 @@ pub fn build<E>(
     seed: &Hash,
 ) -> Result<(Operation, Vec<PrivateContent>), E> {
     check_holders::<E>(changes)?;
-    let (mut records, mut contents) = (Vec::new(), Vec::new());
+    let mut records = Vec::new();
+    let mut contents = Vec::new();
     for (change, at) in changes.iter().filter(|change| change.is_private()).zip(0..) {
         let Change { edit, private, seed: chosen, label, .. } = change;
         let record = record_of(edit, private).ok_or(Error::Node("another revision"))?;
@@ -143,7 +145,8 @@ pub async fn edits_of<'a, H: Host>(
     contents: impl IntoIterator<Item = &'a PrivateContent>,
 ) -> Result<Vec<Option<Edit>>, H::Error> {
     let records = operation.private_records();
-    let (mut edits, mut groups) = (vec![None; records.len()], BTreeMap::<_, Vec<_>>::new());
+    let mut edits = vec![None; records.len()];
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
     let contents = Vec::from_iter(contents);
     for (at, (private, content)) in records.iter().zip(&contents).enumerate() {
         edits[at] = creation(private, content);
@@ -177,7 +180,8 @@ pub async fn edits_of<'a, H: Host>(
     for ((version, name, holders, cancel, private), mut tried) in groups {
         tried.retain(|(at, _)| edits[*at].is_none());
         let rows = Vec::from_iter(tried.iter().map(|(_, row)| row.clone()));
-        let (skip_references, attach) = (private, private && !cancel);
+        let skip_references = private;
+        let attach = private && !cancel;
         let asked = Rows {
             rows,
             insist: true,

@@ -71,7 +71,8 @@ pub async fn skip_proposed<H: Host>(
         own.splice(..0, ended.await?);
     }
     let held = stream::iter(&own).map(|listed| held_by(host, listed, &reveal)).buffered(UNDER_WAY);
-    let (mut proposed, mut found) = (BTreeMap::<_, Vec<usize>>::new(), vec![Vec::new(); own.len()]);
+    let mut proposed = BTreeMap::<_, Vec<usize>>::new();
+    let mut found = vec![Vec::new(); own.len()];
     for (at, rows) in held.try_collect::<Vec<_>>().await?.into_iter().enumerate() {
         rows.into_iter().for_each(|row| proposed.entry(row).or_default().push(at));
     }

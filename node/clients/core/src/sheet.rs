@@ -531,7 +531,8 @@ pub(crate) fn pages<E>(
         while (is_tied || (page.len() < most.min(COMPARED_ROWS) && bytes < PAGE_BYTES))
             && let Some(row) = rows.next().transpose()?
         {
-            (bytes, is_tied) = (bytes + row.bytes(), row.is_tied);
+            bytes = bytes + row.bytes();
+            is_tied = row.is_tied;
             page.push(row);
         }
         Ok((!page.is_empty()).then_some(page))

@@ -64,10 +64,12 @@ fn run(
     rows: &Value,
     mut answer: impl FnMut(&Value) -> Result<Value, &'static str>,
 ) -> Value {
-    (sheet["type"], sheet["author"]) = ("lot".into(), author());
+    sheet["type"] = "lot".into();
+    sheet["author"] = author();
     let start = json!({"sheet": sheet, "task": task, "rows": rows, "seed": Hash::ZERO, "now": 0});
     let mut machine = read::<Start>(&start).machine();
-    let (mut step, mut open) = (machine.step(), Vec::new());
+    let mut step = machine.step();
+    let mut open = Vec::new();
     while step["done"].is_null() && step["failed"].is_null() {
         open.extend(read::<Vec<Value>>(&step["requests"]));
         // The latest first: replies may come in any order.
@@ -241,8 +243,9 @@ fn keys(ids: &Value) -> Value {
 fn loads_are_those_of_the_vectors() {
     let mut node = Node::default();
     for case in vectors("loads") {
-        let (mut rows, options, name) =
-            (read::<Vec<Value>>(&case["rows"]), &case["options"], &case["name"]);
+        let mut rows = read::<Vec<Value>>(&case["rows"]);
+        let options = &case["options"];
+        let name = &case["name"];
         rows.splice(
             1..1,
             (0..case["padding"].as_u64().unwrap_or(0)).map(|at| json!({"id": format!("pad-{at}")})),
@@ -353,7 +356,8 @@ fn declined_row_is_repeated_on_request() {
 
 #[test]
 fn declined_row_is_proposed_again_only_by_force_or_with_other_files_or_endorsers() {
-    let (mut node, rows) = (Node::default(), json!([{"id": "a", "to": "Org02", "kg": 5}]));
+    let mut node = Node::default();
+    let rows = json!([{"id": "a", "to": "Org02", "kg": 5}]);
     node.load(json!({}), &json!([{"id": "a", "to": "Org02", "kg": 5.0}]));
     node.proposals[0]["ended"] = json!({"outcome": "declined"});
     assert_eq!(node.load(json!({}), &rows)["done"]["declined"], 1);
@@ -368,8 +372,8 @@ fn declined_row_is_proposed_again_only_by_force_or_with_other_files_or_endorsers
 
 #[test]
 fn table_changes_only_what_its_cells_say() {
-    let (mut node, mut record) =
-        (Node::default(), json!({"id": "a", "at": {"city": "Ulm", "zip": "1"}, "note": ""}));
+    let mut node = Node::default();
+    let mut record = json!({"id": "a", "at": {"city": "Ulm", "zip": "1"}, "note": ""});
     node.load(json!({}), &json!([record]));
     let columns = ["id", "at.city", "note", "more"]
         .map(|name| json!({"path": Vec::from_iter(name.split('.')), "hasEmptyNulls": true}));
@@ -389,7 +393,8 @@ fn table_changes_only_what_its_cells_say() {
 
 #[test]
 fn private_records_follow_the_secret_and_have_seeds_of_their_own() {
-    let (mut node, sheet) = (Node::default(), json!({"holders": ["Org02"]}));
+    let mut node = Node::default();
+    let sheet = json!({"holders": ["Org02"]});
     assert_eq!(node.load(sheet.clone(), &json!([{"id": "a"}, {"id": "b"}]))["done"]["new"], 2);
     let [secret, one, other] = &node.private[..] else { panic!("{:?}", node.private) };
     assert_eq!(
@@ -465,7 +470,8 @@ fn proposed_batch_is_recognised() {
 
 #[test]
 fn sheet_that_matches_private_records_publishes_nothing() {
-    let (mut node, mut rows) = (Node::default(), sales(1));
+    let mut node = Node::default();
+    let mut rows = sales(1);
     node.load(json!({"holders": ["Org02"]}), &rows);
     assert_eq!(node.load(json!({}), &rows)["done"]["unchanged"], 1);
     assert_eq!(node.load(json!({}), &sales(2))["failed"]["rows"][0]["kind"], "held-privately");

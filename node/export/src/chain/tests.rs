@@ -132,7 +132,8 @@ fn private_records_that_a_stranger_shows_are_not_exported() {
                 export.write(&mut part, &export.table(None).unwrap(), &page, blocks).unwrap();
                 part.finish(&[]).unwrap()
             });
-            let (text, is_own) = (std::fs::read_to_string(&out).unwrap(), page.stranger.is_none());
+            let text = std::fs::read_to_string(&out).unwrap();
+            let is_own = page.stranger.is_none();
             assert_eq!(
                 (text.contains("made"), state.private),
                 (is_own, is_own.into()),
@@ -153,7 +154,9 @@ fn export_from_a_lagging_node_keeps_what_it_has() {
     // This export began at a node with 9 blocks. It continues at a node that has only 5, as while
     // it recovers, and then at one with 12.
     let begun = Part::open(&out, |_| {
-        let (what, format, fields) = (What::Blocks, Format::Jsonl, vec![]);
+        let what = What::Blocks;
+        let format = Format::Jsonl;
+        let fields = vec![];
         Ok(Selection {
             network: Hash::ZERO,
             lines: None,

@@ -183,8 +183,8 @@ fn exported_lines_load_as_the_same_json() {
     ]);
     // Two revisions, or two owners, have the same key.
     let invoice = json!({"no": "A", "currency": "EUR", "lines": lines});
-    let (records, directory) =
-        ([invoice.clone(), invoice, json!({"no": "B"})], tempfile::tempdir().unwrap());
+    let records = [invoice.clone(), invoice, json!({"no": "B"})];
+    let directory = tempfile::tempdir().unwrap();
     for format in [Format::Csv, Format::Spreadsheet, Format::Xlsx] {
         let out = directory.path().join(format!("found-{format:?}"));
         let mut file = SearchExport::begin(&out, format, Vec::new(), Some(&fields)).unwrap();
@@ -200,8 +200,8 @@ fn exported_lines_load_as_the_same_json() {
         assert_eq!(file.finish().unwrap(), 15);
         assert_eq!(loaded(&out, format, fields.clone()), json!(records).to_string(), "{format:?}");
 
-        let (out, mut rows) =
-            (directory.path().join(format!("listed-{format:?}")), records.clone());
+        let out = directory.path().join(format!("listed-{format:?}"));
+        let mut rows = records.clone();
         let columns = [fields.names(), vec![OWNER.into()]].concat();
         let mut file = TableFile::begin(&out, format, fields.clone(), columns).unwrap();
         for (row, owner) in rows.iter_mut().zip(["Org01", "Org02", "Org01"]) {

@@ -156,7 +156,8 @@ mod tests {
 
     #[test]
     fn assigned_value_has_the_type_of_its_field() {
-        let (text, number) = (json!({"type": "string"}), json!({"type": "number"}));
+        let text = json!({"type": "string"});
+        let number = json!({"type": "number"});
         let fields = Fields::of(&json!({"properties": {
             "code": text, "kg": number, "note": text, "lots": {"type": "array", "items": text},
             "place": {"properties": {"zip": text}}, "day": {"type": "string", "format": "date"},

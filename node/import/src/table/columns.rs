@@ -252,7 +252,8 @@ impl Evidence {
 
     /// Whether all its values look like numbers, and those with one meaning have this decimal sign.
     pub fn is_of(&self, decimal: Decimal) -> bool {
-        let (with, without) = (self.reading(decimal), self.reading(decimal.other()));
+        let with = self.reading(decimal);
+        let without = self.reading(decimal.other());
         self.seeming == self.filled && with.sign.is_some() && without.sign.is_none()
     }
 

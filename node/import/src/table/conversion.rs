@@ -109,7 +109,8 @@ impl Column {
 
     /// Converts a cell. `None` if the record lacks the field.
     pub fn value(&self, cell: &Cell) -> Result<Option<Value>, String> {
-        let (field, text) = (self.target.field.as_ref(), cell.text());
+        let field = self.target.field.as_ref();
+        let text = cell.text();
         let is_text =
             self.kind == Kind::Text && field.is_none_or(|field| field.shape.moment.is_none());
         if text.is_empty() || (cell.is_blank() && !is_text) {
@@ -242,7 +243,8 @@ impl Column {
     }
 
     fn list(&self, cell: &Cell, item: &Shape) -> Result<Value, String> {
-        let (text, kind) = (cell.text(), Kind::of(item, false).unwrap_or(Kind::Json));
+        let text = cell.text();
+        let kind = Kind::of(item, false).unwrap_or(Kind::Json);
         let text = text.trim();
         if text.starts_with('[') {
             return exact::parse(text.as_bytes())
@@ -330,8 +332,10 @@ impl CellWriter {
         let has_decimals = field.shape.is_decimal || field.item.is_decimal;
         let path = list.map(String::from).into_iter().chain([field.name.clone()]).collect();
         let target = Target { path, field: Some(field.clone()), is_line: list.is_some() };
-        let (heading, kind) = (target.name(), Kind::of(&field.shape, true).unwrap_or(Kind::Json));
-        let (calendar, decimal) = (Calendar::default(), None);
+        let heading = target.name();
+        let kind = Kind::of(&field.shape, true).unwrap_or(Kind::Json);
+        let calendar = Calendar::default();
+        let decimal = None;
         let column = Column {
             heading,
             target,
@@ -360,7 +364,8 @@ impl CellWriter {
     /// The fewest decimals of its number in this item of a record. `None` if the field is not an
     /// amount.
     pub fn places(&self, item: &Value, record: &Value) -> Option<usize> {
-        let (unit, places) = (self.column.unit(), self.field.shape.places);
+        let unit = self.column.unit();
+        let places = self.field.shape.places;
         let of_currency = || {
             unit.and_then(|unit| currency::unit_in(unit, item, record)).map_or(0, currency::places)
         };
@@ -370,7 +375,8 @@ impl CellWriter {
 
     /// That number with all its digits, and at least those decimals.
     pub(super) fn padded(&self, item: &Value, record: &Value) -> Option<String> {
-        let (places, number) = (self.places(item, record)?, item[&self.field.name].as_number()?);
+        let places = self.places(item, record)?;
+        let number = item[&self.field.name].as_number()?;
         // With decimals, a long integer would be read back as a float.
         if number.as_f64()?.abs() >= FIRST_ROUNDED {
             return Some(number.to_string());

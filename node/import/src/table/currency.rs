@@ -61,7 +61,8 @@ fn codes(text: &str) -> impl Iterator<Item = &str> {
 /// A currency that a cell shows and its unit does not confirm. The unit may be one such as
 /// `EUR/kg`.
 pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<String> {
-    let (text, unit) = (row.cells[at].text(), unit.unwrap_or_default().to_uppercase());
+    let text = row.cells[at].text();
+    let unit = unit.unwrap_or_default().to_uppercase();
     let fits = |shown: &str| match SYMBOLS.into_iter().find(|(symbol, _)| shown.contains(*symbol)) {
         Some((symbol, codes)) => {
             unit.contains(&symbol.to_uppercase()) || codes.split(' ').any(|one| unit.contains(one))

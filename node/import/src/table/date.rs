@@ -57,7 +57,8 @@ impl FromStr for Offset {
             let rest = text.strip_prefix(['+', '-'])?;
             let compact = || rest.split_at_checked(2).filter(|_| rest.len() == 4);
             let (hours, minutes) = rest.split_once(':').or_else(compact).unwrap_or((rest, "00"));
-            let (hours, minutes) = (number(hours, 1, 2)?, number(minutes, 2, 2)?);
+            let hours = number(hours, 1, 2)?;
+            let minutes = number(minutes, 2, 2)?;
             (hours < 24 && minutes < 60).then(|| format!("{}{hours:02}:{minutes:02}", &text[..1]))
         };
         let is_utc = ["Z", "UTC", "GMT"].iter().any(|name| text.eq_ignore_ascii_case(name));
@@ -164,7 +165,8 @@ impl<'a> Written<'a> {
                 number(day, 1, 2)?,
             )
         };
-        let (dmy, mdy) = (day(third, second, first), day(third, first, second));
+        let dmy = day(third, second, first);
+        let mdy = day(third, first, second);
         match order {
             _ if number(first, 4, 4).is_some() => day(first, second, third),
             Some(DateOrder::Ymd) if self.has_short_year() => day(first, second, third),
@@ -197,7 +199,8 @@ fn clock(text: &str) -> Option<(String, Option<Offset>)> {
     let end = text
         .find(|sign: char| !sign.is_ascii_digit() && sign != ':' && sign != '.')
         .unwrap_or(text.len());
-    let (digits, rest) = (&text[..end], text[end..].trim().to_ascii_uppercase());
+    let digits = &text[..end];
+    let rest = text[end..].trim().to_ascii_uppercase();
     let (hours, digits) = digits.split_once(':')?;
     let (minutes, seconds) = digits.split_once(':').unwrap_or((digits, "00"));
     let (whole, fraction) = seconds.split_once('.').unwrap_or((seconds, "0"));

@@ -56,7 +56,8 @@ pub fn check_first_record(
         cell.text().trim().eq_ignore_ascii_case(name)
             || (!is_value(cell) && column.has_one_stranger())
     });
-    let (line, next) = (first.line, first.line + 1);
+    let line = first.line;
+    let next = first.line + 1;
     match name {
         Some(((cell, _), _)) => Err(format!(
             "{:?} looks like the name of a column; specify where the records begin: --rows {next}- \
@@ -78,7 +79,8 @@ pub fn is_second_heading(first: &TableRow, evidence: &[Evidence]) -> bool {
 
 /// The flag that gives each column with values a name of its own.
 pub fn proposed_names(names: &[String], evidence: &[Evidence]) -> String {
-    let (given, mut taken): (BTreeSet<&String>, _) = (names.iter().collect(), BTreeSet::new());
+    let given: BTreeSet<&String> = names.iter().collect();
+    let mut taken = BTreeSet::new();
     let propose = |(number, (name, column)): (usize, (&String, &Evidence))| {
         if if name.is_empty() { column.filled == 0 } else { taken.insert(name.clone()) } {
             return name.clone();

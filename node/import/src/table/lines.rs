@@ -62,8 +62,9 @@ impl RowIndex {
         selected: &Range<u64>,
         file: &str,
     ) -> Result<Self, RecordError> {
-        let (mut index, mut records, mut skipped) =
-            (Self::default(), HashMap::new(), HashMap::new());
+        let mut index = Self::default();
+        let mut records = HashMap::new();
+        let mut skipped = HashMap::new();
         let mut above: Option<(Vec<Option<String>>, usize)> = None;
         let mut sums = LineSums::default();
         let first_of_item =
@@ -180,7 +181,8 @@ impl PendingRows {
         let record = index.entries[index.position(row.line).ok_or(CHANGED)?].record;
         self.bytes += bytes(&row);
         if self.bytes > MAX_PENDING_BYTES {
-            let (line, limit) = (row.line, MAX_PENDING_BYTES >> 20);
+            let line = row.line;
+            let limit = MAX_PENDING_BYTES >> 20;
             return Err(format!(
                 "at line {line}, incomplete records take more than {limit} MiB; sort the rows by \
                  key"

@@ -6,8 +6,8 @@ use super::tests::read_with_notes;
 use crate::{Fields, Format, Layout, Options, Place, RowWriter};
 
 fn schema() -> Value {
-    let (text, amount) =
-        (json!({"type": "string"}), json!({"type": "number", "x-unit": "/currency"}));
+    let text = json!({"type": "string"});
+    let amount = json!({"type": "number", "x-unit": "/currency"});
     let line = json!({
         "item": text,
         "price": amount,

@@ -242,7 +242,9 @@ fn grouping(
     let scope = if has_place(headings) { vec![0, 1, 2] } else { Vec::from_iter(column(OWNER)) };
     let mut candidates = Vec::new();
     for (list, items) in fields.lists().filter(|(list, _)| column(&list.name).is_none()) {
-        let (members, mut found, mut is_named) = (items.within(&[]), Vec::new(), false);
+        let members = items.within(&[]);
+        let mut found = Vec::new();
+        let mut is_named = false;
         for at in (0..targets.len()).filter(|at| targets[*at].field.is_none() && !key.contains(at))
         {
             let name = targets[at].name();

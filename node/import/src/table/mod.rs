@@ -263,8 +263,9 @@ impl Plan {
         mut rows: impl Iterator<Item = RowResult> + Send + 'static,
         file: &str,
     ) -> SiftedRecords {
-        let (layout, file, mut pending) =
-            (self.layout.clone(), file.to_owned(), Some(PendingRows::default()));
+        let layout = self.layout.clone();
+        let file = file.to_owned();
+        let mut pending = Some(PendingRows::default());
         Box::new(iter::from_fn(move || {
             let next = layout.next_record(&mut rows, pending.as_mut()?, &file);
             // An error about the whole file ends it.

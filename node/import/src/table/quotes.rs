@@ -158,7 +158,8 @@ impl<R: Read> Quotes<R> {
             self.text.extend_from_slice(b"\"\"");
         }
         self.line += 1;
-        (self.state, self.length) = (State::Row, 0);
+        self.state = State::Row;
+        self.length = 0;
     }
 }
 

@@ -9,7 +9,9 @@ use crate::{Field, PartialRecord, Place, Record, RefusedCell, names::typed};
 
 /// There is at least one row, and each has all its cells. `list` is the field for their lines.
 pub fn record(columns: &[Column], list: Option<&Field>, rows: &[TableRow]) -> PartialRecord {
-    let (mut refused, mut items, mut item_lines) = (Vec::new(), Vec::new(), Vec::new());
+    let mut refused = Vec::new();
+    let mut items = Vec::new();
+    let mut item_lines = Vec::new();
     let mut value = object(columns, rows, None, &mut refused);
     for row in rows.iter().filter(|row| list.is_some() && has_item(columns, row)) {
         items.push(object(
@@ -44,17 +46,22 @@ fn object(
     let mut refuse = |at: usize, row: &TableRow, is_conflict: bool, reason: String| {
         let mut path = columns[at].target.path.clone();
         path.splice(1..1, item.map(|(position, _)| position.to_string()));
-        let (column, text) = (path.join("."), row.cells[at].text());
+        let column = path.join(".");
+        let text = row.cells[at].text();
         refused.push(RefusedCell { column, text, line: row.line, is_conflict, reason });
     };
-    let (mut members, mut nulls, mut amounts) = (Value::Object(Map::new()), Vec::new(), Vec::new());
+    let mut members = Value::Object(Map::new());
+    let mut nulls = Vec::new();
+    let mut amounts = Vec::new();
     for (at, column) in own {
         let mut filled = rows.iter().filter(|row| row.cell(at).is_some());
-        let (first, path) = (filled.next().unwrap_or(&rows[0]), column.target.own_path());
+        let first = filled.next().unwrap_or(&rows[0]);
+        let path = column.target.own_path();
         if let Some(other) = filled.find(|other| !agree(column, &first.cells[at], &other.cells[at]))
         {
-            let (text, known, heading) =
-                (other.cells[at].text(), first.cells[at].text(), &column.heading);
+            let text = other.cells[at].text();
+            let known = first.cells[at].text();
+            let heading = &column.heading;
             let reason = format!(
                 "{text:?} in column {heading:?} differs from {known:?} in line {}, which has the \
                  same key; correct one, or skip the column with --map {}",

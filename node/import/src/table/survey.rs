@@ -61,8 +61,8 @@ pub fn survey(
     let end = survey.take_rows(first.into_iter().map(Ok).chain(rows))?;
     survey.check_rows(&top, below, &end)?;
     let columns = survey.decide()?;
-    let (lines, grouping) =
-        (top.line + u64::from(has_heading)..end.line + 1, survey.matching.grouping);
+    let lines = top.line + u64::from(has_heading)..end.line + 1;
+    let grouping = survey.matching.grouping;
     Ok((Layout { lines, columns, grouping, ..Layout::default() }, survey.notes))
 }
 
@@ -192,7 +192,8 @@ impl<'a> Survey<'a> {
         rows: impl Iterator<Item = Result<TableRow, RecordError>>,
     ) -> Result<End, RecordError> {
         let last_line = self.options.rows.and_then(|(_, last)| last).unwrap_or(u64::MAX);
-        let (mut end, mut faults) = (End::default(), Faults::default());
+        let mut end = End::default();
+        let mut faults = Faults::default();
         for row in rows {
             let row = self.without_units(row?);
             if row.line > last_line {
@@ -275,7 +276,8 @@ impl<'a> Survey<'a> {
         }
         let is_at_end =
             |row: &TableRow| end.last.as_ref().is_some_and(|last| row.line >= last.line);
-        let (mut footing, mut doubtful) = (footing.cloned(), likely.cloned());
+        let mut footing = footing.cloned();
+        let mut doubtful = likely.cloned();
         match self.labelled.take() {
             Some((row, true)) if is_at_end(&row) => footing = Some(row),
             Some((row, _)) if is_at_end(&row) || row.cells.iter().any(Cell::is_blank) => {
@@ -295,7 +297,8 @@ impl<'a> Survey<'a> {
     }
 
     fn check_width(&self, row: &TableRow) -> Result<(), String> {
-        let (has, columns) = (row.cells.len(), self.names.len());
+        let has = row.cells.len();
+        let columns = self.names.len();
         let too_many = row.cells.iter().skip(columns).any(|cell| !cell.is_blank());
         let too_few = self.names.iter().skip(has).any(|name| !name.is_empty());
         let names = if self.options.names.is_empty() { "the heading" } else { "--names" };
@@ -435,8 +438,10 @@ impl<'a> Survey<'a> {
     }
 
     fn column(&mut self, at: usize, decimal: Option<Decimal>) -> Result<Column, RecordError> {
-        let (heading, mut target) = (self.names[at].clone(), self.matching.targets[at].clone());
-        let (said, is_exported) = (self.kind(at), self.matching.mark.is_some());
+        let heading = self.names[at].clone();
+        let mut target = self.matching.targets[at].clone();
+        let said = self.kind(at);
+        let is_exported = self.matching.mark.is_some();
         let (found, note) = self.evidence[at].decide(&heading, decimal);
         self.notes.extend(note.filter(|_| said.is_none()));
         if is_exported {
@@ -446,7 +451,8 @@ impl<'a> Survey<'a> {
         let calendar = calendar.map_err(|(line, cell, what)| {
             self.at_line(line, format!("{cell:?} in column {heading:?} {what}"))
         })?;
-        let (kind, is_said) = (said.unwrap_or(found), said.is_some());
+        let kind = said.unwrap_or(found);
+        let is_said = said.is_some();
         let has_decimals = self.has_decimals(at);
         let column =
             Column { heading, target, kind, is_said, is_exported, has_decimals, decimal, calendar };
@@ -493,7 +499,8 @@ impl<'a> Survey<'a> {
     /// The type that the user or the schema gives to a column. One that is left out has no say
     /// about others.
     fn kind(&self, at: usize) -> Option<Kind> {
-        let (target, is_exported) = (&self.matching.targets[at], self.matching.mark.is_some());
+        let target = &self.matching.targets[at];
+        let is_exported = self.matching.mark.is_some();
         match (self.said(at), &target.field) {
             _ if target.path.is_empty() => Some(Kind::Text),
             (Some(said), _) => Some(*said),
@@ -510,8 +517,8 @@ impl<'a> Survey<'a> {
             return Ok(self.options.decimal);
         }
         let clearest = |decimal| self.fractions(decimal).max_by_key(|fraction| fraction.is_clear);
-        let (point, comma) =
-            (clearest(Decimal::Point), clearest(Decimal::Comma).filter(|_| !comma_separates));
+        let point = clearest(Decimal::Point);
+        let comma = clearest(Decimal::Comma).filter(|_| !comma_separates);
         let decimal = match (point, comma) {
             (
                 Some(Fraction { is_clear: true, .. }),

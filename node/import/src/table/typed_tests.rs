@@ -276,10 +276,8 @@ fn amounts_in_several_currencies_need_a_column_for_these() {
 
 #[test]
 fn empty_cell_is_null_where_a_field_is_required_and_nullable() {
-    let (number, text) = (
-        json!({"type": ["number", "null"]}),
-        json!({"anyOf": [{"type": "string"}, {"type": "null"}]}),
-    );
+    let number = json!({"type": ["number", "null"]});
+    let text = json!({"anyOf": [{"type": "string"}, {"type": "null"}]});
     let to = json!({"properties": {"floor": number, "zip": number}, "required": ["floor"]});
     let properties = json!({"kg": number, "note": text, "optional": number, "to": to});
     let fields = Fields::of(&json!({"properties": properties, "required": ["kg", "note", "any"]}));

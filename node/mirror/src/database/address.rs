@@ -231,8 +231,8 @@ fn parameters(url: &str) -> Option<Parameters> {
         None => split(server, ':'),
     });
     let (hosts, ports): (Vec<&str>, Vec<&str>) = servers.unzip();
-    let (hosts, ports) =
-        (hosts.join(","), if ports.concat().is_empty() { String::new() } else { ports.join(",") });
+    let hosts = hosts.join(",");
+    let ports = if ports.concat().is_empty() { String::new() } else { ports.join(",") };
     let named = query.split('&').filter(|pair| !pair.is_empty()).map(|pair| pair.split_once('='));
     let named: Vec<(&str, &str)> = named.collect::<Option<_>>()?;
     let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
@@ -262,7 +262,9 @@ fn password(file: &Path, wanted: [&str; 4]) -> Result<Option<String>, String> {
         ));
     }
     let fields = |line: &str| {
-        let (mut fields, mut field, mut letters) = (Vec::new(), String::new(), line.chars());
+        let mut fields = Vec::new();
+        let mut field = String::new();
+        let mut letters = line.chars();
         while let Some(letter) = letters.next() {
             match letter {
                 ':' => fields.push(std::mem::take(&mut field)),
@@ -283,11 +285,9 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
     let mut file = |key: &str, name: &str| {
         all.remove(key).map(PathBuf::from).or(Some(usual.join(name)).filter(|file| file.exists()))
     };
-    let (roots, certificate, key) = (
-        file("sslrootcert", "root.crt"),
-        file("sslcert", "postgresql.crt"),
-        file("sslkey", "postgresql.key"),
-    );
+    let roots = file("sslrootcert", "root.crt");
+    let certificate = file("sslcert", "postgresql.crt");
+    let key = file("sslkey", "postgresql.key");
     let of_system = roots.as_deref() == Some(Path::new("system"));
     let mode = all
         .remove("sslmode")
@@ -378,10 +378,8 @@ mod tests {
         assert_eq!(parse("[::1]:1,db", &variables).unwrap().name, "database bi at ::1:1,db:5432");
 
         let home = tempfile::tempdir().unwrap();
-        let (file, variables) = (
-            home.path().join(".pgpass"),
-            [("HOME", home.path().to_str().unwrap()), ("USER", "bi")],
-        );
+        let file = home.path().join(".pgpass");
+        let variables = [("HOME", home.path().to_str().unwrap()), ("USER", "bi")];
         fs::write(&file, "db:*:other:bi:wrong\nlocalhost:5432:*:bi:a\\:b\n").unwrap();
         fs::set_permissions(&file, fs::Permissions::from_mode(0o644)).unwrap();
         assert!(parse("/books", &variables).is_err_and(|said| said.contains("chmod 600")));

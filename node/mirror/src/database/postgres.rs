@@ -168,8 +168,8 @@ impl Postgres {
 
     pub async fn insert(&self, table: Table, rows: &[SqlRow]) -> Result<(), Fault> {
         let copy = format!("copy {} ({}) from stdin", table.name, table.columns);
-        let (mut sink, mut text) =
-            (pin!(self.connection.client.copy_in::<_, Bytes>(&copy).await?), Vec::new());
+        let mut sink = pin!(self.connection.client.copy_in::<_, Bytes>(&copy).await?);
+        let mut text = Vec::new();
         for row in rows {
             put_line(&mut text, row);
             if text.len() >= PIECE_BYTES {

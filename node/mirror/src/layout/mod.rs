@@ -126,7 +126,8 @@ pub const CHAIN: [Table; 13] = [
 
 /// Makes the tables, or brings them to layout 2: wholly, or not at all.
 pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
-    let (found, is_sqlite) = (version(database).await?, database.dialect() == Dialect::Sqlite);
+    let found = version(database).await?;
+    let is_sqlite = database.dialect() == Dialect::Sqlite;
     if found >= STEPS.len() {
         return Ok(());
     }
@@ -182,7 +183,8 @@ pub async fn position(database: &Database) -> Result<Option<Position>, MirrorErr
         .query("select network, height, hash from ledger_blocks order by height desc limit 1")
         .await?;
     let read = |row| {
-        let (network, hash) = (database.cell(row, 0)?, database.cell(row, 2)?);
+        let network = database.cell(row, 0)?;
+        let hash = database.cell(row, 2)?;
         Ok(Position { network, height: Height::new(database.cell(row, 1)?), hash })
     };
     last.first().map(read).transpose()

@@ -100,8 +100,8 @@ mod tests {
 
     #[test]
     fn decimal_arithmetic_is_exact_or_fails() {
-        let (connection, has_text) =
-            (Connection::open_in_memory().unwrap(), Arc::new(AtomicBool::new(false)));
+        let connection = Connection::open_in_memory().unwrap();
+        let has_text = Arc::new(AtomicBool::new(false));
         add_to(&connection, &has_text).unwrap();
         let of = |select: &str| {
             connection.query_row(&format!("select {select}"), [], |row| row.get::<_, Value>(0))

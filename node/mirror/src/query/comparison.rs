@@ -76,7 +76,8 @@ pub fn add_to(connection: &Connection, query: &str) -> Result<bool, Error> {
     for (name, sql) in
         pairs(connection, SOURCES, [])?.iter().filter(|(name, _)| words.contains(name.as_str()))
     {
-        let (view, columns) = (identifier(name), pairs(connection, COLUMNS, [name])?);
+        let view = identifier(name);
+        let columns = pairs(connection, COLUMNS, [name])?;
         let long = long_decimals(connection, name, |column| selects_all || words.contains(column))?;
         let wrap = |column: &(String, Option<String>)| {
             long.get(&column.0).cloned().or_else(|| wrap(column))
@@ -116,7 +117,9 @@ fn long_decimals(
     };
     let mut long = BTreeMap::new();
     for (name, path) in decimals.into_iter().filter(|(name, _)| is_read(name)) {
-        let (view, column, path) = (identifier(view), identifier(&name), path.unwrap_or_default());
+        let view = identifier(view);
+        let column = identifier(&name);
+        let path = path.unwrap_or_default();
         let is_long = is_long_text(&format!("_content ->> {path}"));
         if finds(&format!("{view} where {is_long} and typeof({column}) = 'real'"))? {
             let digits =

@@ -62,13 +62,15 @@ impl LocalCopy {
     /// Begins one query, on a thread of its own. That ends with the next row after the answer is
     /// dropped.
     pub async fn query(self, select: String) -> Result<Answer, MirrorError> {
-        let ((to_begin, begun), (to_reader, rows)) =
-            (oneshot::channel(), mpsc::channel(WAITING_ROWS));
+        let (to_begin, begun) = oneshot::channel();
+        let (to_reader, rows) = mpsc::channel(WAITING_ROWS);
         let [is_rounded, has_text]: [Arc<AtomicBool>; 2] = Default::default();
         let private_view = Arc::new(OnceLock::new());
-        let (flags, found) = ([is_rounded.clone(), has_text.clone()], private_view.clone());
+        let flags = [is_rounded.clone(), has_text.clone()];
+        let found = private_view.clone();
         thread::spawn(move || {
-            let (Self(mut connection), mut to_begin) = (self, Some(to_begin));
+            let Self(mut connection) = self;
+            let mut to_begin = Some(to_begin);
             let mut begin = |columns, omissions| {
                 drop(to_begin.take().map(|sender| sender.send((columns, omissions))))
             };

@@ -90,8 +90,8 @@ mod tests {
 
     #[test]
     fn sums_of_decimals_are_exact_or_say_that_they_are_not() {
-        let (connection, is_rounded) =
-            (Connection::open_in_memory().unwrap(), Arc::new(AtomicBool::new(false)));
+        let connection = Connection::open_in_memory().unwrap();
+        let is_rounded = Arc::new(AtomicBool::new(false));
         add_to(&connection, is_rounded.clone()).unwrap();
         let of = |select: &str, list: &str| {
             connection.query_row(&format!("select {select} from json_each('{list}')"), [], |row| {

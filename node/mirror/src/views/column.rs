@@ -82,7 +82,8 @@ impl Column {
     }
 
     fn in_postgres(&self) -> String {
-        let (field, of_type) = (literal(&self.field), self.json_type(Dialect::Postgres));
+        let field = literal(&self.field);
+        let of_type = self.json_type(Dialect::Postgres);
         let text = format!("(r.content ->> {field})");
         let fits = match self.kind {
             Kind::Json => return format!("nullif(r.content -> {field}, 'null')"),
@@ -146,7 +147,8 @@ impl Column {
 
     /// Whether it lacks the field's value, or some of its digits.
     fn is_flawed(&self, dialect: Dialect) -> String {
-        let (value, is_long) = (self.value(dialect), is_long_text(&self.extracted()));
+        let value = self.value(dialect);
+        let is_long = is_long_text(&self.extracted());
         match dialect {
             Dialect::Sqlite if self.is_decimal => {
                 format!("case typeof({value}) when 'null' then 1 when 'real' then {is_long} end")
@@ -196,8 +198,8 @@ pub fn flaws(columns: &[Column], dialect: Dialect) -> String {
                 .filter(is_twin)
                 .map(|twin| format!(" and {}", twin.is_flawed(dialect)))
                 .collect();
-            let (of_type, name) =
-                (column.json_type(dialect), literal(&format!(", {}", column.name)));
+            let of_type = column.json_type(dialect);
+            let name = literal(&format!(", {}", column.name));
             parts.push(format!("case when {of_type} <> 'null'{unshown} then {name} else '' end"));
         }
     }

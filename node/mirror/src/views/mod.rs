@@ -134,8 +134,8 @@ impl Views {
                 }
                 Err(error) => {
                     database.execute("rollback").await?;
-                    (failure, self.next_try) =
-                        (Some(MirrorError::View(name, error.into())), Instant::now() + PAUSE);
+                    failure = Some(MirrorError::View(name, error.into()));
+                    self.next_try = Instant::now() + PAUSE;
                 }
             }
         }
@@ -143,7 +143,8 @@ impl Views {
     }
 
     async fn define(&self, database: &Database, name: &Name) -> Result<Plan, MirrorError> {
-        let (mut plan, dialect) = (plan_of(database, name).await?, database.dialect());
+        let mut plan = plan_of(database, name).await?;
+        let dialect = database.dialect();
         if dialect == Dialect::Sqlite && !plan.superseded.is_empty() {
             // SQLite lets a column change its kind, so the type gets the columns of a fresh copy.
             database
@@ -177,7 +178,8 @@ impl Views {
             } else {
                 ""
             };
-            let (columns, of_type) = (plan.select(form, dialect), literal(name.as_str()));
+            let columns = plan.select(form, dialect);
+            let of_type = literal(name.as_str());
             database
                 .execute(&format!(
                     "{create} {view}{rights} as select {columns} from {} r where r.type = \
@@ -233,8 +235,12 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
         "select entry from ledger_registry where kind = 'record-type' and name = {of_type} order \
          by height, position"
     );
-    let (mut added, mut initial, mut is_keyed) = (Vec::new(), None, false);
-    let (mut seen, mut superseded, mut units) = (BTreeSet::new(), Vec::new(), BTreeMap::new());
+    let mut added = Vec::new();
+    let mut initial = None;
+    let mut is_keyed = false;
+    let mut seen = BTreeSet::new();
+    let mut superseded = Vec::new();
+    let mut units = BTreeMap::new();
     for row in &database.query(&revisions).await? {
         let entry: Value = database.cell(row, 0)?;
         let fields = Fields::of(&entry["schema"]);
@@ -268,7 +274,8 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
     database.insert(COLUMNS, &added).await?;
     let describe = |Column { field, name, is_decimal, .. }: &Column| {
         let unit = units.get(field).and_then(Option::as_deref).unwrap_or("null");
-        let (format, name) = (if *is_decimal { "'decimal'" } else { "null" }, literal(name));
+        let format = if *is_decimal { "'decimal'" } else { "null" };
+        let name = literal(name);
         format!(
             "update ledger_columns set unit = {unit}, format = {format} where type = {of_type} and \
              name = {name};"
@@ -291,7 +298,8 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
             superseded,
         });
     }
-    let ((view, note), initial) = (free_name(database, name).await?, initial.unwrap_or_default());
+    let (view, note) = free_name(database, name).await?;
+    let initial = initial.unwrap_or_default();
     database
         .insert(
             VIEWS,

@@ -80,7 +80,8 @@ mod tests {
 
     #[test]
     fn names_are_plain_short_and_distinct() {
-        let (long, mut columns) = ("ä".repeat(40), Vec::new());
+        let long = "ä".repeat(40);
+        let mut columns = Vec::new();
         for (field, expected) in [
             ("ISIN", "isin"),
             ("isin", "isin_2"),

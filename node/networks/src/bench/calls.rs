@@ -120,7 +120,8 @@ impl Contract {
             };
         if !ready {
             for call in before {
-                let (by, function) = (call.by.clone(), call.function.clone());
+                let by = call.by.clone();
+                let function = call.function.clone();
                 match commit(
                     &mut users,
                     &by,
@@ -171,7 +172,8 @@ impl Calls {
 impl Call {
     fn invoke(self, contract: &Name, fuel: u64) -> Operation {
         let arguments = Some(Content::from_json(&self.arguments));
-        let (contract, function) = (contract.clone(), self.function);
+        let contract = contract.clone();
+        let function = self.function;
         Operation::Invoke(Invoke { contract, function, arguments, fuel, needs: None }.into())
     }
 

@@ -56,13 +56,15 @@ pub async fn succeed(
 /// after a long load one may be minutes behind.
 pub async fn all_reach(nodes: &[NodeClient], height: Height) {
     for node in nodes {
-        let (mut reached, mut since) = (Height::GENESIS, Instant::now());
+        let mut reached = Height::GENESIS;
+        let mut since = Instant::now();
         while let Ok(status) = node.status().await
             && status.height < height
             && since.elapsed() < BEHIND
         {
             if status.height > reached {
-                (reached, since) = (status.height, Instant::now());
+                reached = status.height;
+                since = Instant::now();
             }
             sleep(PAUSE).await;
         }

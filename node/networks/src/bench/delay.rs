@@ -51,11 +51,13 @@ mod tests {
     #[test]
     fn bytes_come_whole_and_late_in_both_directions() {
         let [front, node] = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-        let (address, one_way) = (front.local_addr().unwrap(), Duration::from_millis(40));
+        let address = front.local_addr().unwrap();
+        let one_way = Duration::from_millis(40);
         relay(front, node.local_addr().unwrap(), one_way);
         let sent: Vec<u8> = (0..1_000_000_u32).map(|at| (at % 251) as u8).collect();
-        let (mut peer, began, mut came) =
-            (TcpStream::connect(address).unwrap(), Instant::now(), vec![0; sent.len()]);
+        let mut peer = TcpStream::connect(address).unwrap();
+        let began = Instant::now();
+        let mut came = vec![0; sent.len()];
         peer.write_all(&sent).unwrap();
         let (mut accepted, _) = node.accept().unwrap();
         accepted.read_exact(&mut came).unwrap();

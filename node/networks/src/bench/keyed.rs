@@ -147,8 +147,8 @@ impl Series {
         };
         let check = |rule: &str| Check { rule: rule.into(), message: None, field: None };
         let checks = if self.keyed.checks { CHECKS.map(check).to_vec() } else { vec![] };
-        let (mut trades, mut all) =
-            (KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() }, Vec::new());
+        let mut trades = KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() };
+        let mut all = Vec::new();
         let baskets = KeyRules {
             references: [(BASKET_FIELD.into(), self.record_type.clone())].into(),
             ..trades.clone()
@@ -258,10 +258,13 @@ impl Series {
         let mut commits = pin!(
             stream::iter((0..total).step_by(FILL_RECORDS)).map(&send).buffered(FILL_UNDER_WAY)
         );
-        let (began, mut told, mut done, mut head) =
-            (Instant::now(), Instant::now(), 0, Height::GENESIS);
+        let began = Instant::now();
+        let mut told = Instant::now();
+        let mut done = 0;
+        let mut head = Height::GENESIS;
         while let Some((count, height)) = commits.next().await.transpose()? {
-            (done, head) = (done + count, head.max(height));
+            done = done + count;
+            head = head.max(height);
             if told.elapsed() >= PROGRESS_EVERY || done == total {
                 let per_s = done as f64 / began.elapsed().as_secs_f64();
                 notices.note(format_args!(
@@ -315,7 +318,8 @@ impl Series {
         let numbers: Vec<usize> = numbers.filter(is_committed).collect();
         let mut by_key = Vec::new();
         for (&number, node) in numbers.iter().zip(nodes.iter().cycle()) {
-            let (key, began) = (self.key(number), Instant::now());
+            let key = self.key(number);
+            let began = Instant::now();
             let found = self.find(node, &key).await?;
             by_key.push(began.elapsed());
             if found.is_none_or(|found| found.content != Content::from_json(&self.content(number)))
@@ -351,8 +355,8 @@ impl Series {
             .map(|basket| Edit::create(self.basket_type.clone(), content(basket)))
             .collect();
         commit(users, &[TRADER.into()], Operation::Revise(edits), "making baskets").await?;
-        let (step, basket_type) =
-            (LinksQuery { depth: Some(1), ..LinksQuery::default() }, &self.basket_type);
+        let step = LinksQuery { depth: Some(1), ..LinksQuery::default() };
+        let basket_type = &self.basket_type;
         // The first answer of a node waits until its index has the baskets.
         for node in nodes {
             node.record_links(basket_type, &baskets[0].0, &step).await?;

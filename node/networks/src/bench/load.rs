@@ -233,7 +233,8 @@ async fn send_all(shared: &Rc<LoadState>, nodes: &[NodeClient], pace: Pace) {
         shared.measured.borrow_mut().sent.extend(sent);
         shared.tracker.submitted(due);
         *shared.under_way.borrow_mut() += due;
-        let (shared, node) = (shared.clone(), node.clone());
+        let shared = shared.clone();
+        let node = node.clone();
         actix_rt::spawn(async move {
             shared.send(&node, next..next + due).await;
             drop(permit);
@@ -326,7 +327,8 @@ async fn watch(shared: Rc<LoadState>, mut events: Events) -> Result<(), ClientEr
 /// Samples what all processes have used, at the start of the measured time, halfway, and at its
 /// end.
 async fn sample(shared: Rc<LoadState>, processes: Vec<Process>) {
-    let (from, to) = (shared.measured.borrow().from, shared.measured.borrow().to);
+    let from = shared.measured.borrow().from;
+    let to = shared.measured.borrow().to;
     let all = || {
         processes
             .iter()
@@ -335,7 +337,8 @@ async fn sample(shared: Rc<LoadState>, processes: Vec<Process>) {
             .collect::<Vec<_>>()
     };
     let ports: Vec<u16> = processes.iter().map(|process| process.health_port).collect();
-    let (mut samples, mut counted) = (Vec::new(), Vec::new());
+    let mut samples = Vec::new();
+    let mut counted = Vec::new();
     for at in [from, (from + to) / 2, to] {
         sleep_until((shared.began + at).into()).await;
         samples.push(all());

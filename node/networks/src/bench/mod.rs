@@ -210,7 +210,8 @@ async fn measure(
         OptionFuture::from(probe.map(|(node, load)| load::run(vec![node], status.height, load)));
     let (measured, probed) =
         join(load::run(session.nodes.clone(), status.height, load), probing).await;
-    let (mut measured, probed) = (measured?, probed.transpose()?);
+    let mut measured = measured?;
+    let probed = probed.transpose()?;
     measured.probes = probed.as_ref().map(load::Measurement::latencies);
     if let Some(probed) = probed
         && let lost @ 1.. =
@@ -265,8 +266,8 @@ async fn probe(
     notices: &Notices,
 ) -> Result<(NodeClient, load::Load), BenchError> {
     let count = (PROBES_PER_S * (WARM_UP + plan.duration).as_secs_f64()).ceil() as usize;
-    let (presigned, pace) =
-        (Workload::sign(users, count, Work::Probe, 1).await?, Pace::Open { per_s: PROBES_PER_S });
+    let presigned = Workload::sign(users, count, Work::Probe, 1).await?;
+    let pace = Pace::Open { per_s: PROBES_PER_S };
     let (node, _) =
         Session::open(&users.join(PROBER), None, &[], notices.clone())?.first_alive().await?;
     Ok((

@@ -204,8 +204,8 @@ mod tests {
     fn run_without_commits_names_its_cause() {
         let at = Duration::from_secs;
         let why = |outcome, complaint: Option<&str>| {
-            let (sent, complaint) =
-                (vec![Sample { from: at(0), outcome }], complaint.map(Into::into));
+            let sent = vec![Sample { from: at(0), outcome }];
+            let complaint = complaint.map(Into::into);
             Measurement { from: at(2), to: at(4), sent, complaint, ..Measurement::default() }
                 .why_idle()
         };

@@ -126,7 +126,8 @@ impl Workload {
         threads: usize,
     ) -> Result<Self, BenchError> {
         let unwanted = CancelOnDrop::default();
-        let (users, stop) = (users.to_owned(), unwanted.0.clone());
+        let users = users.to_owned();
+        let stop = unwanted.0.clone();
         let signing = spawn_blocking(move || Self::sign_all(&users, count, &work, threads, &stop));
         signing.await.expect("signing does not panic")
     }
@@ -163,7 +164,8 @@ impl Workload {
         (records, series): (usize, &Series),
         node: &NodeClient,
     ) -> Result<Self, BenchError> {
-        let (mut all, at_once) = (Self::default(), (COMPARED_ROWS / records).max(1));
+        let mut all = Self::default();
+        let at_once = (COMPARED_ROWS / records).max(1);
         for first in (0..count).step_by(at_once) {
             if all.transactions.first().is_some_and(|one| first * one.as_slice().len() > MAX_BYTES)
             {
@@ -191,7 +193,8 @@ fn sign_range(
     work: &Work,
     stop: &AtomicBool,
 ) -> Result<Batch, BenchError> {
-    let (mut users, now) = (Users::of(users.to_owned(), Notices::default()), time::now());
+    let mut users = Users::of(users.to_owned(), Notices::default());
+    let now = time::now();
     range
         .take_while(|_| !stop.load(Ordering::Relaxed))
         .map(|number| work.sign(&mut users, number, now))

@@ -108,8 +108,8 @@ fn unite(network: &Network, founders: &[Founder]) -> Result<Genesis, LayoutError
     let users = network.users.iter();
     let users =
         users.map(|user| key(&founder(&user.organisation)?.users, &user.name, &user.organisation));
-    let (nodes, users) =
-        (nodes.collect::<Result<Vec<_>, _>>()?, users.collect::<Result<Vec<_>, _>>()?);
+    let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
+    let users = users.collect::<Result<Vec<_>, _>>()?;
     let created = founders.iter().map(|founder| founder.created).max().unwrap_or_else(now);
     let genesis = assemble(network, organisations, &nodes, &users, created)?;
     minidlt_protocol::genesis::check(&genesis)?;

@@ -50,10 +50,11 @@ pub fn lay_out_applicant(
     dir: &Path,
     stop: &Stop,
 ) -> Result<JoinRequest, LayoutError> {
-    let (Applicant { network, seat, votes, recovery_key: old_key }, staging) =
-        (applicant, StagingDirectory::new(dir, stop.clone())?);
-    let (node, organisation, admin) =
-        (&network.nodes[0], network.organisations[0].clone(), network.users[0].name.clone());
+    let Applicant { network, seat, votes, recovery_key: old_key } = applicant;
+    let staging = StagingDirectory::new(dir, stop.clone())?;
+    let node = &network.nodes[0];
+    let organisation = network.organisations[0].clone();
+    let admin = network.users[0].name.clone();
     let at = format!("users/{admin}");
     let new_key = |path: &str| {
         let key = generate_key_of(network.keys)?;
@@ -64,7 +65,9 @@ pub fn lay_out_applicant(
             let (own, keys) = write_members(&network, &network.organisations, true, &staging)?;
             staging.public(CA_FILE, &[bundle(&genesis.organisations), bundle(&own)].concat())?;
             let address = if has_address { node.at(node.peers_port()) } else { String::new() };
-            let (name, public_key, ca) = (node.name.clone(), keys.nodes[0], own[0].ca.clone());
+            let name = node.name.clone();
+            let public_key = keys.nodes[0];
+            let ca = own[0].ca.clone();
             (None, Some(FirstNode { name, public_key, ca, address, validator }))
         }
         Seat::Host { organisation: host, urls } => {
@@ -83,8 +86,10 @@ pub fn lay_out_applicant(
     let recovery_key =
         old_key.as_ref().map(SecretKey::public_key).or_else(|| next_recovery_key.take());
     let key = read_key(&staging.at().join(at).join("user.key"))?;
-    let (network, created, admin_key, moves) =
-        (genesis.id(), now(), key.public_key(), old_key.is_some());
+    let network = genesis.id();
+    let created = now();
+    let admin_key = key.public_key();
+    let moves = old_key.is_some();
     let request = JoinRequest {
         network,
         created,

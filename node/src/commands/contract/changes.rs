@@ -112,8 +112,8 @@ impl Update {
     pub fn run(self) -> Result<(), Failure> {
         let Self { author, name, version, migrate, .. } = self;
         let module = self.module.as_deref().map(read_module).transpose()?;
-        let (policy, invokers) =
-            (parsed(self.policy.as_deref())?, parsed(self.invokers.as_deref())?);
+        let policy = parsed(self.policy.as_deref())?;
+        let invokers = parsed(self.invokers.as_deref())?;
         let in_force = author.asks_others();
         author.change(EntryKey::Contract(name.clone()), |revision| {
             let update = contract::Update {

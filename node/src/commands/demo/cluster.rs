@@ -60,13 +60,15 @@ impl Cluster {
 
     /// Waits until all nodes are ready. On a terminal, shows how many are not.
     pub async fn ready(&mut self) -> Result<(), DemoError> {
-        let (all, bar) = (self.nodes.len(), ProgressBar::new_spinner());
+        let all = self.nodes.len();
+        let bar = ProgressBar::new_spinner();
         let waiting = |count: usize| bar.set_message(format!("waiting for {count} of {all} nodes"));
         let ready = nodes::ready(&mut self.nodes, waiting).await;
         bar.finish_and_clear();
         let unready = ready.map_err(|unready| match unready {
             Unready::Ended(at, _) => {
-                let (node, log) = (self.nodes[at].name(), self.nodes[at].log());
+                let node = self.nodes[at].name();
+                let log = self.nodes[at].log();
                 DemoError::Ended { node, last_words: last_words(&log), log }
             }
             Unready::Late(late) => {

@@ -109,7 +109,8 @@ impl Folder {
         let users = site.directory.join("users");
         let files = self.unpack(&site.directory)?;
         let commands = Commands::read(&files)?;
-        let (mut reached, mut first_height) = (Height::GENESIS, None);
+        let mut reached = Height::GENESIS;
+        let mut first_height = None;
         for [user, label, arguments] in commands.run {
             let session = Session::open(&users.join(&user), None, &[], say::notices())?;
             let is_repeated = *first_height.get_or_insert(catch_up(site, &session, reached).await?)
@@ -175,7 +176,8 @@ async fn execute(
     user: &Path,
     directory: &Path,
 ) -> io::Result<(Option<i32>, String)> {
-    let ((reader, writer), mut command) = (io::pipe()?, Command::new(env::current_exe()?));
+    let (reader, writer) = io::pipe()?;
+    let mut command = Command::new(env::current_exe()?);
     command
         .args(arguments.split(' '))
         .arg("--as")

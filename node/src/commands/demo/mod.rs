@@ -309,13 +309,16 @@ impl Demo {
 
     /// Prints where each node is, and how to ask one.
     fn print_places(&self, cluster: &Cluster, users: &Users) -> io::Result<()> {
-        let (site, mut out) = (&cluster.site, say::out());
+        let site = &cluster.site;
+        let mut out = say::out();
         for place in &cluster.places {
-            let (name, log) = (name_of(&place.directory), log_of(&place.directory));
+            let name = name_of(&place.directory);
+            let log = log_of(&place.directory);
             writeln!(out, "{name}  {}  log {}", place.url(), log.display())?;
         }
         let Some(first) = cluster.places.first() else { return Ok(()) };
-        let (admin, submitter) = (users.admin.as_ref(), users.submitter.as_ref());
+        let admin = users.admin.as_ref();
+        let submitter = users.submitter.as_ref();
         if let Some(user) = admin.or(submitter) {
             let ca = typed(&site.directory.join("ca.crt"));
             let [certificate, key] = ["tls.crt", "tls.key"].map(|name| typed(&user.join(name)));
@@ -399,7 +402,8 @@ async fn commit(
         file,
     };
     let options = Options { wait: true, blocks: true, keep_ids: IDS_KEPT, attachments: &[] };
-    let (nodes, mut progress) = (session.nodes, Meter::new("records"));
+    let nodes = session.nodes;
+    let mut progress = Meter::new("records");
     let outcome =
         submit_all(nodes, status.height, source.start(), options, interrupts.next(), &mut progress)
             .await;

@@ -98,8 +98,9 @@ impl Users {
 impl Place {
     fn read(directory: PathBuf) -> Result<Self, DemoError> {
         let settings = minidlt_config::load(&directory, Flags::default())?;
-        let (api, peers, health) =
-            (settings.api_listen, settings.peers_listen, settings.health_listen);
+        let api = settings.api_listen;
+        let peers = settings.peers_listen;
+        let health = settings.health_listen;
         Ok(Self {
             directory,
             api,

@@ -157,7 +157,8 @@ impl Sign {
 }
 
 async fn sign_one(id: &Hash, session: &Session, node: &NodeClient) -> Result<(), Failure> {
-    let (review, user) = (Review::fetch(node, id, &session.user.network).await?, &*session.user);
+    let review = Review::fetch(node, id, &session.user.network).await?;
+    let user = &*session.user;
     present(&review, session, node).await?.map_err(unseen)?;
     check_asked(&review.proposal, &user.identity)?;
     warn_if_cut_off(&review.draft.body.operation, node).await;
@@ -167,8 +168,9 @@ async fn sign_one(id: &Hash, session: &Session, node: &NodeClient) -> Result<(),
 }
 
 async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> Result<(), Failure> {
-    let (user, keys, complete) =
-        (&*session.user, Keys::of_node(node).await, RefCell::new(Vec::new()));
+    let user = &*session.user;
+    let keys = Keys::of_node(node).await;
+    let complete = RefCell::new(Vec::new());
     let key = signing_key(user)?;
     let authorities = AuthorityNotices::default();
     let sign = async |choice: &Choice| -> Result<Option<String>, Failure> {
@@ -193,7 +195,8 @@ async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> R
             unread.unwrap_or_default()
         )))
     };
-    let (signed, complete) = (each(choices, "signed", sign).await?, complete.take());
+    let signed = each(choices, "signed", sign).await?;
+    let complete = complete.take();
     if complete.is_empty() {
         return signed.conclude();
     }
@@ -216,8 +219,10 @@ async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> R
 impl Decline {
     pub async fn run(self) -> Result<(), Failure> {
         let session = self.several.connect.session()?;
-        let ((node, _), user) = (session.first_to_sign_for().await?, &*session.user);
-        let (key, keys) = (signing_key(user)?, Keys::of_node(&node).await);
+        let (node, _) = session.first_to_sign_for().await?;
+        let user = &*session.user;
+        let key = signing_key(user)?;
+        let keys = Keys::of_node(&node).await;
         let decline = async |choice: &Choice| -> Result<String, Failure> {
             let review = choice.fetch(&node, &user.network).await?;
             let mut notes = review.proposal.notes.iter().map(|signed| &signed.note);
@@ -251,7 +256,8 @@ impl Remark {
             )),
             error => error,
         })?;
-        let ((node, _), user) = (session.first_to_sign_for().await?, &*session.user);
+        let (node, _) = session.first_to_sign_for().await?;
+        let user = &*session.user;
         let id = find(&self.id, &node).await?;
         add_note(&node, (user, &signing_key(user)?), &id, (NoteKind::Remark, &self.text, None))
             .await?;
@@ -262,7 +268,8 @@ impl Remark {
 impl Withdraw {
     pub async fn run(self) -> Result<(), Failure> {
         let session = self.several.connect.session()?;
-        let ((node, _), user) = (session.first_alive().await?, &*session.user);
+        let (node, _) = session.first_alive().await?;
+        let user = &*session.user;
         let draft = match (&self.file, &self.out, &self.several.ids[..]) {
             (None, None, _) => return self.each(&session, &node).await,
             (Some(file), ..) => read_draft(file, &user.network)?,
@@ -281,10 +288,8 @@ impl Withdraw {
     }
 
     async fn each(&self, session: &Session, node: &NodeClient) -> Result<(), Failure> {
-        let (keys, binds) = (
-            Keys::of_node(node).await,
-            session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE,
-        );
+        let keys = Keys::of_node(node).await;
+        let binds = session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE;
         if !binds {
             say::warn(NOT_BINDING);
         }

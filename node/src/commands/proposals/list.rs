@@ -86,7 +86,9 @@ impl List {
         let node = session.clone().into_node().await?;
         let folder =
             if self.ended { Some(Folder::Ended) } else { self.mine.then_some(Folder::AsksYou) };
-        let (mut known, mut before, mut private) = (None, BTreeMap::new(), BTreeMap::new());
+        let mut known = None;
+        let mut before = BTreeMap::new();
+        let mut private = BTreeMap::new();
         let mut reported = None;
         loop {
             let found = tokio::select! {
@@ -114,7 +116,8 @@ impl List {
                 return write_review(&proposals, path, (&node, &session), &keys).await;
             }
             let names = node.display_names().await?;
-            let (mut out, mut now) = (say::lines(), BTreeMap::new());
+            let mut out = say::lines();
+            let mut now = BTreeMap::new();
             for proposal in &proposals {
                 let entry = entry(proposal, private_of(proposal), &keys, &names);
                 if before.remove(&proposal.id).as_ref() != Some(&entry) {
@@ -141,7 +144,8 @@ impl List {
                 }
                 return Ok(());
             }
-            (known, before) = (Some(changes), now);
+            known = Some(changes);
+            before = now;
             sleep(PAUSE).await;
         }
     }
@@ -166,7 +170,9 @@ impl List {
         {
             let Proposal { operation, content, contents, .. } =
                 node.proposal_or_ended(&large.id).await?.proposal;
-            (large.operation, large.content, large.contents) = (operation, content, contents);
+            large.operation = operation;
+            large.content = content;
+            large.contents = contents;
         }
         let Some(name) = &self.record_type else { return Ok(proposals) };
         proposals.retain(|one| match one.operation.as_ref().map(Operation::deserialize) {
@@ -209,8 +215,8 @@ async fn write_review(
         let choice = Choice::of(proposal.id);
         async move { choice.fetch(node, &session.user.network).await }
     };
-    let (mut reviews, mut progress) =
-        (stream::iter(proposals).map(fetch).buffered(UNDER_WAY), Meter::new("proposals"));
+    let mut reviews = stream::iter(proposals).map(fetch).buffered(UNDER_WAY);
+    let mut progress = Meter::new("proposals");
     let mut lines = Vec::new();
     let mut books = Vec::new();
     while let Some(review) = reviews.try_next().await? {
@@ -225,7 +231,8 @@ async fn write_review(
     progress.finish();
     node.note_authorities(books, &AuthorityNotices::default()).await?;
     write_private(path, lines.concat(), to_device)?;
-    let (count, path) = (counted(lines.len(), "proposal"), path.display());
+    let count = counted(lines.len(), "proposal");
+    let path = path.display();
     say::note(format_args!(
         "{count} in {path}; delete the lines of those that you leave out, and give it as --from"
     ));
@@ -345,10 +352,8 @@ mod tests {
         let types = json!({"trade": {"key": ["id"], "common": true, "states": states}});
         let keys = Keys::from(BTreeMap::deserialize(types).unwrap());
         let listed = |sum: u64| {
-            let (before, content) = (
-                json!({"id": "A", "s": "new", "sum": 700}),
-                json!({"id": "A", "s": "agreed", "sum": sum}),
-            );
+            let before = json!({"id": "A", "s": "new", "sum": 700});
+            let content = json!({"id": "A", "s": "agreed", "sum": sum});
             let edit = Edit::deserialize(
                 json!({"type": "trade", "replaces": 1, "before": before, "content": content}),
             );

@@ -42,7 +42,8 @@ pub fn changes(old: &Draft, new: &Draft, keys: &Keys) -> Vec<String> {
 
 fn name(draft: &Draft, row: usize, keys: &Keys) -> String {
     let kind = |name: &Option<Name>| name.as_ref().map_or("record".into(), Name::to_string);
-    let (operation, edits) = (&draft.body.operation, draft.body.operation.edits());
+    let operation = &draft.body.operation;
+    let edits = draft.body.operation.edits();
     match operation {
         Operation::Record { record_type, .. } => kind(record_type),
         Operation::Private(private) => kind(&private.record_type),
@@ -89,10 +90,8 @@ mod tests {
                     }, "created": 0, "expires": 1,
                     "nonce": 0, "operation": case[side],
                 });
-                let (signed, body) = (
-                    SignedTransaction::new(vec![], UNSIGNED),
-                    serde_json::from_value(body).unwrap(),
-                );
+                let signed = SignedTransaction::new(vec![], UNSIGNED);
+                let body = serde_json::from_value(body).unwrap();
                 Draft { signed, body, id: Hash::ZERO, content: None, batch: vec![] }
             });
             assert_eq!(json!(changes(&before, &after, &keys)), case["lines"], "{}", case["name"]);

@@ -151,8 +151,8 @@ pub async fn each(
     what: &'static str,
     act: impl AsyncFn(&Choice) -> Result<Option<String>, Failure>,
 ) -> Result<Tally, Failure> {
-    let (mut tally, mut progress) =
-        (Tally { what, all: choices.len(), done: 0, failed: 0 }, Meter::new("proposals"));
+    let mut tally = Tally { what, all: choices.len(), done: 0, failed: 0 };
+    let mut progress = Meter::new("proposals");
     let work = async {
         let act = &act;
         let acts =

@@ -68,7 +68,8 @@ impl Show {
             saved.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
         }
         present(&review, &session, &node).await??;
-        let (proposal, mut out) = (review.proposal, say::out());
+        let proposal = review.proposal;
+        let mut out = say::out();
         proposal.policies.iter().try_for_each(|needed| policy::show(&mut out, needed))?;
         match (&proposal.ended, &proposal.refusal) {
             // Scripts that wait for the end of a proposal go by this.
@@ -111,7 +112,8 @@ pub async fn present(
     session: &Session,
     node: &NodeClient,
 ) -> Result<io::Result<()>, ClientError> {
-    let (Review { proposal, draft, moves }, keys) = (review, Keys::of_node(node).await);
+    let Review { proposal, draft, moves } = review;
+    let keys = Keys::of_node(node).await;
     let of_file = |Attachment { name, bytes, sha256 }| {
         format!("file     {name}, {bytes} bytes, SHA-256 {sha256}")
     };

@@ -37,7 +37,8 @@ pub fn does<'a>(
     };
     let contents = Vec::from_iter(contents);
     let of_private = |(at, private): (usize, &PrivateRecord)| {
-        let (audience, what) = (Audience::from(private), Summary::from(private).what);
+        let audience = Audience::from(private);
+        let what = Summary::from(private).what;
         let until =
             private.until.map(|until| format!(" until {}", rfc3339(until))).unwrap_or_default();
         let record = contents

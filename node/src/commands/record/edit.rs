@@ -154,7 +154,8 @@ impl Set {
         self.one.revise(self.author, async |node, current| {
             let fields = fields(&type_of(node, current).await?);
             let before = current.content.to_json().unwrap_or_default();
-            let (mut content, mut request) = (before.clone(), self.one.request());
+            let mut content = before.clone();
+            let mut request = self.one.request();
             for (field, text) in &self.values {
                 fields.assign(&mut content, field, text).map_err(ClientError::Usage)?;
             }
@@ -178,7 +179,9 @@ impl Attach {
         let one = One { target, privacy, revision: None };
         one.revise(author, async |_, current| {
             let Record { record_type, owner, revision, content, .. } = current.clone();
-            let (owner, replaces, before) = (Some(owner), Some(revision), Some(content.clone()));
+            let owner = Some(owner);
+            let replaces = Some(revision);
+            let before = Some(content.clone());
             Ok(Some(Edit {
                 owner,
                 replaces,
@@ -221,10 +224,8 @@ impl Apply {
             (&Privacy::default(), &types),
             self.insist || self.accept_keys,
             async |node, _| {
-                let (all, rules) = (
-                    Request::held_edits(&requests, node, Some(!self.public_only)).await?,
-                    node.keyed_types().await?,
-                );
+                let all = Request::held_edits(&requests, node, Some(!self.public_only)).await?;
+                let rules = node.keyed_types().await?;
                 let edits = Vec::from_iter(
                     all.iter()
                         .filter(|one| !one.may_be_private(&rules))
@@ -264,7 +265,8 @@ fn revise(
     accept_keys: bool,
     make: impl AsyncFnOnce(&NodeClient, &Session) -> Result<Vec<HeldEdit>, ClientError>,
 ) -> Result<(), Failure> {
-    let (connect, how): (_, Delivery) = (author.connect, author.how);
+    let connect = author.connect;
+    let how: Delivery = author.how;
     block_on(async {
         let mut session = connect.session()?;
         let node = privacy.node(&mut session, types).await?;

@@ -143,7 +143,8 @@ impl Pages {
 
 /// Why a condition will probably not find what is meant. `known` are the fields of the schema.
 pub fn doubt(condition: &str, known: &[String]) -> Option<String> {
-    let (field, value) = (condition.split(':').next()?, condition.rsplit(':').next()?);
+    let field = condition.split(':').next()?;
+    let value = condition.rsplit(':').next()?;
     let is_known = |name: &String| {
         condition.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '.']))
     };
@@ -164,7 +165,8 @@ impl List {
         self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
         block_on(async {
             let RecordQuery { height, time } = self.view.moment();
-            let (conditions, owner) = (Some(self.conditions.clone()), self.owner.clone());
+            let conditions = Some(self.conditions.clone());
+            let owner = self.owner.clone();
             let query = RecordsQuery {
                 conditions,
                 owner,
@@ -173,7 +175,8 @@ impl List {
                 time,
                 ..Default::default()
             };
-            let (mut session, record_type) = (self.connect.session()?, self.record_type.clone());
+            let mut session = self.connect.session()?;
+            let record_type = self.record_type.clone();
             let query = RecordsQuery { holders: self.privacy.query(&session).holders, ..query };
             let node = self.privacy.node(&mut session, &[&record_type]).await?;
             let format = self.format.or_else(|| self.out.as_deref().map(export::format_of));
@@ -304,7 +307,8 @@ async fn print_lines(pages: &mut Pages, fields: &Fields) -> Result<(), Failure> 
     let columns = writer.columns.iter().map(|one| {
         (one.heading().to_owned(), one.kind() == Kind::Number || one.field.shape.is_decimal)
     });
-    let (mut records, mut rows) = (VecDeque::<Record>::new(), VecDeque::<Vec<Value>>::new());
+    let mut records = VecDeque::<Record>::new();
+    let mut rows = VecDeque::<Vec<Value>>::new();
     let next = async || -> Result<_, Failure> {
         if records.is_empty() {
             records.extend(pages.next().await?);
@@ -332,14 +336,17 @@ async fn write(
     format: Format,
     out: &Path,
 ) -> Result<u64, Failure> {
-    let (mut records, mut columns) = (pages.next().await?, fields.names());
+    let mut records = pages.next().await?;
+    let mut columns = fields.names();
     let seen = records.iter().filter_map(content).flatten().map(|(field, _)| field);
     columns.extend(seen.filter(|field| !columns.contains(field)).collect::<BTreeSet<_>>());
     columns.retain(|field| field != REVISION && field != OWNER);
     columns.extend([REVISION, OWNER].map(String::from));
     let lines = fields.lines().map(|list| (list.to_owned(), fields.items(list).names()));
     let mut file = TableFile::begin(out, format, fields, columns.clone())?;
-    let (mut progress, mut count, mut lacking) = (Meter::new("records"), 0, BTreeSet::new());
+    let mut progress = Meter::new("records");
+    let mut count = 0;
+    let mut lacking = BTreeSet::new();
     while !records.is_empty() {
         if records.iter().any(|record| !record.holders.is_empty()) {
             file.only_for_owner();
@@ -387,7 +394,8 @@ async fn write(
 
 /// Line by line, so that no character is cut in two.
 fn print_file(file: File) -> io::Result<()> {
-    let (mut file, mut line) = (BufReader::new(file), Vec::new());
+    let mut file = BufReader::new(file);
+    let mut line = Vec::new();
     while file.read_until(b'\n', &mut line)? > 0 {
         say::document(&line)?;
         line.clear();

@@ -120,7 +120,8 @@ impl Show {
         }
         let Record { record_type, name, revision, author, height, created, content, .. } = &record;
         let how = if record.cancelled { "cancelled " } else { "" };
-        let (name, time) = (one_line(name), rfc3339(*created));
+        let name = one_line(name);
+        let time = rfc3339(*created);
         let head = format!(
             "{record_type} {name}, revision {revision}, {how}by {author} in block {height} at \
              {time}"
@@ -149,8 +150,8 @@ impl History {
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
             let mut session = self.connect.session()?;
-            let (OneRecordQuery { holders, private, .. }, Target { record_type, mut key }) =
-                (self.privacy.query(&session), self.target);
+            let OneRecordQuery { holders, private, .. } = self.privacy.query(&session);
+            let Target { record_type, mut key } = self.target;
             let node = self.privacy.node(&mut session, &[&record_type]).await?;
             let mut query = RevisionsQuery { holders, private, ..RevisionsQuery::default() };
             let mut report = self.completeness.report(self.json);
@@ -228,8 +229,8 @@ impl Proof {
         let text = block_on(async {
             let mut session = self.proof.connect.session()?;
             let node = self.privacy.node(&mut session, &[record_type]).await?;
-            let (OneRecordQuery { holders, private, .. }, genesis) =
-                (self.privacy.query(&session), &session.user.genesis);
+            let OneRecordQuery { holders, private, .. } = self.privacy.query(&session);
+            let genesis = &session.user.genesis;
             let disclose = (!self.disclose.is_empty()).then(|| self.disclose.join(","));
             let query = RecordProofQuery { holders, private, disclose };
             let text = match records::fetch_with(&node, record_type, key, &query, genesis).await {

@@ -56,7 +56,8 @@ fn renewal_keeps_names_and_uses_and_changes_the_key() {
     let (_parent, dir) = network();
     for member in ["node0", "users/trader"] {
         let at = dir.join(member);
-        let (before, old) = (kept(&at, &dir), certificate(&at));
+        let before = kept(&at, &dir);
+        let old = certificate(&at);
         renew(at.clone(), dir.join("organisations/Org01"))
             .unwrap_or_else(|failure| panic!("{failure}"));
         let new = certificate(&at);
@@ -78,7 +79,8 @@ fn renewal_keeps_names_and_uses_and_changes_the_key() {
         .unwrap()
         .parse2(P12_PASSWORD)
         .unwrap();
-    let (own, key) = (bundle.cert.unwrap(), bundle.pkey.unwrap());
+    let own = bundle.cert.unwrap();
+    let key = bundle.pkey.unwrap();
     assert_eq!(own.to_der().unwrap(), certificate(&trader).to_der().unwrap());
     assert!(own.public_key().unwrap().public_eq(&key));
 }
@@ -117,10 +119,8 @@ fn failed_renewal_keeps_the_old_certificate_and_key() {
     renew(node.clone(), exposed).expect("it is warned of, and used");
     // A certificate from an unknown CA is installed with a warning, because the ledger may know
     // newer CAs.
-    let (newer, ca) = (
-        dir.join("organisations/newer"),
-        certificates::Authority::new(&"Org01".parse().unwrap()).unwrap(),
-    );
+    let newer = dir.join("organisations/newer");
+    let ca = certificates::Authority::new(&"Org01".parse().unwrap()).unwrap();
     fs::create_dir(&newer).unwrap();
     fs::write(newer.join("ca.crt"), ca.certificate_pem().unwrap()).unwrap();
     fs::write(newer.join("ca.key"), ca.key_pem().unwrap()).unwrap();
@@ -133,7 +133,8 @@ fn failed_renewal_keeps_the_old_certificate_and_key() {
 fn renewal_keeps_owner_and_group_of_a_key_of_root() {
     const GROUP: u32 = 7;
     let (_parent, dir) = network();
-    let (node, key) = (dir.join("node0"), dir.join("node0/tls.key"));
+    let node = dir.join("node0");
+    let key = dir.join("node0/tls.key");
     // Only root can give a file to another group.
     if key.metadata().unwrap().uid() == 0 {
         chown(&key, None, Some(GROUP)).unwrap();
@@ -184,7 +185,9 @@ impl Elsewhere {
 #[test]
 fn renewal_with_a_ca_elsewhere_uses_a_request() {
     let (_parent, dir) = network();
-    let (node, request, issued) = (dir.join("node0"), dir.join("node0.csr"), dir.join("node0.crt"));
+    let node = dir.join("node0");
+    let request = dir.join("node0.csr");
+    let issued = dir.join("node0.crt");
     let run = |csr: Option<&PathBuf>, issued: Option<&PathBuf>| {
         Renew {
             user: None,
@@ -202,12 +205,13 @@ fn renewal_with_a_ca_elsewhere_uses_a_request() {
     run(Some(&request), None).unwrap_or_else(|failure| panic!("{failure}"));
     run(Some(&dir.join("nowhere/node0.csr")), None)
         .expect_err("the request before it still counts");
-    let (before, old) =
-        (kept(&node, &dir), ["tls.crt", "tls.key"].map(|name| fs::read(node.join(name)).unwrap()));
+    let before = kept(&node, &dir);
+    let old = ["tls.crt", "tls.key"].map(|name| fs::read(node.join(name)).unwrap());
     let asked = X509Req::from_pem(&fs::read(&request).unwrap()).unwrap();
     assert!(asked.verify(&asked.public_key().unwrap()).unwrap());
 
-    let (own, other) = (dir.join("organisations/Org01"), dir.join("organisations/Org02"));
+    let own = dir.join("organisations/Org01");
+    let other = dir.join("organisations/Org02");
     let mut only_client = ExtendedKeyUsage::new();
     only_client.client_auth();
     let bad = [

@@ -282,8 +282,8 @@ impl Submit {
                 .rules_up_to(RulesVersion::THIRD)
                 .await
                 .is_ok_and(|rules| rules >= RulesVersion::THIRD);
-        let (user, millis) =
-            (&*session.user, lifetime_millis(self.lifetime, proposes || travels, session).await?);
+        let user = &*session.user;
+        let millis = lifetime_millis(self.lifetime, proposes || travels, session).await?;
         // A private record that is committed after its term would be of no use.
         let millis = self
             .keep_for
@@ -304,7 +304,8 @@ impl Submit {
         checkpoint: &mut Checkpoint,
         attached: &[AttachmentFile],
     ) -> Result<Source, ClientError> {
-        let (hider, holders) = (self.hider()?, self.holders(author));
+        let hider = self.hider()?;
+        let holders = self.holders(author);
         let attachments = AttachmentFile::named(attached);
         let private = Private { holders, keep_for: self.keep_for, attachments };
         Ok(Source {

@@ -59,8 +59,8 @@ fn movement_line(
         reserved,
         ..
     } = movement;
-    let (time, owner) =
-        (rfc3339(*created), owner.as_ref().map(|owner| format!("@{owner}")).unwrap_or_default());
+    let time = rfc3339(*created);
+    let owner = owner.as_ref().map(|owner| format!("@{owner}")).unwrap_or_default();
     let other = counterparty.as_ref().map(|other| format!(", with {other}")).unwrap_or_default();
     let mut change = format!("{amount:+} = {}", after.balance);
     match summary.and_then(BalanceSummary::control) {
@@ -93,7 +93,8 @@ fn lines(
             .as_ref()
             .zip(*revision)
             .map(|(name, number)| format!(" {name}, revision {number}"));
-        let (time, which) = (rfc3339(*created), which.unwrap_or_default());
+        let time = rfc3339(*created);
+        let which = which.unwrap_or_default();
         format!("{time}  {author} {action}{which}{privacy}  {}  {transaction}", json!(content))
     };
     records
@@ -112,7 +113,8 @@ pub fn seams(mut all: Vec<(PathBuf, Summary)>) -> Vec<Result<String, String>> {
     });
     let seam = |pair: &[(PathBuf, Summary)]| {
         let [(one, earlier), (other, later)] = pair else { return None };
-        let (one, other) = (one.display(), other.display());
+        let one = one.display();
+        let other = other.display();
         Some(match (later.follows(earlier)?, &earlier.subject, &later.subject) {
             (true, ..) => Ok(format!("{other} follows {one}: no record lies between them")),
             (_, Subject::Period { until, .. }, Subject::Period { since, .. }) if since < until => {

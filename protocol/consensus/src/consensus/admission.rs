@@ -77,7 +77,8 @@ impl Core {
         proposal: SignedProposal,
         signer: &mut dyn Signer,
     ) -> Result<(), Refusal> {
-        let (round, block) = (proposal.proposal.round, proposal.proposal.block);
+        let round = proposal.proposal.round;
+        let block = proposal.proposal.block;
         self.check_ahead(round)?;
         if *self.validator_set.proposer(self.effects.height, convert::round_in(round))
             != proposal.proposer

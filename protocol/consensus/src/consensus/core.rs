@@ -64,7 +64,8 @@ impl Core {
             // module `effects`.
             core.state.index_wal_entries(std::iter::empty());
         }
-        let (height, validator_set) = (Adapter(core.effects.height), core.validator_set.clone());
+        let height = Adapter(core.effects.height);
+        let validator_set = core.validator_set.clone();
         // No target time. With one, the library would read the clock.
         core.feed(
             EngineInput::StartHeight(
@@ -143,7 +144,8 @@ impl Core {
         if validators.get(&me).is_none() {
             return Err(StartError::NotAValidator(me));
         }
-        let (mode, quorum) = (validators.mode(), validators.quorum());
+        let mode = validators.mode();
+        let quorum = validators.quorum();
         let validator_set = EngineValidatorSet::new(validators)
             .ok_or_else(|| StartError::NotAValidator(me.clone()))?;
         let params = Params {

@@ -357,7 +357,8 @@ mod tests {
         for mode in [ConsensusMode::Bft, ConsensusMode::FullConsent] {
             let ThresholdParams { quorum, honest } = thresholds(mode);
             for validators in 1..=MAX_SUPPORTED_VALIDATORS {
-                let (least, total) = (mode.quorum(validators) as u64, validators as u64);
+                let least = mode.quorum(validators) as u64;
+                let total = validators as u64;
                 assert!(
                     quorum.is_met(least, total) && !quorum.is_met(least - 1, total),
                     "{mode:?}, {validators}"

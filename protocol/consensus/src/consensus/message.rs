@@ -178,7 +178,8 @@ fn verify_proposal(
     network: &Hash,
     validators: &ValidatorSet,
 ) -> Result<(), ConsensusMessageError> {
-    let (height, round) = (signed.proposal.height, signed.proposal.round);
+    let height = signed.proposal.height;
+    let round = signed.proposal.round;
     if let Some(polka_round) =
         signed.proposal.polka_round.filter(|polka_round| *polka_round >= round)
     {
@@ -276,7 +277,8 @@ fn verify_signers<'a>(
     validators: &ValidatorSet,
     least: usize,
 ) -> Result<(), ConsensusMessageError> {
-    let (count, most) = (signers.len(), validators.as_slice().len());
+    let count = signers.len();
+    let most = validators.as_slice().len();
     if count < least.max(1) || count > most {
         return Err(ConsensusMessageError::Count { count, least, most });
     }

@@ -170,7 +170,8 @@ impl Core {
 
     /// Sends the own proposal of this round again, with its polka and its body.
     fn say_proposal_again(&mut self) {
-        let (round, me) = (self.round(), &self.effects.me);
+        let round = self.round();
+        let me = &self.effects.me;
         let ours = self
             .proposals
             .get(&round)

@@ -207,7 +207,8 @@ impl Synchroniser {
             ahead.min_by_key(order).map(|(name, _)| name.clone())
         });
         let Some(peer) = responder else { return self.ask_those_far_ahead(now) };
-        let (from, bytes) = (reach.next(), self.fetching.bytes);
+        let from = reach.next();
+        let bytes = self.fetching.bytes;
         self.fetching.asked = Some(PendingRequest { from, bytes, at: now });
         self.fetching.responder = Some(peer.clone());
         self.fetching.last = Some(peer.clone());

@@ -433,7 +433,9 @@ impl Synchroniser {
     /// Asks a peer where it stands. Its answer will contain the proof.
     fn ask(&mut self, now: Duration, peer: &Identity, at: Option<Height>) {
         if let Some(known) = self.peers.get_mut(peer) {
-            (known.asked, known.answered, known.asked_at) = (Some(now), false, at.is_some());
+            known.asked = Some(now);
+            known.answered = false;
+            known.asked_at = at.is_some();
             self.outputs.push(Output::Synchronise { peer: peer.clone(), at });
         }
     }

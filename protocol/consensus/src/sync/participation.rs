@@ -61,7 +61,8 @@ impl Synchroniser {
         if !known.asked_at {
             known.has_more = !whole;
             if Some(place) > known.standing {
-                (known.standing, known.compared) = (Some(place), false);
+                known.standing = Some(place);
+                known.compared = false;
             }
         }
         self.compare(&peer, place, is_last, chain);

@@ -51,7 +51,8 @@ impl World {
         let key = |n: u8| SecretKey::from_bytes(&[n + 1; 32]).unwrap().public_key();
         let validators = (0..nodes).map(|n| Validator { identity: node(n), key: key(n) }).collect();
         let validators = ValidatorSet::new(mode, validators);
-        let (coming, recovered_at) = (validators.clone(), Height::GENESIS);
+        let coming = validators.clone();
+        let recovered_at = Height::GENESIS;
         let settings = Settings {
             me: node(0),
             coming,
@@ -580,7 +581,8 @@ fn large_network_hears_a_new_head_as_soon_and_an_old_one_less_often() {
 #[test]
 fn alive_is_sent_and_peers_are_asked_regularly() {
     let mut world = World::four(0);
-    let (mut alive, mut asked) = (0, 0);
+    let mut alive = 0;
+    let mut asked = 0;
     for tick in 0..40 {
         let mut outputs = world.after(TICK_EVERY, Input::Tick);
         // All peers answer, but node 1 only at the last tick.

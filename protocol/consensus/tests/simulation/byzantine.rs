@@ -33,7 +33,8 @@ pub fn twist(
     known: &[Hash],
     head: Hash,
 ) -> (Option<ConsensusMessage>, Option<Block>) {
-    let (key, identity) = (key(me), identity(me));
+    let key = key(me);
+    let identity = identity(me);
     match honest {
         _ if rng.chance(150) => (None, None),
         ConsensusMessage::Vote(signed) if signed.voter == identity && rng.chance(800) => {
@@ -48,7 +49,8 @@ pub fn twist(
         }
         ConsensusMessage::Proposal(signed) if signed.proposer == identity && rng.chance(500) => {
             let height = signed.proposal.height;
-            let (nonce, good) = (peer.to as u64 % 2, rng.chance(800));
+            let nonce = peer.to as u64 % 2;
+            let good = rng.chance(800);
             let body =
                 Block { height, proposer: me, previous: head, nonce, good, changes: Vec::new() };
             let polka_round =

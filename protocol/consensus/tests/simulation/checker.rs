@@ -144,7 +144,8 @@ impl Checker {
             ConsensusMessage::Proposal(signed)
                 if signed.proposer == super::world::identity(node) =>
             {
-                let (height, round) = (signed.proposal.height, signed.proposal.round);
+                let height = signed.proposal.height;
+                let round = signed.proposal.round;
                 let said = (signed.proposal.polka_round, signed.proposal.block);
                 if !self.proposals.contains_key(&(node, height, round)) {
                     self.speaks(
@@ -160,7 +161,9 @@ impl Checker {
             }
             ConsensusMessage::Vote(signed) if signed.voter == super::world::identity(node) => {
                 let vote = &signed.vote;
-                let (height, round, phase) = (vote.height, vote.round, vote.phase);
+                let height = vote.height;
+                let round = vote.round;
+                let phase = vote.phase;
                 if !self.votes.contains_key(&(node, height, round, phase)) {
                     self.speaks(node, height, &vote.statement(&self.network), &signed.signature);
                 }
@@ -213,7 +216,8 @@ impl Checker {
         certificate: &Certificate,
         by: &ValidatorSet,
     ) {
-        let (height, hash) = (certificate.height, certificate.block);
+        let height = certificate.height;
+        let hash = certificate.block;
         // Two validator sets can decide the same height only if two nodes use different ones.
         if self.validators(height) != Some(by) {
             self.violations.push(Violation::OtherVoters { height, node });

@@ -76,7 +76,8 @@ impl World {
     }
 
     pub(super) fn lie(&mut self, node: usize, honest: &ConsensusMessage) {
-        let (key, me) = (key(node), identity(node));
+        let key = key(node);
+        let me = identity(node);
         let known: Vec<_> = self.nodes[node].bodies.keys().copied().collect();
         let head = self.nodes[node].disk.head();
         for to in (0..self.plan.nodes).filter(|to| *to != node) {

@@ -87,7 +87,8 @@ impl Disk {
         if let Some(kept) = self.kept.take_if(|kept| kept.height <= coming)
             && kept.height == coming
         {
-            (self.log, self.bodies) = (kept.log, kept.bodies);
+            self.log = kept.log;
+            self.bodies = kept.bodies;
         }
     }
 

@@ -107,12 +107,14 @@ impl World {
         let Some(core) = this.core.as_ref().filter(|_| self.plan.shell == Shell::Correct) else {
             return;
         };
-        let (status, log) = (core.status(), this.whole_log());
+        let status = core.status();
+        let log = this.whole_log();
         let settings = self.settings(node);
         let mut nobody = KeyHolder { key: key(node), guard: None, refuses: true, refused: 0 };
         let (again, _) = Core::start(settings, log.clone(), &mut nobody).unwrap();
         if again.status() != status {
-            let (lived, replayed) = (Box::new(status), Box::new(again.status()));
+            let lived = Box::new(status);
+            let replayed = Box::new(again.status());
             if std::env::var("MINIDLT_SEED").is_ok() {
                 println!("log of node {node}: {log:#?}");
             }
@@ -259,7 +261,8 @@ impl World {
         }
         self.nodes[node].commit(block, certificate);
         self.timeouts.retain(|(of, _), _| *of != node);
-        let (life, wait) = (self.nodes[node].life, self.rng.between(1, 60));
+        let life = self.nodes[node].life;
+        let wait = self.rng.between(1, 60);
         self.after(wait, Event::Begin { node, life });
         self.committed(node);
         if let Some(spell) = self.plan.spell
@@ -277,7 +280,8 @@ impl World {
 
     pub(super) fn on_message(&mut self, from: usize, to: usize, message: VerifiedMessage) {
         let this = &mut self.nodes[to];
-        let (current, height) = (this.disk.height(), message.get().height());
+        let current = this.disk.height();
+        let height = message.get().height();
         if !this.up {
             return;
         }
@@ -301,7 +305,8 @@ impl World {
         if this.up && block.height == this.disk.height().next() && this.early_bodies.len() < 50 {
             this.early_bodies.push((from, block));
         } else if this.up && block.height == this.disk.height() {
-            let (hash, life) = (block.hash(), this.life);
+            let hash = block.hash();
+            let life = this.life;
             let asked = this.wanted.get(&hash) == Some(&identity(from));
             if asked || block.proposer == from {
                 this.store_body(block);
@@ -344,7 +349,8 @@ impl World {
             return;
         }
         let this = &mut self.nodes[node];
-        let (height, previous) = (this.disk.height(), this.disk.head());
+        let height = this.disk.height();
+        let previous = this.disk.head();
         let due = self.plan.changes.get(this.disk.electorates.changed());
         let changes = due.filter(|_| self.rng.chance(500)).cloned().unwrap_or_default();
         let block =

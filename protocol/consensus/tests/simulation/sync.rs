@@ -113,7 +113,8 @@ impl World {
     /// Tells the synchroniser that a block is on disk.
     pub(super) fn committed(&mut self, node: usize) {
         let place = self.nodes[node].disk.place();
-        let (next, coming) = ((**self.validators(node)).clone(), self.coming(node));
+        let next = (**self.validators(node)).clone();
+        let coming = self.coming(node);
         self.synchronise(node, Input::ValidatorSet { next, coming });
         self.synchronise(node, Input::Committed(place));
     }
@@ -122,7 +123,8 @@ impl World {
         let now = Duration::from_millis(self.now);
         let this = &mut self.nodes[node];
         let Some(sync) = this.sync.as_mut().filter(|_| this.up) else { return };
-        let (outputs, boot) = (sync.step(now, input, &this.disk), this.boot);
+        let outputs = sync.step(now, input, &this.disk);
+        let boot = this.boot;
         for output in outputs {
             if self.nodes[node].boot != boot {
                 return;
@@ -238,12 +240,14 @@ impl World {
     }
 
     fn on_blocks(&mut self, from: usize, to: usize, height: Height, blocks: Vec<CertifiedBlock>) {
-        let (now, peer) = (Duration::from_millis(self.now), identity(from));
+        let now = Duration::from_millis(self.now);
+        let peer = identity(from);
         let in_order =
             |(at, (block, _)): &(u64, CertifiedBlock)| block.height.get() == height.get() + at;
         let blocks: Vec<_> =
             (0..).zip(blocks).take_while(in_order).map(|(_, block)| block).collect();
-        let (count, bytes) = (blocks.len() as u64, blocks.len() * BLOCK_BYTES);
+        let count = blocks.len() as u64;
+        let bytes = blocks.len() * BLOCK_BYTES;
         let this = &mut self.nodes[to];
         let Some(sync) = this.sync.as_mut() else { return };
         let outputs = sync.step(

@@ -48,7 +48,8 @@ impl<'a> Cursor<'a> {
     /// Moves past a value, and returns its bytes.
     #[inline]
     pub fn skip(&mut self) -> &'a [u8] {
-        let (start, mut left) = (self.0, 1);
+        let start = self.0;
+        let mut left = 1;
         while left > 0 {
             left = left - 1 + self.step().0;
         }

@@ -55,7 +55,8 @@ impl<'a> Json<'a> {
     pub fn member(self, name: &str) -> Option<Self> {
         let mut cursor = Some(self.cursor()).filter(|cursor| cursor.is_map())?;
         (0..cursor.step().0 / 2).find_map(|_| {
-            let (found, value) = (cursor.step().1, cursor.skip());
+            let found = cursor.step().1;
+            let value = cursor.skip();
             (found == name.as_bytes()).then_some(Self(value))
         })
     }

@@ -106,7 +106,8 @@ impl<'de> Reader<'de> {
 
     pub(super) fn item(&mut self) -> Result<Item<'de>, ReadError> {
         let [first] = self.take_array()?;
-        let (kind, info) = (first >> 5, first & 0x1f);
+        let kind = first >> 5;
+        let info = first & 0x1f;
         if kind == major::SIMPLE {
             return self.simple(info);
         }
@@ -221,7 +222,8 @@ impl<'de> Reader<'de> {
 fn from_half(bits: u16) -> f32 {
     /// 2^-24: the value of the lowest bit of the fraction if the exponent is 0.
     const LEAST: f32 = f32::from_bits((127 - 24) << 23);
-    let (exponent, fraction) = (u32::from(bits >> 10 & 0x1f), bits & 0x3ff);
+    let exponent = u32::from(bits >> 10 & 0x1f);
+    let fraction = bits & 0x3ff;
     let size = match exponent {
         0 => f32::from(fraction) * LEAST,
         _ => f32::from_bits((exponent + 127 - 15) << 23 | u32::from(fraction) << 13),

@@ -56,7 +56,8 @@ impl Unusual {
             let mut carry = 0;
             for (byte, more) in s.iter_mut().zip(ORDER) {
                 let sum = u16::from(*byte) + u16::from(more) + carry;
-                (*byte, carry) = (sum as u8, sum >> 8);
+                *byte = sum as u8;
+                carry = sum >> 8;
             }
         }
         let mut signature = [0; 64];
@@ -76,7 +77,8 @@ impl Unusual {
             // The prime is 2^255 - 19.
             let y = bytes[0];
             bytes = [0xff; 32];
-            (bytes[0], bytes[31]) = (0xed + y, 0x7f | sign);
+            bytes[0] = 0xed + y;
+            bytes[31] = 0x7f | sign;
         }
         // The points with x = 0 are the identity, and that of order 2.
         if !self.zero_has_no_sign && (r + r).is_identity() {

@@ -399,8 +399,10 @@ fn unreadable_state_is_an_error_and_not_a_failed_call() {
     let call = count(&mut world, json!(7));
     let call = world.admit(&call).unwrap();
     let reader = Arc::new(crate::common::Unreadable);
-    let (registry, head) = (&world.ledger.registry, &world.ledger.head);
-    let (one, header) = ([&**call], crate::common::header_after(head, head.created));
+    let registry = &world.ledger.registry;
+    let head = &world.ledger.head;
+    let one = [&**call];
+    let header = crate::common::header_after(head, head.created);
     let executed = state::execute(
         &reader,
         registry,
@@ -423,7 +425,8 @@ fn module_that_does_not_compile_fails_its_calls() {
     let writes = [(key, Some(b"no module".to_vec()))].into();
     let update = state::update(&world.ledger.state, version, &writes).unwrap();
     let root = Arc::make_mut(&mut world.ledger.state).apply(update);
-    (world.ledger.head.state_version, world.ledger.head.state_root) = (version, root);
+    world.ledger.head.state_version = version;
+    world.ledger.head.state_root = root;
     world.ledger.engine = Arc::default();
     let calls = [count(&mut world, json!(7)), count(&mut world, json!(8))];
     for outcome in world.commit(&calls) {

@@ -63,7 +63,8 @@ fn call_sees_the_moves_of_its_block_and_a_query_the_balance_as_it_was() {
     );
     assert_eq!(returned(&outcomes[3]).fuel / FUEL_PER_BALANCE, 1);
 
-    let (reader, head): (SharedReader, _) = (world.ledger.state.clone(), &heads[0]);
+    let reader: SharedReader = world.ledger.state.clone();
+    let head = &heads[0];
     let invoke = Invoke {
         contract: name("reader"),
         function: name("own"),

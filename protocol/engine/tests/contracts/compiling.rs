@@ -27,7 +27,8 @@ fn read(locals: usize) -> String {
 
 /// Nested blocks. Some paths leave them before the locals are set, others after.
 fn meetings(locals: usize, blocks: usize, out: &str) -> String {
-    let (of, ends) = ("i64 ".repeat(locals), "end call $height drop ".repeat(blocks));
+    let of = "i64 ".repeat(locals);
+    let ends = "end call $height drop ".repeat(blocks);
     format!(
         "(func (param i32) (local {of}) {} {out} {} {ends} {})",
         "block ".repeat(blocks),
@@ -184,8 +185,8 @@ pub fn compile(what: &str, module: &[u8]) {
     let compiled = Engine::default()
         .check(ModuleBytes::from(module.to_vec()).hash(), module)
         .expect("there is memory");
-    let (native, most) =
-        (compiled.memory(), NATIVE_BYTES * work + module.len() as u64 + PLAIN_BYTES);
+    let native = compiled.memory();
+    let most = NATIVE_BYTES * work + module.len() as u64 + PLAIN_BYTES;
     println!("{what}: {} bytes, work {work}, {native} bytes of {most}", module.len());
     assert_eq!(compiled.check(), Ok(()), "{what}");
     assert!(native <= most, "{what}: a node may not have all contracts in memory");

@@ -132,10 +132,11 @@ fn contract_is_disabled_if_a_member_it_needs_is_suspended() {
 fn proposal_does_not_hinder_changes_of_the_version_in_force() {
     let mut world = World::new();
     deployed(&mut world, "counter", &[0]);
-    let (update, disable) =
-        (world.update(ADMIN, "counter", 0, &other()), world.disable(ADMIN, "counter"));
+    let update = world.update(ADMIN, "counter", 0, &other());
+    let disable = world.disable(ADMIN, "counter");
     let call = world.invoke(TRADER, "counter", "count", json!("k"));
-    let (call, before) = (world.parsed(&call), world.ledger.registry.clone());
+    let call = world.parsed(&call);
+    let before = world.ledger.registry.clone();
     for n in 0..3 {
         let module = contract(&format!(r#"(data "{n}") (func (export "count"))"#));
         let proposal = world.update(ADMINS[1], "counter", 0, &module);
@@ -369,7 +370,9 @@ fn contract_can_be_proposed_and_withdrawn_in_one_block() {
 }
 
 fn needing(world: &mut World, needs: Policy) -> SignedTransaction {
-    let (contract, function, arguments) = (name("counter"), name("count"), None);
+    let contract = name("counter");
+    let function = name("count");
+    let arguments = None;
     let invoke = Invoke { contract, function, arguments, fuel: FUEL, needs: Some(needs) };
     world.sign(TRADER, Operation::Invoke(invoke.into()))
 }
@@ -422,7 +425,8 @@ fn call_with_needs_tells_which_peers_the_call_alone_asks_for() {
     let deploy = world.deploy("counter", &counter(), any);
     world.commit(&[deploy]);
     let call = needing(&mut world, Policy::All { all: vec![peer("Org02"), peer("Org03")] });
-    let (parsed, registry) = (world.parsed(&call), &world.ledger.registry);
+    let parsed = world.parsed(&call);
+    let registry = &world.ledger.registry;
     let alone = ["Org02", "Org03"].map(|one| parsed.alone_asks_for_a_peer_of(&name(one), registry));
     assert_eq!(alone, [false, true]);
 }

@@ -105,7 +105,8 @@ fn page(
     assert_eq!((&one.outcome, one.fuel), (&other.outcome, other.fuel));
     let bytes = one.outcome?.result.into_bytes();
     let number = |at: usize| u32::from_le_bytes(bytes[at..at + 4].try_into().unwrap());
-    let (mut at, mut entries) = (8, Vec::new());
+    let mut at = 8;
+    let mut entries = Vec::new();
     for _ in 0..number(0) {
         let key = number(at) as usize;
         let value = number(at + 4 + key) as usize;
@@ -177,7 +178,8 @@ fn range_reads_many_rows_and_charges_each_key() {
 
 #[test]
 fn reads_cost_fuel_even_if_the_value_does_not_fit() {
-    let (small, large) = ("v".to_owned(), "v".repeat(60_000));
+    let small = "v".to_owned();
+    let large = "v".repeat(60_000);
     let fuel = |value: &str, call: &str| {
         let state = state_of(&[("a", value), ("b", value)]);
         let module =
@@ -339,7 +341,8 @@ fn instance_is_fresh_for_each_call() {
                 (local.set $at (i32.add (local.get $at) (i32.const 1000)))
                 (br_if 0 (i32.lt_u (local.get $at) (i32.const 3997000)))))"#,
     );
-    let (engine, state) = (Engine::default(), Arc::new(MemoryState::default()));
+    let engine = Engine::default();
+    let state = Arc::new(MemoryState::default());
     for _ in 0..3 {
         let ended = run_on(&engine, &module, "f", &state, FUEL);
         assert!(ended.outcome.is_ok(), "{:?}", ended.outcome);

@@ -190,7 +190,8 @@ fn record_is_found_by_its_whole_name_and_is_paid_for_once() {
     assert!(reason(of("too_long")).contains("a record's owner of more than 64 bytes"));
 
     // The result costs as much for each byte as the content does.
-    let (missing, found) = (returned(of("with_owner")).fuel, returned(of("shipment")).fuel);
+    let missing = returned(of("with_owner")).fuel;
+    let found = returned(of("shipment")).fuel;
     let bytes = (content.as_bytes().len() + expected.len()) as u64;
     assert!((FUEL_PER_KEYED_RECORD..2 * FUEL_PER_KEYED_RECORD).contains(&missing), "{missing}");
     assert!(

@@ -234,8 +234,10 @@ fn code_that_takes_too_long_to_compile_is_refused() {
     let locals = format!("(local {})", "i64 ".repeat(1_000));
     let read: String = (0..1_000).map(|at| format!("local.get {at} drop ")).collect();
     let set: String = (0..1_000).map(|at| format!("i64.const {at} local.set {at} ")).collect();
-    let (blocks, targets) = (9_000, (0..9_000).map(|at| format!("{at} ")).collect::<String>());
-    let (open, close) = ("block ".repeat(blocks), "end ".repeat(blocks - 1));
+    let blocks = 9_000;
+    let targets = (0..9_000).map(|at| format!("{at} ")).collect::<String>();
+    let open = "block ".repeat(blocks);
+    let close = "end ".repeat(blocks - 1);
     let dispatch = format!("{open} i32.const 0 br_table {targets} end {set} {close} {read}");
     assert!(is_dear(&with(&format!("(func {locals} {dispatch})"))));
     let of = "i64 ".repeat(16);

@@ -78,7 +78,8 @@ pub fn run_on(
     let hash = ModuleBytes::from(module.to_vec()).hash();
     let compiled = engine.get(&hash, || Ok(Some(module.to_vec()))).expect("it compiles");
     let overlay = Overlay::new(state.clone(), 0);
-    let (contract, function) = (name("sample"), name(function));
+    let contract = name("sample");
+    let function = name(function);
     engine
         .run(&compiled, Call { contract, function, context: context("[1,2]"), fuel, overlay })
         .expect("it runs")
@@ -287,7 +288,8 @@ impl World {
     }
 
     pub fn value(&self, key: &str) -> Option<String> {
-        let (state, version) = (&self.ledger.state, self.ledger.head.state_version);
+        let state = &self.ledger.state;
+        let version = self.ledger.head.state_version;
         let value = state::value(state, version, key.as_bytes()).expect("it can be read");
         assert_eq!(
             value,

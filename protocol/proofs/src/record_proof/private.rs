@@ -175,7 +175,8 @@ impl RecordProof {
         {
             return Err(bad("key: the disclosed fields do not have it"));
         }
-        let (holders, private_id) = (entry.holders_in(&scope).to_vec(), entry.content().record);
+        let holders = entry.holders_in(&scope).to_vec();
+        let private_id = entry.content().record;
         let document = |Attachment { name, bytes, sha256 }| Document {
             name,
             bytes,

@@ -61,7 +61,8 @@ impl BalanceCheck {
                 &roots.records,
             ),
             (Some(keeper), Some(PrivateBalance { root, opening, decision })) => {
-                let (id, key) = (span.id(), DecisionEntry::key(keeper, opening.leaf.decision));
+                let id = span.id();
+                let key = DecisionEntry::key(keeper, opening.leaf.decision);
                 let root = roots.value(&balances_key(book, &id.organisation(keeper)), &root)?;
                 opening.root(&id).is_some_and(|own| root == Some(&codec::encode(&own)))
                     && path.leads(&key, Some(&codec::encode(&decision)), &roots.records)

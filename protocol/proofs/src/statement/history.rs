@@ -106,8 +106,8 @@ impl HistoryCheck {
                 Subject::Record { name: id.name(), owner, holders: vec![], first_holders: vec![] },
             ),
             Target::Private(scope, tag) => {
-                let (key, name) =
-                    (scope.state_key(Some(&tag), self.count + 1), scope.record(&tag).to_string());
+                let key = scope.state_key(Some(&tag), self.count + 1);
+                let name = scope.record(&tag).to_string();
                 let first_holders =
                     if scope.holders == self.holders { vec![] } else { scope.holders };
                 (key, None, Subject::Record { name, owner, holders: self.holders, first_holders })

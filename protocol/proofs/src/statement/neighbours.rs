@@ -15,7 +15,8 @@ pub(super) fn around(
     count: u64,
 ) -> Result<[Option<Neighbour>; 2], StateError> {
     let neighbour = |number, from, to| {
-        let (posting, beyond) = (log.posting(reader, number)?, log.roots(reader, from, to)?);
+        let posting = log.posting(reader, number)?;
+        let beyond = log.roots(reader, from, to)?;
         Ok::<_, StateError>(Neighbour { number, posting, beyond })
     };
     let previous = start.checked_sub(1).map(|number| neighbour(number, 0, number)).transpose()?;

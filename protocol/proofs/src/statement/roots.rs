@@ -25,7 +25,8 @@ impl Roots {
         Anchor { network, voter_changes, header, records }: Anchor,
         genesis: &Genesis,
     ) -> Result<Self, StatementError> {
-        let (moment, state) = (certified_by(&header), header.header.state_root);
+        let moment = certified_by(&header);
+        let state = header.header.state_root;
         let proof = StateProof {
             minidlt_state_proof: STATE_PROOF_VERSION,
             network,

@@ -261,8 +261,8 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Counts { records, amendments, cancellations, .. }, of) =
-            (self.counts, &self.record_type);
+        let Counts { records, amendments, cancellations, .. } = self.counts;
+        let of = &self.record_type;
         match &self.subject {
             Subject::Period { organisation, since, until, .. } => {
                 let since = start(*since);
@@ -293,10 +293,8 @@ impl fmt::Display for Summary {
                         format!("a private {of} of {owner}, held by {},", holders.join(", "))
                     }
                 };
-                let (all, until) = (
-                    counted((records + amendments + cancellations, "revision")),
-                    time(self.created),
-                );
+                let all = counted((records + amendments + cancellations, "revision"));
+                let until = time(self.created);
                 write!(f, "all {all} of {record} before {until}; none is missing")
             }
             Subject::Balance(balance) => {

@@ -105,7 +105,8 @@ impl Verifier {
                 _ => {}
             }
             let Some((size, after)) = rest.split_first_chunk() else { return Ok(()) };
-            let (size, limit) = (u32::from_be_bytes(*size) as usize, MAX_STATEMENT_PART_BYTES);
+            let size = u32::from_be_bytes(*size) as usize;
+            let limit = MAX_STATEMENT_PART_BYTES;
             if size > limit {
                 return Err(CodecError::Oversized { size, limit }.into());
             }
@@ -144,8 +145,8 @@ impl Body {
     fn new(roots: Roots, part: Part) -> Result<Self, StatementError> {
         let (record_type, disclosed, check) = match part {
             Part::Period(mut period) => {
-                let (record_type, disclosed) =
-                    (period.record_type.clone(), mem::take(&mut period.disclosed));
+                let record_type = period.record_type.clone();
+                let disclosed = mem::take(&mut period.disclosed);
                 (record_type, disclosed, Check::Period(PeriodCheck::new(*period, &roots)?.into()))
             }
             Part::Balance(proof) => (

@@ -77,7 +77,8 @@ impl Writer {
         disclose: &[String],
     ) -> Result<Self, WriteError> {
         let (mut writer, Moment { created: latest, height }) = Self::new(source, disclose)?;
-        let (reader, Account { record_type, organisation }) = (source.state(), account.clone());
+        let reader = source.state();
+        let Account { record_type, organisation } = account.clone();
         let (definition, value) =
             present(reader, writer.version, EntryKey::RecordType(record_type.clone()))?;
         let (member, _) =
@@ -99,7 +100,8 @@ impl Writer {
             (since, until) => (since, until.unwrap_or(latest)),
         };
         let tally = Tally::of(&account.frontier(reader, height)?);
-        let (count, path) = (tally.count, RecordPath::of(reader, writer.version, &account.key())?);
+        let count = tally.count;
+        let path = RecordPath::of(reader, writer.version, &account.key())?;
         let before = |time| account.count_while(reader, count, |posting| posting.created < time);
         let postings = before(since)?..before(until)?;
         let [previous, next] = neighbours::around(&account, reader, &postings, count)?;
@@ -126,7 +128,8 @@ impl Writer {
         record: RecordName,
         disclose: &[String],
     ) -> Result<Self, WriteError> {
-        let ((mut writer, moment), reader) = (Self::new(source, disclose)?, source.state());
+        let (mut writer, moment) = Self::new(source, disclose)?;
+        let reader = source.state();
         let unknown = || WriteError::Unknown("such record in a block that is certified yet".into());
         let (key, work) = match record.clone() {
             RecordName::Public(id) => {
@@ -231,7 +234,8 @@ impl Writer {
                 None => {
                     let Some(number) = postings.next() else { return Ok(None) };
                     let (posting, all) = account.places(reader, number)?;
-                    (*height, *places) = (posting.height, all.into_iter());
+                    *height = posting.height;
+                    *places = all.into_iter();
                     Some(Part::Block { height: posting.height, created: posting.created })
                 }
             },
@@ -290,7 +294,8 @@ impl Writer {
         let (signed, body) = found
             .ok_or_else(|| StateError(format!("block {height} lacks transaction {position}")))?;
         let id = id_of(&body.network, &signed.body);
-        let (mut fields, mut purge) = (vec![], None);
+        let mut fields = vec![];
+        let mut purge = None;
         if let Operation::Private(private) = &body.operation {
             (fields, purge) = self.private(source, &id, private)?;
         } else {
@@ -312,7 +317,8 @@ impl Writer {
         id: &Hash,
         private: &PrivateRecord,
     ) -> Result<(Vec<DisclosedField>, Option<ProvenEntry>), WriteError> {
-        let (reader, key) = (source.state(), purge_key(id, private));
+        let reader = source.state();
+        let key = purge_key(id, private);
         // A former holder can still show its revisions of a purged record.
         let fields = self.fields(source, id, private)?;
         let is_purged = state::value(reader, u64::MAX, key.as_bytes())?.is_some();
@@ -355,8 +361,8 @@ impl Writer {
     fn anchor(&mut self, source: &impl Source) -> Result<Moment, WriteError> {
         let CertifiedHead { network, voter_changes, header, version } =
             source.head()?.ok_or(WriteError::NoBlock)?;
-        let (moment, records) =
-            (certified_by(&header), ProvenEntry::of(source.state(), version, RECORDS_ROOT)?);
+        let moment = certified_by(&header);
+        let records = ProvenEntry::of(source.state(), version, RECORDS_ROOT)?;
         self.version = version;
         self.write(&Part::Anchor(Anchor { network, voter_changes, header, records }.into()));
         Ok(moment)

@@ -54,9 +54,11 @@ fn root_of_another_author_proves_nothing() {
     let network = Network::by_second_rules();
     let record = Content::from_json(&json!({"bid": 27.18}));
     let by = |author| PrivateContent::new(identity(author), [3; 32], record.clone());
-    let (own, copied) = (by(TRADER.0), by(BROKER.0));
+    let own = by(TRADER.0);
+    let copied = by(BROKER.0);
     let disclose = |content: &PrivateContent| {
-        let (root, holders) = (content.root().expect("it has fields"), vec![name("Org01")]);
+        let root = content.root().expect("it has fields");
+        let holders = vec![name("Org01")];
         let private = PrivateRecord::new(root, holders);
         let committed = network.shared(&network.private(private));
         let receipt = network.receipt(&network.chain(&[vec![committed], vec![]]), 0, 0);

@@ -170,7 +170,8 @@ fn receipt_has_room_for_a_thousand_changes_of_a_hundred_validators() {
     let signature = header.certificate.signatures[0].clone();
     header.certificate.signatures = vec![signature; 67];
     // An existence proof contains the value, too.
-    let (value, proof) = (Some(Base64(vec![0; 100 * 100])), Base64(vec![0; 100 * 100 + 2_000]));
+    let value = Some(Base64(vec![0; 100 * 100]));
+    let proof = Base64(vec![0; 100 * 100 + 2_000]);
     let change = ValidatorSetChange {
         header,
         proven: ProvenEntry { key: "voters/1000000".into(), value, proof },

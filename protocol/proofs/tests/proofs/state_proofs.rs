@@ -220,7 +220,8 @@ fn state_proof_text_has_one_form() {
     let malformed = |error: &StateProofError| error.to_string().starts_with("not a state proof: ");
     assert!(read("{}").is_err_and(|error| malformed(&error)));
     assert!(read(&text.replacen("\"key\"", "\"keys\"", 1)).is_err_and(|error| malformed(&error)));
-    let (size, limit) = (MAX_STATE_PROOF_BYTES + 1, MAX_STATE_PROOF_BYTES);
+    let size = MAX_STATE_PROOF_BYTES + 1;
+    let limit = MAX_STATE_PROOF_BYTES;
     assert_eq!(read(&" ".repeat(size)), Err(CanonicalTextError::Oversized { size, limit }.into()));
     assert!(matches!(
         read(&PRESENCE.to_text().replacen(": 1,", ": 2,", 1)),
@@ -286,7 +287,8 @@ fn with(proven: &ProvenEntry, proof: Proof) -> ProvenEntry {
 /// Proofs that can be decoded, but are not the one that a node makes.
 #[test]
 fn state_proof_of_another_shape_is_refused() {
-    let (present, absent) = (&PRESENCE.proven, &ABSENCE.proven);
+    let present = &PRESENCE.proven;
+    let absent = &ABSENCE.proven;
     let root = &PRESENCE.header.header.state_root;
     let (Proof::Exist(exist), Proof::Nonexist(nonexist)) = (decoded(present), decoded(absent))
     else {

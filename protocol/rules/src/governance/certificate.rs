@@ -41,13 +41,14 @@ impl<'a> Certificate<'a> {
     }
 
     pub fn common_names(&self) -> der::Result<Vec<&'a [u8]>> {
-        let (mut sets, mut names) = (SliceReader::new(self.subject)?, Vec::new());
+        let mut sets = SliceReader::new(self.subject)?;
+        let mut names = Vec::new();
         while !sets.is_finished() {
             let mut attribute = SliceReader::new(
                 <&SequenceRef>::from_der(sets.decode::<AnyRef<'a>>()?.value())?.as_bytes(),
             )?;
-            let (kind, value): (AnyRef<'a>, AnyRef<'a>) =
-                (attribute.decode()?, attribute.decode()?);
+            let kind: AnyRef<'a> = attribute.decode()?;
+            let value: AnyRef<'a> = attribute.decode()?;
             names.extend((kind.value() == COMMON_NAME).then(|| value.value()));
         }
         Ok(names)
@@ -55,7 +56,8 @@ impl<'a> Certificate<'a> {
 
     pub fn expires(&self) -> der::Result<Timestamp> {
         let mut dates = SliceReader::new(self.validity)?;
-        let (_, end): (AnyRef<'_>, AnyRef<'_>) = (dates.decode()?, dates.decode()?);
+        let _: AnyRef<'_> = dates.decode()?;
+        let end: AnyRef<'_> = dates.decode()?;
         let short = end.decode_as::<UtcTime>().map(|end| end.to_unix_duration());
         let end = short
             .or_else(|_| end.decode_as::<GeneralizedTime>().map(|end| end.to_unix_duration()))?;
@@ -70,8 +72,9 @@ impl<'a> Certificate<'a> {
     /// Whether its key has signed that certificate.
     pub fn has_signed(&self, other: &[u8], rules: RulesVersion) -> der::Result<bool> {
         let mut fields = SliceReader::new(<&SequenceRef>::from_der(other)?.as_bytes())?;
-        let (signed, algorithm, signature): (_, &SequenceRef, BitStringRef<'_>) =
-            (fields.tlv_bytes()?, fields.decode()?, fields.decode()?);
+        let signed = fields.tlv_bytes()?;
+        let algorithm: &SequenceRef = fields.decode()?;
+        let signature: BitStringRef<'_> = fields.decode()?;
         Ok(self
             .key(rules)
             .and_then(|key| key.verify(algorithm, signed, signature.raw_bytes(), rules))

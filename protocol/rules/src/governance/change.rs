@@ -367,7 +367,8 @@ impl SetRecordType {
             compiled: _,
         } = found;
         let standing = Some(standing).filter(|standing| !standing.is_active());
-        let (schema, tally) = (schema.content().clone(), tally_since.is_some());
+        let schema = schema.content().clone();
+        let tally = tally_since.is_some();
         Self {
             name,
             revision: Some(revision),
@@ -565,7 +566,8 @@ pub struct SetDefinitions {
 }
 
 fn not_false<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
-    let (is_signed, flag) = (!deserializer.is_human_readable(), bool::deserialize(deserializer)?);
+    let is_signed = !deserializer.is_human_readable();
+    let flag = bool::deserialize(deserializer)?;
     if is_signed && !flag {
         Err(D::Error::custom("'tally' is false; leave it out"))
     } else {

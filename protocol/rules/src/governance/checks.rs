@@ -81,7 +81,9 @@ pub fn check_gateways(
     gateways: &BTreeSet<Identity>,
     registry: &Registry,
 ) -> Result<(), ChangeRefused> {
-    let (what, count, limit) = ("gateways of a user", gateways.len(), MAX_GATEWAYS);
+    let what = "gateways of a user";
+    let count = gateways.len();
+    let limit = MAX_GATEWAYS;
     if count > limit {
         return Err(ChangeRefused::TooMany { what, count, limit });
     }

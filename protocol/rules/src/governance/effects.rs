@@ -227,7 +227,8 @@ fn replace_admin(
     registry: &Registry,
     now: Timestamp,
 ) -> Result<Vec<Entry>, ChangeRefused> {
-    let (request, own) = (&replace.request, &replace.request.admin.organisation);
+    let request = &replace.request;
+    let own = &replace.request.admin.organisation;
     let key = || EntryKey::Organisation(own.clone());
     let before = registry.organisations.get(own).ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (request.revision, before.revision))?;
@@ -351,7 +352,8 @@ fn accept_record_type(
     accept: &AcceptRecordType,
     registry: &Registry,
 ) -> Result<Entry, ChangeRefused> {
-    let (name, key) = (&accept.name, || EntryKey::RecordType(accept.name.clone()));
+    let name = &accept.name;
+    let key = || EntryKey::RecordType(accept.name.clone());
     let before = registry.record_types.get(name).ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (before.revision, before.revision))?;
     let mut after = before.clone();

@@ -102,7 +102,8 @@ fn skeleton(name: &Name) -> String {
 
 fn admitted(request: &JoinRequest, registry: &Registry) -> Result<Organisation, ChangeRefused> {
     check_new_name(&request.organisation, registry)?;
-    let (host, requested) = (request.host.clone(), request.created);
+    let host = request.host.clone();
+    let requested = request.created;
     let hosting = request.recovery_key.map(|recovery_key| Hosting {
         host,
         former_host: None,
@@ -228,8 +229,8 @@ pub fn admin(
     let mut admin = User::new(identity, key, ADMIN_ROLES.into(), gateways);
     if let Some(before) = before {
         admin.roles.extend(&before.roles);
-        (admin.revision, admin.revoked_certificates) =
-            (before.revision + 1, before.revoked_certificates.clone());
+        admin.revision = before.revision + 1;
+        admin.revoked_certificates = before.revoked_certificates.clone();
     }
     Ok(admin)
 }

@@ -99,7 +99,8 @@ impl ReplaceAdmin {
         signers: &[Identity],
         registry: &'a Registry,
     ) -> (Vec<Identity>, Cow<'a, Registry>) {
-        let (mut all, mut resumed) = (signers.to_vec(), Cow::Borrowed(registry));
+        let mut all = signers.to_vec();
+        let mut resumed = Cow::Borrowed(registry);
         for (name, user) in registry
             .users
             .iter()

@@ -230,7 +230,9 @@ impl<'a> Candidate<'a> {
         let content = self.content.in_place().map_err(SchemaMismatch::unreadable)?;
         let old =
             self.before.map(Content::in_place).transpose().map_err(SchemaMismatch::unreadable)?;
-        let (mut refs, mut missing, mut deadline) = (Vec::new(), BTreeSet::new(), NO_DEADLINE);
+        let mut refs = Vec::new();
+        let mut missing = BTreeSet::new();
+        let mut deadline = NO_DEADLINE;
         for field in due.iter().flat_map(|check| &check.rule.uses().refs).collect::<BTreeSet<_>>() {
             match targets.of_field(content, field) {
                 Some(records) => refs.extend(

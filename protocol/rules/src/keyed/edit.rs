@@ -81,7 +81,8 @@ pub struct EditConsent {
 
 impl Edit {
     pub fn create(record_type: Name, content: Content) -> Self {
-        let (content, documents) = (Some(content), vec![]);
+        let content = Some(content);
+        let documents = vec![];
         Self {
             record_type,
             owner: None,

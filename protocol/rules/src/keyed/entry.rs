@@ -75,7 +75,8 @@ pub fn entry_of<'a>(revision: &Revision, encoded: &'a [u8]) -> Cow<'a, [u8]> {
     if encoded.len() <= INLINE_BYTES {
         return encoded.into();
     }
-    let (bytes, sha256) = (revision.content.as_bytes().len() as u64, digest(encoded));
+    let bytes = revision.content.as_bytes().len() as u64;
+    let sha256 = digest(encoded);
     let Revision { revision, cancelled, height, created, .. } = *revision;
     codec::encode(&Stub { revision, cancelled, height, created, bytes, sha256 }).into()
 }

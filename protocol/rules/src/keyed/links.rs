@@ -29,7 +29,8 @@ pub fn references<'a>(
     rules: &'a KeyRules,
     content: &Content,
 ) -> Result<BTreeSet<Reference<'a>>, EditRefusal> {
-    let (content, mut named) = (in_place(content)?, BTreeSet::new());
+    let content = in_place(content)?;
+    let mut named = BTreeSet::new();
     for (field, target) in &rules.references {
         for value in content.at(field).into_iter().flat_map(Json::flattened) {
             match text_of(value) {
@@ -61,7 +62,8 @@ pub(crate) fn resolve<'a, R: StateReader + ?Sized>(
 ) -> Result<Result<Vec<RecordId>, EditRefusal>, StateError> {
     let mut links = BTreeSet::new();
     for (field, record_type, name) in named {
-        let (field, target) = (|| field.clone(), || format!("{record_type} {name}"));
+        let field = || field.clone();
+        let target = || format!("{record_type} {name}");
         let Ok((_, rules)) = keyed_type(record_type, registry) else {
             return Ok(Err(EditRefusal::NoTarget {
                 field: field(),

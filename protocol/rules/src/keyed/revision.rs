@@ -95,7 +95,8 @@ impl Revision {
 
     /// The edit that replaces it by this content, or cancels the record.
     pub fn edit(&self, record_type: Name, content: Option<Content>) -> Edit {
-        let (owner, before) = (Some(self.owner.clone()), Some(self.content.clone()));
+        let owner = Some(self.owner.clone());
+        let before = Some(self.content.clone());
         Edit {
             record_type,
             owner,

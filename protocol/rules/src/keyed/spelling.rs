@@ -17,7 +17,8 @@ pub struct Misspelling(String);
 /// Checks that a key is written as that of a record would be. Of the schema, only what always
 /// applies is looked at.
 pub fn check_spelling(key: &str, rules: &KeyRules, schema: &Content) -> Result<(), Misspelling> {
-    let (schema, is_joined) = (schema.to_json().unwrap_or_default(), rules.key.len() > 1);
+    let schema = schema.to_json().unwrap_or_default();
+    let is_joined = rules.key.len() > 1;
     let parts: Vec<&str> = if is_joined { key.split('/').collect() } else { vec![key] };
     let is_part = |part: &&str| {
         let text = part.replace("%2F", "/").replace("%25", "%");
@@ -73,7 +74,8 @@ fn of_field<'a>(root: &'a Value, field: &str) -> Vec<&'a Value> {
 
 /// These schemas, and those in their `allOf` and `$ref`.
 fn with_parts<'a>(root: &'a Value, mut open: Vec<&'a Value>) -> Vec<&'a Value> {
-    let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut all = Vec::new();
+    let mut seen = BTreeSet::new();
     while let Some(schema) = open.pop() {
         if seen.insert(ptr::from_ref(schema)) {
             all.push(schema);

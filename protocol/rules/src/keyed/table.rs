@@ -114,12 +114,15 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         if latest.moment() <= self.moment {
             return Ok(Some(latest));
         }
-        let (mut found, mut first, mut too_late) = (None, 1, latest.revision());
+        let mut found = None;
+        let mut first = 1;
+        let mut too_late = latest.revision();
         while first < too_late {
             let middle = first.midpoint(too_late);
             let revision = self.replaced(id, middle)?;
             if revision.moment() <= self.moment {
-                (found, first) = (Some(Entry::Whole(revision)), middle + 1);
+                found = Some(Entry::Whole(revision));
+                first = middle + 1;
             } else {
                 too_late = middle;
             }
@@ -211,7 +214,9 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         &self,
         bare: &RecordId,
     ) -> Result<BTreeMap<RecordId, Entry>, StateError> {
-        let (prefix, mut all, mut after) = (bare.state_key(), BTreeMap::new(), None);
+        let prefix = bare.state_key();
+        let mut all = BTreeMap::new();
+        let mut after = None;
         loop {
             let (from, to) = bounds(&prefix, after.as_ref());
             let rows = self.rows(&from, &to, OWNERS_READ)?;

@@ -199,7 +199,8 @@ impl Targets {
     /// The records that a field names, each once so that none is summed twice. `None` if one was
     /// not found.
     pub(super) fn of_field(&self, content: Json<'_>, field: &str) -> Option<Vec<Record<'_>>> {
-        let (mut seen, mut records) = (BTreeSet::new(), Vec::new());
+        let mut seen = BTreeSet::new();
+        let mut records = Vec::new();
         for name in content
             .at(field)
             .into_iter()

@@ -100,7 +100,8 @@ pub(super) fn check_fixed(
     before: &Content,
     content: &Content,
 ) -> Result<(), EditRefusal> {
-    let (before, content) = (in_place(before)?, in_place(content)?);
+    let before = in_place(before)?;
+    let content = in_place(content)?;
     let new_key = key(rules, content)?;
     if new_key != key(rules, before)? {
         return Err(EditRefusal::OtherKey(new_key));

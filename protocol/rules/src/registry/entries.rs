@@ -241,7 +241,9 @@ impl Registry {
         mode: ConsensusMode,
         entries: impl IntoIterator<Item = (Vec<u8>, Vec<u8>)>,
     ) -> Result<Self, CodecError> {
-        let (mut members, mut sets, mut rules) = (Vec::new(), BTreeMap::new(), RulesVersion::FIRST);
+        let mut members = Vec::new();
+        let mut sets = BTreeMap::new();
+        let mut rules = RulesVersion::FIRST;
         let mut earlier_versions = EarlierVersions::default();
         for (key, value) in entries {
             match EntryKey::of_bytes(&key) {

@@ -41,7 +41,8 @@ impl Policy {
     /// Explains which parts the signers meet.
     pub fn explain(&self, case: &PolicyContext) -> Explanation {
         let parts: Vec<_> = self.parts().iter().map(|part| part.explain(case)).collect();
-        let (met, count) = (self.is_met(case), self.count());
+        let met = self.is_met(case);
+        let count = self.count();
         match self {
             Self::Leaf { organisation, role } | Self::Several { organisation, role, .. } => {
                 Explanation::of_members(organisation, *role, count, case)

@@ -380,7 +380,8 @@ impl States {
         let mut into: BTreeMap<&str, Vec<&Step>> = BTreeMap::new();
         self.steps.iter().for_each(|step| into.entry(&step.to).or_default().push(step));
         self.first.iter().for_each(|first| drop(into.remove(first.as_str())));
-        let (mut open, mut found) = (vec![state], Vec::new());
+        let mut open = vec![state];
+        let mut found = Vec::new();
         while let Some(state) = open.pop() {
             for step in into.remove(state).unwrap_or_default() {
                 open.push(&step.from);

@@ -27,8 +27,8 @@ impl RecordType {
         rules: &KeyRules,
         registry: &Registry,
     ) -> Result<(), DefinitionError> {
-        let (before, count) =
-            (registry.record_types.get(name).and_then(|it| it.keyed.as_ref()), rules.moves.len());
+        let before = registry.record_types.get(name).and_then(|it| it.keyed.as_ref());
+        let count = rules.moves.len();
         if before.is_some_and(|before| !may_follow(name, before, rules, registry)) {
             return Err(DefinitionError::OtherMoves);
         }

@@ -432,7 +432,8 @@ impl Policy {
             // The records that will name organisations do not exist yet.
             Self::Named { .. } | Self::SeveralNamed { .. } => Ok(()),
             Self::Any { .. } | Self::All { .. } | Self::AtLeast { .. } => {
-                let (least, count) = (self.least(), self.parts().len());
+                let least = self.least();
+                let count = self.parts().len();
                 let lacking: Vec<_> = self
                     .parts()
                     .iter()

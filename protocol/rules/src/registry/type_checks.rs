@@ -281,7 +281,8 @@ impl RecordType {
     /// The looks that its checks may take for these records, without referenced ones.
     fn own_fuel(&self, records: &Records) -> u64 {
         // As `minidlt_cel::size` counts.
-        let (count, size) = (records.count as u64, (records.values + records.bytes / 16) as u64);
+        let count = records.count as u64;
+        let size = (records.values + records.bytes / 16) as u64;
         let fuel = |rule: &Rule| {
             rule.fuel(size).saturating_add(count.saturating_mul(rule.fuel(0) + FUEL_PER_CHECK))
         };

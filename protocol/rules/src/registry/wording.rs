@@ -63,7 +63,8 @@ impl<'a> Missing<'a> {
                 )
             }
             Requirement::Named { organisation_in, role, count } if part.parts.is_empty() => {
-                let (who, pointer) = (people(*count, *role, false), clip(organisation_in));
+                let who = people(*count, *role, false);
+                let pointer = clip(organisation_in);
                 return Some(Self::Unreachable(format!(
                     "{who} of an organisation that is missing at {pointer}"
                 )));
@@ -187,7 +188,8 @@ impl<'a> Missing<'a> {
 
 /// Such as "an admin", "two treasurers", or "one more treasurer".
 fn people(count: usize, role: SignerRole, more: bool) -> String {
-    let (noun, plural) = (noun(role), if count == 1 { "" } else { "s" });
+    let noun = noun(role);
+    let plural = if count == 1 { "" } else { "s" };
     match (count, more) {
         (1, false) if noun.starts_with(['a', 'e', 'i', 'o']) || noun.starts_with("un") => {
             format!("an {noun}")

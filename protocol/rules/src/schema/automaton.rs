@@ -237,7 +237,8 @@ impl<'a> Builder<'a> {
         is_at_start: bool,
         is_at_end: bool,
     ) -> Result<Vec<Thread>, String> {
-        let (mut reached, mut conditional) = (Vec::new(), BTreeSet::new());
+        let mut reached = Vec::new();
+        let mut conditional = BTreeSet::new();
         open.reverse();
         while let Some(thread) = open.pop() {
             self.budget.spend(thread.cost())?;

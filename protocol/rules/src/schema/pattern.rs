@@ -88,7 +88,8 @@ impl PatternCompiler {
             self.budget.spend(looks)?;
             return Regex::new(&ascii).map(Matcher::Plain).map_err(|error| error.to_string());
         }
-        let (ascii, budget) = (in_ascii(pattern, self.mode != Mode::Sized)?, &mut self.budget);
+        let ascii = in_ascii(pattern, self.mode != Mode::Sized)?;
+        let budget = &mut self.budget;
         let LookAheads { patterns, must_match } = LookAheads::of(&syntax::parse(&ascii, budget)?);
         let nfa = syntax::nfa(&patterns, false, budget)?;
         Ok(Matcher::WithLookAheads(Automaton::build(&nfa, &must_match, budget)?.into()))
@@ -115,7 +116,8 @@ fn measure(ascii: &str, budget: &mut Budget) -> Result<u64, String> {
 }
 
 fn check_size(ascii: &str) -> Result<(), String> {
-    let (limit, steps) = (Some(MAX_AUTOMATON_BYTES), Some(2 * MAX_AUTOMATON_BYTES));
+    let limit = Some(MAX_AUTOMATON_BYTES);
+    let steps = Some(2 * MAX_AUTOMATON_BYTES);
     let bounded = dense::Config::new().dfa_size_limit(limit).determinize_size_limit(steps);
     // This limit applies first: without it, a large repetition would be expanded in memory.
     let written_out = thompson::Config::new().nfa_size_limit(limit);

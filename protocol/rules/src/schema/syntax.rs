@@ -26,7 +26,8 @@ pub fn parse(pattern: &str, budget: &mut Budget) -> Result<Hir, String> {
         budget.spend(LOOKS_PER_BYTE * pattern.len() as u64)?;
         match regex_syntax::parse(&pattern) {
             Err(Error::Parse(error)) if *error.kind() == ErrorKind::UnsupportedLookAround => {
-                let (start, end) = (error.span().start.offset, error.span().end.offset);
+                let start = error.span().start.offset;
+                let end = error.span().end.offset;
                 let kind = if pattern[..end].ends_with('=') { 'y' } else { 'n' };
                 pattern.replace_range(start..end, &format!("(?<{kind}{start}>"));
             }

@@ -399,7 +399,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             }
             edit.documents.retain(|file| !repeated.contains(file));
         }
-        (edit.replaces, edit.before) = (Some(entry.revision), Some(before.record));
+        edit.replaces = Some(entry.revision);
+        edit.before = Some(before.record);
         Ok(())
     }
 }

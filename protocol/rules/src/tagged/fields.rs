@@ -249,7 +249,9 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         held: &HeldRecord,
         derivation: &Derivation<'_>,
     ) -> Result<PrivateFields, HoldingsError> {
-        let (before, tag, replaces) = (held.holders(), held.tag, held.last.revision);
+        let before = held.holders();
+        let tag = held.tag;
+        let replaces = held.last.revision;
         let after = match privacy_of(self.record_type.0, self.record_type.2, self.registry) {
             Some(privacy) => holders_after(&privacy, derivation, before)?,
             None => before.to_vec(),

@@ -308,7 +308,9 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         held: &HeldRecord,
         revision: u64,
     ) -> Result<Option<(TagEntry, PrivateContent)>, HoldingsError> {
-        let (table, scope, tag) = (self.table(), &held.scope, Some(&held.tag));
+        let table = self.table();
+        let scope = &held.scope;
+        let tag = Some(&held.tag);
         let entry = if revision == held.last.revision {
             Some(held.last.clone())
         } else {

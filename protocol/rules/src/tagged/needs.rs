@@ -90,7 +90,8 @@ fn rest(
             Rest::Policy(policy.clone())
         }
         Policy::Any { .. } | Policy::All { .. } | Policy::AtLeast { .. } => {
-            let (mut least, mut parts) = (policy.least(), Vec::new());
+            let mut least = policy.least();
+            let mut parts = Vec::new();
             for part in policy.parts() {
                 match rest(part, holders, author, is_implied) {
                     Rest::Nothing => least = least.saturating_sub(1),
@@ -141,8 +142,10 @@ mod tests {
         };
         let by =
             |organisation: &str, role: &str| json!({"organisation": organisation, "role": role});
-        let (a, b, c, outsider) =
-            (by("A", "admin"), by("B", "admin"), by("C", "admin"), by("D", "admin"));
+        let a = by("A", "admin");
+        let b = by("B", "admin");
+        let c = by("C", "admin");
+        let outsider = by("D", "admin");
         let unnamed = json!({"organisation_in": "/agent", "role": "admin"});
         let two = |organisation: &str| {
             json!({

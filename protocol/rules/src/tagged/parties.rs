@@ -207,7 +207,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         held: &HeldRecord,
         content: &Value,
     ) -> Result<Vec<Attachment>, HoldingsError> {
-        let (mut all, mut later) = (Vec::<Attachment>::new(), Vec::new());
+        let mut all = Vec::<Attachment>::new();
+        let mut later = Vec::new();
         for revision in back_from(held.last.revision) {
             let entry = self
                 .table()

@@ -336,7 +336,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         let holders = Some(private.holders_after())
             .filter(|after| *after != scope.holders)
             .unwrap_or_default();
-        let (readers, consent) = (private.readers.clone(), private.consent.clone());
+        let readers = private.readers.clone();
+        let consent = private.consent.clone();
         let entry = TagEntry {
             holders,
             readers,

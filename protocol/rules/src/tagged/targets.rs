@@ -60,8 +60,10 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let kept = rules
             .zip(from.edit.before.as_ref())
             .and_then(|(rules, before)| references(rules, before).ok());
-        let (kept, public) = (kept.unwrap_or_default(), RecordTable::at(self.reader, from.moment));
-        let (owner, none) = (from.edit.owner(from.author), EarlierLinks::default());
+        let kept = kept.unwrap_or_default();
+        let public = RecordTable::at(self.reader, from.moment);
+        let owner = from.edit.owner(from.author);
+        let none = EarlierLinks::default();
         for reference in named.iter().filter(|reference| !kept.contains(reference)) {
             let refusal =
                 match resolve(&public, [reference.clone()], owner, &none, None, self.registry)? {
@@ -209,8 +211,9 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         from: &Referrer<'_>,
         fuel: &mut u64,
     ) -> Result<BTreeMap<usize, LinkOrigin>, HoldingsError> {
-        let (mut kept, mut since, mut bytes) =
-            (BTreeSet::from_iter(0..named.len()), BTreeMap::new(), 0);
+        let mut kept = BTreeSet::from_iter(0..named.len());
+        let mut since = BTreeMap::new();
+        let mut bytes = 0;
         let (Some(held), Ok(versions)) = (from.held, EditVersions::of(from.edit, self.registry))
         else {
             return Ok(since);

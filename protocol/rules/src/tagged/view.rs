@@ -76,7 +76,8 @@ impl ViewedRecord {
         // A purge has a number, but is no revision.
         let last = held.last.revision - u64::from(held.last.standing == Standing::Purged);
         let superseded_by = Some(last).filter(|last| is_latest && *last > revision);
-        let (cancelled, content) = (standing == Standing::Cancelled, content.record);
+        let cancelled = standing == Standing::Cancelled;
+        let content = content.record;
         let (links, documents, previous) = Default::default();
         let revision = Revision {
             revision,
@@ -228,8 +229,10 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             TypeVersion::of(&found.id.record_type, private.entry.consent.as_ref(), self.registry);
         let Some(TypeVersion { rules, .. }) = version else { return Ok(found) };
         let mut kept = references(rules, &found.revision.content).unwrap_or_default();
-        let (mut since, mut documents) = (BTreeMap::new(), Vec::<Document>::new());
-        let (held, mut has_joined) = (&private.record, false);
+        let mut since = BTreeMap::new();
+        let mut documents = Vec::<Document>::new();
+        let held = &private.record;
+        let mut has_joined = false;
         let was_reader = |revision| {
             let entry = holdings.table().get(&held.scope, Some(&held.tag), revision);
             entry.map(|entry| entry.is_some_and(|it| it.readers.contains(holdings.own)))
@@ -281,7 +284,8 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
                 |_| true,
             )?);
         }
-        (found.revision.links, found.revision.documents) = (Vec::from_iter(links), documents);
+        found.revision.links = Vec::from_iter(links);
+        found.revision.documents = documents;
         Ok(found)
     }
 
@@ -298,7 +302,8 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         };
         let id = edit.id(rules, holdings.own)?;
         let held = self.held(&id)?;
-        let (held, batch) = (held.as_ref(), &BTreeMap::new());
+        let held = held.as_ref();
+        let batch = &BTreeMap::new();
         let holders = held.map_or(self.holders, HeldRecord::holders);
         let is_private = !holders.is_empty()
             || (rules.private.is_some() && self.public().standing(&id)?.is_none());

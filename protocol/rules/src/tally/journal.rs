@@ -24,8 +24,8 @@ impl<'a> Journal<'a> {
         if transaction.private_records().iter().any(PrivateRecord::is_secret) {
             return Ok(());
         }
-        let (registry, types) =
-            (self.registry, transaction.effect.kind().record_types().into_iter());
+        let registry = self.registry;
+        let types = transaction.effect.kind().record_types().into_iter();
         let types = types.filter_map(|name| registry.record_types.get_key_value(name));
         let mut types = types.filter(|(_, found)| found.tally_since.is_some()).peekable();
         if types.peek().is_none() {

@@ -46,7 +46,8 @@ impl Batch {
                 "record {at} is public and has documents; submit it outside the batch"
             ));
         }
-        let (mut records, mut demands) = (BTreeSet::new(), BTreeSet::new());
+        let mut records = BTreeSet::new();
+        let mut demands = BTreeSet::new();
         for (record, at) in private.iter().zip(edits.len()..) {
             record.check_form().map_err(|why| format!("record {at}: {why}"))?;
             demands.insert((&record.record_type, &record.needs, &record.joining));

@@ -95,7 +95,9 @@ impl Transaction {
         if self.private_records().iter().any(|private| !private.joining.is_empty()) {
             return Weight::Heavy;
         }
-        let (mut looks, mut values, mut bytes) = (0_u64, 0, 0);
+        let mut looks = 0_u64;
+        let mut values = 0;
+        let mut bytes = 0;
         for (private, content) in self.private_records().iter().zip(contents) {
             let Some(found) = private.definition(registry) else {
                 continue;
@@ -104,7 +106,8 @@ impl Transaction {
             looks += found.usual_check_cost(&size);
             looks += found.validation_cost(&size).max(found.revision_cost(&size))
                 + found.rereading_cost(&size);
-            (values, bytes) = (values + size.values, bytes + size.bytes);
+            values = values + size.values;
+            bytes = bytes + size.bytes;
         }
         Weight::of(
             looks.saturating_sub(BULK_COST_PER_EDIT * contents.len().saturating_sub(1) as u64),

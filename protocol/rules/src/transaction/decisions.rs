@@ -158,7 +158,8 @@ impl Transaction {
 
 /// Checks the order of a block's transactions. The error has a position.
 pub fn check_decisions(all: &[&Transaction], registry: &Registry) -> Result<(), (usize, Refusal)> {
-    let (mut at, mut keepers) = (0, BTreeSet::new());
+    let mut at = 0;
+    let mut keepers = BTreeSet::new();
     while let Some((first, decision)) =
         all.get(at).and_then(|first| Some((first, first.decision()?)))
     {

@@ -119,8 +119,8 @@ impl Transaction {
                 of_type.zip(explained).into_iter().collect()
             }
             Effect::Revise { .. } | Effect::Custody(_) | Effect::Decide(_) => {
-                let (consent, signers) =
-                    (self.consent(registry).ok().flatten(), self.signers(registry));
+                let consent = self.consent(registry).ok().flatten();
+                let signers = self.signers(registry);
                 let demands = consent.iter().flat_map(|consent| &consent.demands);
                 let public =
                     demands.map(|demand| (demand.name(), demand.explain(&signers, registry)));
@@ -225,7 +225,8 @@ impl Transaction {
             return explain_each(policies, &self.signers(registry), registry);
         }
         let Some(holders) = self.holders() else { return vec![] };
-        let (mut signers, mut seen) = (self.signers(registry), BTreeSet::new());
+        let mut signers = self.signers(registry);
+        let mut seen = BTreeSet::new();
         let is_host = |signer: &Identity| {
             registry.nodes.contains_key(signer)
                 && registry.tenants(&signer.organisation).contains_any(holders)

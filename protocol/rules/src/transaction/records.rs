@@ -28,8 +28,10 @@ impl Transaction {
         let Effect::Records { record_type: Some(name), records } = &self.effect else {
             return Ok(None);
         };
-        let (of, rules) = (without_key(name, registry)?, registry.rules);
-        let (schema, revision) = (of.schema.clone(), of.has_checks().then_some(of.revision));
+        let of = without_key(name, registry)?;
+        let rules = registry.rules;
+        let schema = of.schema.clone();
+        let revision = of.has_checks().then_some(of.revision);
         let is_judged_alike = self.fits_by == rules || schema.check_bounds().is_ok();
         if is_judged_alike
             && self.fits.as_ref().is_some_and(|it| it.schema == schema && it.revision == revision)
@@ -38,8 +40,9 @@ impl Transaction {
         }
         let misfit =
             |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };
-        let (contents, mut fuel, mut deadline) =
-            (self.contents()?, of.check_fuel(records), NO_DEADLINE);
+        let contents = self.contents()?;
+        let mut fuel = of.check_fuel(records);
+        let mut deadline = NO_DEADLINE;
         let fit = if rules.is_first() {
             schema.check(&contents)
         } else {

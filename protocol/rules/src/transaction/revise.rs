@@ -126,7 +126,8 @@ impl Transaction {
         registry: &Registry,
         now: Timestamp,
     ) -> Result<Option<Refusal>, StateError> {
-        let (head, block) = (Moment::LATEST, Moment::after(now));
+        let head = Moment::LATEST;
+        let block = Moment::after(now);
         let origin = Origin {
             author: &self.author,
             transaction: self.id,
@@ -198,7 +199,8 @@ impl Transaction {
         reader: &(impl StateReader + ?Sized),
         writes: &Writes,
     ) -> Result<Result<Vec<StateRow>, Refusal>, StateError> {
-        let (table, mut rows) = (TagTable::at(reader, origin.head).with(writes), Vec::new());
+        let table = TagTable::at(reader, origin.head).with(writes);
+        let mut rows = Vec::new();
         // The records are distinct, so none reads what another writes.
         for (at, private) in self.private_records().iter().enumerate() {
             match table.execute((private, self.index(at)), origin)? {

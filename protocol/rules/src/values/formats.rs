@@ -47,7 +47,9 @@ impl Formats {
     }
 
     pub fn of(root: &Value) -> Self {
-        let (mut formats, mut followed, mut steps) = (BTreeMap::new(), BTreeSet::new(), 0);
+        let mut formats = BTreeMap::new();
+        let mut followed = BTreeSet::new();
+        let mut steps = 0;
         let mut open = VecDeque::from([(String::new(), root)]);
         while let Some((path, schema)) = open.pop_front() {
             formats.extend(Format::of(schema).map(|format| (path.clone(), format)));

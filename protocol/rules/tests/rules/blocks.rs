@@ -55,7 +55,8 @@ fn header_must_follow_the_head() {
     mismatch(check(&|h| h.state_root = Hash::ZERO), "state root");
     mismatch(check(&|h| h.proposer = node(0)), "proposer");
     mismatch(check(&|h| h.round = Round::new(1)), "proposer");
-    let (created, previous) = (NOW.minus_millis(1), NOW);
+    let created = NOW.minus_millis(1);
+    let previous = NOW;
     assert_eq!(check(&|h| h.created = created), Err(BlockError::GoesBack { created, previous }));
     assert_eq!(check(&|h| h.created = NOW), Ok(()), "time may stand still");
     assert_eq!(check(&|h| (h.round, h.proposer) = (Round::new(1), node(2))), Ok(()));
@@ -72,8 +73,8 @@ fn block_time_must_be_near_the_validators_clock() {
         header.check_fresh(Round::new(round), now)?;
         header.check_clock(&NETWORK.head, now, now.plus_millis(CLOCK_WINDOW_MILLIS))
     };
-    let (window, refused) =
-        (CLOCK_WINDOW_MILLIS, |created, now| Err(BlockError::ClockWindow { created, now }));
+    let window = CLOCK_WINDOW_MILLIS;
+    let refused = |created, now| Err(BlockError::ClockWindow { created, now });
     assert_eq!(at(NOW.plus_millis(window), 0, NOW), Ok(()));
     assert_eq!(at(NOW.minus_millis(window), 0, NOW), Ok(()));
     assert_eq!(at(NOW.plus_millis(window + 1), 0, NOW), refused(NOW.plus_millis(window + 1), NOW));

@@ -128,7 +128,9 @@ fn statements_that_do_not_exclude_each_other_are_refused() {
 
 #[test]
 fn equal_or_unordered_statements_are_refused() {
-    let (nil, one, two) = (prevote(3, None), prevote(3, Some(1)), prevote(3, Some(2)));
+    let nil = prevote(3, None);
+    let one = prevote(3, Some(1));
+    let two = prevote(3, Some(2));
     assert_eq!(
         refused(votes(one.clone(), one.clone())),
         EvidenceError::Same(subject(3, Kind::Prevote))
@@ -198,8 +200,10 @@ fn evidence_with_a_bad_signature_is_refused() {
         let both = with(&|v| v.voter = node(2), second);
         assert!(matches!(both, EvidenceError::Apart { .. }), "in another's name: {both:?}");
     }
-    let (mut first, mut second) = (prevote(3, None), prevote(3, Some(7)));
-    (first.voter, second.voter) = (node(2), node(2));
+    let mut first = prevote(3, None);
+    let mut second = prevote(3, Some(7));
+    first.voter = node(2);
+    second.voter = node(2);
     assert_eq!(
         refused(votes(first, second)),
         bad("first", CryptoError::SignatureMismatch),
@@ -266,10 +270,12 @@ fn false_evidence_makes_a_block_invalid() {
 
 #[test]
 fn equivocation_found_by_the_core_becomes_ordered_evidence() {
-    let (nil, some) = (prevote(3, None), prevote(3, Some(7)));
+    let nil = prevote(3, None);
+    let some = prevote(3, Some(7));
     let found = Equivocation::Votes { first: some.clone(), second: nil.clone() };
     assert_eq!(Evidence::from(found), votes(nil, some));
-    let (one, two) = (NETWORK.proposal(3, 1, 1), NETWORK.proposal(3, 1, 2));
+    let one = NETWORK.proposal(3, 1, 1);
+    let two = NETWORK.proposal(3, 1, 2);
     let found = Equivocation::Proposals { first: two.clone(), second: one.clone() };
     assert_eq!(Evidence::from(found), Evidence::Proposals { first: one, second: two });
 }
@@ -337,7 +343,8 @@ fn evidence_is_recorded_once() {
     assert_ne!(ledger.head.state_root, before);
 
     // Other votes of the same height, round and phase are the same equivocation.
-    let (version, root) = (ledger.head.state_version, ledger.head.state_root);
+    let version = ledger.head.state_version;
+    let root = ledger.head.state_root;
     let other = votes(prevote(3, Some(8)), prevote(3, Some(9)));
     let (_, outcomes) = commit(&mut ledger, &[NETWORK.accusing(AUDITOR, 2, other)]);
     assert_eq!(outcomes, [reason(EvidenceRejected::Known { by })]);
@@ -444,7 +451,8 @@ fn replay_of_a_chain_with_evidence_gives_the_same_roots() {
 #[test]
 fn unreadable_state_is_an_error_and_not_an_empty_one() {
     let list = [NETWORK.shared(&NETWORK.accusing(AUDITOR, 1, NETWORK.lie(3, 1)))];
-    let (reader, list) = (Arc::new(Unreadable), list.iter().map(|t| &***t));
+    let reader = Arc::new(Unreadable);
+    let list = list.iter().map(|t| &***t);
     let header = header_after(&NETWORK.head, NOW);
     let executed = state::execute(
         &reader,

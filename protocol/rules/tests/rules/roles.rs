@@ -59,7 +59,8 @@ fn several(count: usize, organisation: &str, role: &str) -> Value {
 }
 
 fn parse(operation: Operation, signers: &[(&str, u8)]) -> Result<Transaction, Refusal> {
-    let (network, (author, seed)) = (Network::bft(), signers[0]);
+    let network = Network::bft();
+    let (author, seed) = signers[0];
     let mut signed =
         SignedTransaction::sign(&Body { operation, ..network.body(author, 1) }, &key(seed));
     signers[1..].iter().for_each(|(who, seed)| network.endorse(&mut signed, who, *seed));
@@ -79,7 +80,8 @@ fn payment(payer: &str, signers: &[(&str, u8)]) -> Result<Transaction, Refusal> 
 }
 
 fn enrol(roles: Value) -> Value {
-    let (user, key) = (identity("new@Org01"), key(70).public_key());
+    let user = identity("new@Org01");
+    let key = key(70).public_key();
     json!({
         "change": {"enrol_user": {"user": user, "public_key": key, "roles": roles, "gateways": []}},
     })
@@ -87,7 +89,8 @@ fn enrol(roles: Value) -> Value {
 
 /// Each operation that sets a policy.
 fn setting(policy: &Value) -> [Value; 6] {
-    let (module, plain) = ("AGFzbQEAAAA=", json!({"majority": "admin"}));
+    let module = "AGFzbQEAAAA=";
+    let plain = json!({"majority": "admin"});
     [
         json!({"change": {"set_policy": {"name": "a", "policy": policy}}}),
         json!({"change": {"set_record_type": {"name": "a", "schema": {}, "policy": policy}}}),
@@ -197,7 +200,8 @@ fn role_that_nobody_has_is_refused_by_name() {
 
 #[test]
 fn older_rules_refuse_what_their_programs_cannot_read() {
-    let (mut old, new) = (governance::registry(), registry());
+    let mut old = governance::registry();
+    let new = registry();
     let admin = json!({
         "name": "a",
         "public_key": key(70).public_key(),

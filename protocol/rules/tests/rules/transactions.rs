@@ -190,7 +190,8 @@ fn author_needs_role_and_gateway() {
         Err(Refusal::NotPermitted { author: identity(AUDITOR.0), role: Role::Submitter })
     );
     let allowed = "node0@Org01, node1@Org02".to_owned();
-    let (author, gateway) = (identity(TRADER.0), node(2));
+    let author = identity(TRADER.0);
+    let gateway = node(2);
     assert_eq!(by(TRADER, 2), Err(Refusal::GatewayNotPermitted { author, gateway, allowed }));
     assert_eq!(by(BROKER, 2), Ok(()));
     let unsent =
@@ -215,7 +216,8 @@ fn change_that_may_repair_a_gateway_is_accepted_by_any_node() {
             .map(|gateway| sent.authorise(registry, Some(&node(gateway))).is_ok())
             .collect::<Vec<_>>()
     };
-    let (node, public_key) = (node(0), Some(key(50).public_key()));
+    let node = node(0);
+    let public_key = Some(key(50).public_key());
     let another_key = ChangeNode {
         node,
         revision: 0,
@@ -265,7 +267,8 @@ fn user_without_active_gateway_may_use_any_node() {
     let none_left = suspended(&[0, 1]);
     assert_eq!([2, 3].map(|gateway| by(&none_left, gateway)), [Ok(()), Ok(())]);
     let allowed = "any node in good standing".to_owned();
-    let (author, gateway) = (identity(TRADER.0), node(0));
+    let author = identity(TRADER.0);
+    let gateway = node(0);
     assert_eq!(by(&none_left, 0), Err(Refusal::GatewayNotPermitted { author, gateway, allowed }));
     assert_eq!(sent.check_has_gateway(&none_left), Ok(()));
     // A user who never had a gateway may not use any node.
@@ -428,7 +431,8 @@ fn operations_keep_their_numbers() {
 
 #[test]
 fn transient_refusals_are_those_that_may_pass_later() {
-    let (author, now) = (identity(TRADER.0), NOW);
+    let author = identity(TRADER.0);
+    let now = NOW;
     assert!(Refusal::MempoolFull("").is_transient());
     assert!(Refusal::UserShareFull(author.clone()).is_transient());
     assert!(Refusal::FarFuture { created: NOW, now }.is_transient());

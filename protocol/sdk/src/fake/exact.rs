@@ -33,7 +33,8 @@ fn text_of(number: &str) -> String {
         Ok(float) if number == "-0" || number.contains(['.', 'e', 'E']) => float,
         _ => return number.to_owned(),
     };
-    let (short, plain) = (format!("{float:e}"), float.to_string());
+    let short = format!("{float:e}");
+    let plain = float.to_string();
     match short.split_once('e').and_then(|(_, exponent)| exponent.parse::<i32>().ok()) {
         Some(-5..=15) if plain.contains('.') => plain,
         Some(-5..=15) => plain + ".0",

@@ -216,7 +216,9 @@ pub fn range(from: &[u8], to: &[u8], limit: u32, room: &mut [u8]) -> i32 {
         let empty = !to.is_empty() && from >= to;
         let end = if empty || to.is_empty() { Bound::Unbounded } else { Bound::Excluded(to) };
         let entries = call.state.range::<[u8], _>((Bound::Included(from), end));
-        let (mut count, mut next, mut bytes) = (0_u32, 0_u32, vec![]);
+        let mut count = 0_u32;
+        let mut next = 0_u32;
+        let mut bytes = vec![];
         for (key, value) in entries.take_while(|_| !empty) {
             let size = 8 + key.len() + value.len();
             if count == limit.min(MAX_RANGE) || bytes.len() + size > most {

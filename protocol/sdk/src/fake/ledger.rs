@@ -209,8 +209,10 @@ impl Ledger {
             Some(current) => (current.revision + 1, current.owner.clone()),
             None => (1, first_owner.to_owned()),
         };
-        let (author, transaction, height, created) =
-            (author.to_owned(), id_of(self.height), self.height, self.time);
+        let author = author.to_owned();
+        let transaction = id_of(self.height);
+        let height = self.height;
+        let created = self.time;
         let record = KeyedRecord {
             revision,
             owner,
@@ -253,7 +255,8 @@ impl Ledger {
     /// Writes a value into the state, such as one that an earlier version of the contract left.
     /// Panics if the key or the value breaks a limit.
     pub fn put(&mut self, key: &str, value: &str) {
-        let (key, value) = (key.as_bytes(), value.as_bytes());
+        let key = key.as_bytes();
+        let value = value.as_bytes();
         host::check_entry(key, value).unwrap_or_else(|reason| panic!("{reason}"));
         self.state.insert(key.to_vec(), value.to_vec());
     }

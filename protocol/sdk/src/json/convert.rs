@@ -101,7 +101,8 @@ pub const fn in_order<const N: usize>(mut names: [&str; N]) -> [&str; N] {
 }
 
 const fn is_before(one: &[u8], other: &[u8]) -> bool {
-    let (mut a, mut b) = (begin_of(one), begin_of(other));
+    let mut a = begin_of(one);
+    let mut b = begin_of(other);
     while a < one.len() && b < other.len() && one[a] == other[b] {
         a += 1;
         b += 1;

@@ -83,7 +83,8 @@ fn short(bytes: &[u8], decimals: usize) -> Option<i64> {
     {
         return None;
     }
-    let (mut units, mut point) = (0, None);
+    let mut units = 0;
+    let mut point = None;
     for (at, byte) in bytes.iter().enumerate() {
         match byte {
             b'0'..=b'9' => units = ten_times(units) + i64::from(byte - b'0'),

@@ -22,7 +22,8 @@ pub fn branch(key: &Hash, depth: usize) -> usize {
 
 /// The key with another branch at this depth.
 pub fn with_branch(key: &Hash, depth: usize, at: usize) -> Hash {
-    let (mut bytes, at) = (*key.as_bytes(), at as u8);
+    let mut bytes = *key.as_bytes();
+    let at = at as u8;
     let byte = &mut bytes[depth / 2];
     *byte = if depth.is_multiple_of(2) { at << 4 | *byte & 0x0f } else { *byte & 0xf0 | at };
     Hash::from_bytes(bytes)

@@ -124,13 +124,16 @@ impl Page {
     /// The way from the top towards child `at`: the hashes beside it, and where it ends. That is
     /// the child, a leaf that stands for its whole part of the page, or nothing.
     pub fn way(&self, at: usize) -> (Vec<Hash>, Option<Child>) {
-        let (mut start, mut width, mut beside) = (0, CHILDREN, Vec::new());
+        let mut start = 0;
+        let mut width = CHILDREN;
+        let mut beside = Vec::new();
         loop {
             if let Some(end) = self.plain(start, width) {
                 return (beside, end);
             }
             width /= 2;
-            let (left, right) = (start, start + width);
+            let left = start;
+            let right = start + width;
             start = if at < right { left } else { right };
             beside.push(self.hash_over(if at < right { right } else { left }, width));
         }

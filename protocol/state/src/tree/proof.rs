@@ -60,7 +60,8 @@ pub fn prove(
             Some(leaf) => tree.existence(tree.way(&leaf)?).map(Some),
             None => Ok(None),
         };
-        let (left, right) = (neighbour(Side::Before)?, neighbour(Side::After)?);
+        let left = neighbour(Side::Before)?;
+        let right = neighbour(Side::After)?;
         (None, Proof::Nonexist(NonExistenceProof { key: key.to_vec(), left, right }))
     };
     Ok((value, CommitmentProof { proof: Some(proof) }.encode_to_vec()))
@@ -150,7 +151,8 @@ impl<R: StateReader + ?Sized> Prover<'_, R> {
         key: &Hash,
         side: Side,
     ) -> Result<Option<Hash>, StateError> {
-        let (mut bound, mut at) = (*key, branch(key, depth));
+        let mut bound = *key;
+        let mut at = branch(key, depth);
         loop {
             let found = match page.child(at) {
                 Some(Child { key: Some(leaf), .. }) => Some(leaf).filter(|leaf| match side {

@@ -81,7 +81,9 @@ impl RecordPath {
         version: u64,
         key: &[u8],
     ) -> Result<Self, StateError> {
-        let (path, mut page, mut beside) = (path(key), root_page(reader, version)?, Vec::new());
+        let path = path(key);
+        let mut page = root_page(reader, version)?;
+        let mut beside = Vec::new();
         for depth in 0..LEVELS {
             let (hashes, end) = page.way(branch(&path, depth));
             beside.extend(hashes);

@@ -160,15 +160,16 @@ fn counterparty_is_not_given_a_namesake_of_the_asset() {
 #[test]
 fn busy_account_commits_to_all_its_movements_and_lists_are_paged() {
     let mut market = Market::new();
-    let (opened, id) = (market.0.now(), BalanceId::new(&name("bonds"), "Org01", "X"));
+    let opened = market.0.now();
+    let id = BalanceId::new(&name("bonds"), "Org01", "X");
     let pay = |n: usize| {
         transfer(&n.to_string(), ("Org01", ["Org02/a/", "Org02", "Org02/a"][n % 3]), 1, "done")
     };
     let edits = (0..300).map(|n| market.consented(pay(n), &[SELLER])).collect();
     assert_eq!(market.submit(&[SELLER], edits), "ok");
     let state = &*market.0.ledger.state;
-    let (table, postings) =
-        (BookTable::at(state, Moment::LATEST), [0, 1, 2].map(|n| id.movements(state, n).unwrap()));
+    let table = BookTable::at(state, Moment::LATEST);
+    let postings = [0, 1, 2].map(|n| id.movements(state, n).unwrap());
     assert_eq!(postings.each_ref().map(|(_, movements)| movements.len()), [1, 256, 44]);
     assert!(
         postings

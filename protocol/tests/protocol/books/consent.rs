@@ -7,7 +7,8 @@ use crate::common::{BROKER, identity};
 
 #[test]
 fn payer_signs_whatever_the_edit_claims() {
-    let (mut market, payment) = (Market::new(), transfer("A", ("Org01", "Org02"), 5, "held"));
+    let mut market = Market::new();
+    let payment = transfer("A", ("Org01", "Org02"), 5, "held");
     assert_eq!(market.submit(&[BUYER], vec![payment.clone()]), "bad-consent");
     assert_eq!(market.send(&[BUYER], payment.clone(), &[BUYER]), "consent-missing");
     for parties in [[SELLER, OTHER], [BUYER, SELLER], [SELLER, SELLER]] {
@@ -170,8 +171,8 @@ fn payer_cannot_swap_a_delivered_asset_for_one_with_the_same_key() {
 
 #[test]
 fn policy_reads_a_sub_account_as_its_organisation() {
-    let (mut market, receiver) =
-        (Market::new(), json!({"organisation_in": "/to", "role": "admin"}));
+    let mut market = Market::new();
+    let receiver = json!({"organisation_in": "/to", "role": "admin"});
     assert_eq!(market.change_type("transfer", "/keyed", json!({"amend": receiver})), "ok");
     let edit = market.consented(transfer("A", ("Org01", "Org02/own"), 5, "held"), &[SELLER]);
     let signed = market.0.check(&[SELLER], Operation::Revise(vec![edit.clone()])).unwrap();

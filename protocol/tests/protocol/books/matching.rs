@@ -16,11 +16,15 @@ fn load(
     of: &str,
     row: Value,
 ) -> (Option<Matching>, Preview, Vec<Edit>) {
-    let (state, registry, of, user) =
-        (&*market.0.ledger.state, &*market.0.ledger.registry, name(of), identity(user));
+    let state = &*market.0.ledger.state;
+    let registry = &*market.0.ledger.registry;
+    let of = name(of);
+    let user = identity(user);
     let found = &registry.record_types[&of];
-    let (table, formats) = (RecordTable::at(state, Moment::LATEST), Formats::of_type(found));
-    let (record_type, author) = ((&of, found, found.keyed.as_ref().unwrap()), &user.organisation);
+    let table = RecordTable::at(state, Moment::LATEST);
+    let formats = Formats::of_type(found);
+    let record_type = (&of, found, found.keyed.as_ref().unwrap());
+    let author = &user.organisation;
     let sheet = Sheet {
         table,
         registry,
@@ -51,7 +55,8 @@ fn load(
 #[test]
 fn equal_rows_match_in_either_order_and_load_again() {
     for [first, second] in [[SELLER, BUYER], [BUYER, SELLER]] {
-        let (mut market, mut row) = (Market::new(), report());
+        let mut market = Market::new();
+        let mut row = report();
         row.as_object_mut().unwrap().remove("status");
         for (signer, expected, again) in [
             (first, Matching::Unmatched, Some(Matching::Unmatched)),
@@ -78,7 +83,8 @@ fn equal_rows_match_in_either_order_and_load_again() {
 
 #[test]
 fn different_row_is_a_break_that_needs_both() {
-    let (mut market, row) = (Market::new(), with(report(), json!({"total": 95})));
+    let mut market = Market::new();
+    let row = with(report(), json!({"total": 95}));
     market.must(&[SELLER], create("trade", report()), &[SELLER]);
     assert_eq!(
         load(&market, SELLER, "trade", row.clone()).0,

@@ -49,7 +49,8 @@ fn admin_of(signer: Signer) -> Value {
 
 /// Any member meets the policies for amending, so only the rules of books protect the parties.
 fn market_genesis() -> Genesis {
-    let (anybody, depository) = (json!({"any": ADMINS.map(admin_of)}), admin_of(DEPOSITORY));
+    let anybody = json!({"any": ADMINS.map(admin_of)});
+    let depository = admin_of(DEPOSITORY);
     let step = |from: &str, to: &str| {
         json!({
             "from": from,
@@ -113,8 +114,8 @@ fn market_genesis() -> Genesis {
         "cash": {"decimals": 2, "issue": depository, "spend": "admin"},
         "mass": {"decimals": 3, "assets": "lot"},
     });
-    let (record_types, books) =
-        (serde_json::from_value(types).unwrap(), serde_json::from_value(books).unwrap());
+    let record_types = serde_json::from_value(types).unwrap();
+    let books = serde_json::from_value(books).unwrap();
     let mut genesis =
         Genesis { rules: RulesVersion::FOURTH, record_types, books, ..genesis(ConsensusMode::Bft) };
     genesis

@@ -29,22 +29,26 @@ fn balances_agree_with_a_model_at_every_height() {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (seed >> 33) as usize % end
     };
-    let (mut market, mut model, mut past, mut all) =
-        (Market::new(), Model::new(), Vec::new(), Vec::new());
+    let mut market = Market::new();
+    let mut model = Model::new();
+    let mut past = Vec::new();
+    let mut all = Vec::new();
     for block in 0..30 {
-        let (mut untouched, mut transactions, mut expected) =
-            (Vec::from_iter(model.keys().cloned()), vec![], vec![]);
+        let mut untouched = Vec::from_iter(model.keys().cloned());
+        let mut transactions = vec![];
+        let mut expected = vec![];
         for number in 0..4 {
-            let (mut next, mut edits) = (model.clone(), Vec::new());
+            let mut next = model.clone();
+            let mut edits = Vec::new();
             for row in 0..=below(3) {
                 let fresh = format!("{block}-{number}-{row}");
                 let old = (!untouched.is_empty() && below(2) == 0)
                     .then(|| untouched.remove(below(untouched.len())));
-                let (from, to, quantity) = (below(4), below(4), below(150));
-                let (id, state) = (
-                    old.clone().unwrap_or(fresh.clone()),
-                    ["idle", "held", "done", "done"][below(4)],
-                );
+                let from = below(4);
+                let to = below(4);
+                let quantity = below(150);
+                let id = old.clone().unwrap_or(fresh.clone());
+                let state = ["idle", "held", "done", "done"][below(4)];
                 let content = with(
                     deal(&id, (ACCOUNTS[from].0, ACCOUNTS[to].0), quantity as u64, state),
                     json!({"note": fresh}),
@@ -88,8 +92,8 @@ fn balances_agree_with_a_model_at_every_height() {
     let state = &*market.0.ledger.state;
     for (moment, sums) in past {
         for ((account, _), (balance, reserved)) in ACCOUNTS.into_iter().zip(sums) {
-            let (id, table) =
-                (BalanceId::new(&name("bonds"), account, "X"), BookTable::at(state, moment));
+            let id = BalanceId::new(&name("bonds"), account, "X");
+            let table = BookTable::at(state, moment);
             let mut running = Balance::default();
             let count = table.entry(&id).unwrap().map_or(0, |entry| entry.count);
             for movement in (0..count).flat_map(|number| id.movements(state, number).unwrap().1) {

@@ -68,8 +68,8 @@ pub fn depot_genesis() -> Genesis {
         },
         "claims": {"decimals": 0, "keeper": "Org04", "assets": "invoice"},
     });
-    let (record_types, books) =
-        (serde_json::from_value(types).unwrap(), serde_json::from_value(books).unwrap());
+    let record_types = serde_json::from_value(types).unwrap();
+    let books = serde_json::from_value(books).unwrap();
     let mut genesis =
         Genesis { rules: RulesVersion::FOURTH, record_types, books, ..genesis(ConsensusMode::Bft) };
     genesis
@@ -150,7 +150,8 @@ impl Depot {
     }
 
     pub fn books<T>(&self, at: usize, read: impl FnOnce(&Bookkeeping<'_>) -> T) -> T {
-        let (node, ledger) = (&self.nodes[at], &self.food.ledger);
+        let node = &self.nodes[at];
+        let ledger = &self.food.ledger;
         let contents = &|id: &ContentId| node.content(id);
         read(&Bookkeeping {
             own: &org(at),
@@ -194,8 +195,11 @@ impl Depot {
     }
 
     fn fields(&self, by: usize, of: &str, record: &Value) -> PrivateFields {
-        let (of, user, own) = (name(of), identity(ADMINS[by].0), org(by));
-        let (reader, registry) = (&*self.food.ledger.state, &*self.food.ledger.registry);
+        let of = name(of);
+        let user = identity(ADMINS[by].0);
+        let own = org(by);
+        let reader = &*self.food.ledger.state;
+        let registry = &*self.food.ledger.registry;
         let holdings = Holdings::new(reader, &self.nodes[by], &own, registry);
         let table = RecordView {
             reader,
@@ -205,9 +209,13 @@ impl Depot {
             holders: &[],
         };
         let (found, rules) = keyed_type(&of, registry).unwrap();
-        let (record_type, formats, now) =
-            ((&of, found, rules), Formats::of_type(found), self.food.ledger.head.created);
-        let (author, fields, insist, cancel) = (&own, None, true, false);
+        let record_type = (&of, found, rules);
+        let formats = Formats::of_type(found);
+        let now = self.food.ledger.head.created;
+        let author = &own;
+        let fields = None;
+        let insist = true;
+        let cancel = false;
         let sheet =
             Sheet { table, registry, record_type, formats, author, fields, insist, cancel, now };
         let row = RowToCompare { content: Content::from_json(record), revision: None, owner: None };
@@ -254,7 +262,8 @@ impl Depot {
             .food
             .network
             .shared(&self.food.sign(&[ADMINS[by]], Operation::Private(private.clone().into())));
-        let (own, ledger) = (org(at), &self.food.ledger);
+        let own = org(at);
+        let ledger = &self.food.ledger;
         let holdings = Holdings::new(&*ledger.state, &self.nodes[at], &own, &ledger.registry);
         let checked = signed.check_held(std::slice::from_ref(content), &holdings).unwrap();
         checked.map_or_else(|refusal| refusal.details().remove(0).code, |()| "ok".into())
@@ -270,9 +279,12 @@ impl Depot {
     }
 
     pub fn decide(&self, waiting: &[SharedTransaction]) -> DecisionDraft {
-        let (author, now) = (identity(PEERS[KEEPER].0), self.food.ledger.head.created);
-        let (node, ledger) = (&self.nodes[KEEPER], &self.food.ledger);
-        let (own, contents) = (&org(KEEPER), &|id: &ContentId| node.content(id));
+        let author = identity(PEERS[KEEPER].0);
+        let now = self.food.ledger.head.created;
+        let node = &self.nodes[KEEPER];
+        let ledger = &self.food.ledger;
+        let own = &org(KEEPER);
+        let contents = &|id: &ContentId| node.content(id);
         let books = Bookkeeping {
             own,
             ledger: &*ledger.state,
@@ -289,7 +301,8 @@ impl Depot {
 
     /// `ok`, or why a block with these transactions is invalid.
     pub fn judged(&self, transactions: &[SharedTransaction]) -> String {
-        let (network, ledger) = (&self.food.network, &self.food.ledger);
+        let network = &self.food.network;
+        let ledger = &self.food.ledger;
         let block = network.certified(&ledger.head, transactions, &[0, 1, 2, 3]);
         match DecidedBlock::certified(block, &network.id, &ledger.head, &ledger.registry) {
             Ok(_) => check_against_state(transactions, &*ledger.state, &ledger.registry)
@@ -369,8 +382,10 @@ impl Depot {
                 decision: by.decision().unwrap(),
                 accepted,
             };
-            let (node, ledger) = (&self.nodes[at], &self.food.ledger);
-            let (own, contents) = (&org(at), &|id: &ContentId| node.content(id));
+            let node = &self.nodes[at];
+            let ledger = &self.food.ledger;
+            let own = &org(at);
+            let contents = &|id: &ContentId| node.content(id);
             let books = Bookkeeping {
                 own,
                 ledger: &*ledger.state,

@@ -153,10 +153,11 @@ fn pool_gives_a_decision_only_with_its_transactions() {
     let mut depot = Depot::new();
     let [a, b] = ["A", "B"].map(|id| pay(&mut depot, id, 10));
     let decision = depot.decide(&[a.clone(), b.clone()]).decision;
-    let (signed, plain) =
-        (depot.signed(PEERS[KEEPER], &decision), depot.food.network.transaction(ADMINS[0], 77));
-    let (mut pool, now, registry) =
-        (Mempool::default(), depot.food.ledger.head.created, &depot.food.ledger.registry);
+    let signed = depot.signed(PEERS[KEEPER], &decision);
+    let plain = depot.food.network.transaction(ADMINS[0], 77);
+    let mut pool = Mempool::default();
+    let now = depot.food.ledger.head.created;
+    let registry = &depot.food.ledger.registry;
     let picked = |pool: &Mempool| {
         (
             pool.has_work(now, registry),
@@ -254,7 +255,8 @@ fn purge_needs_a_current_revision_that_reserves_nothing_and_books_are_rebuilt_wi
     let held = depot.waiting(SELLER, "payment", payment("SECRET-KEY", 30, "held"));
     depot.settle(std::slice::from_ref(&held));
     let endorsed = |depot: &Depot, one: &SharedTransaction| {
-        let (private, ledger) = (&one.private_records()[0], &depot.food.ledger);
+        let private = &one.private_records()[0];
+        let ledger = &depot.food.ledger;
         let content =
             depot.nodes[SELLER].contents.get(&ContentId { record: one.id, root: private.root });
         check_purge(private, content, &*ledger.state, &ledger.registry)
@@ -336,8 +338,8 @@ impl Source for Prover<'_> {
     }
 
     fn head(&self) -> Result<Option<CertifiedHead>, StateError> {
-        let (food, CertifiedBlock { block, certificate }) =
-            (&self.0.food, self.0.food.chain.last().unwrap().clone());
+        let food = &self.0.food;
+        let CertifiedBlock { block, certificate } = self.0.food.chain.last().unwrap().clone();
         let header = CertifiedHeader::new(
             &food.network.id,
             block.header,
@@ -393,16 +395,14 @@ fn party_proves_a_past_balance_and_nothing_else() {
     }
     depot.food.block(vec![]);
     let prove = |account: &str, since, at| {
-        let (span, source) = (
-            BalanceSpan {
-                book: name("cash"),
-                account: account.into(),
-                asset: "EUR".into(),
-                since,
-                at,
-            },
-            Prover(&depot, SELLER),
-        );
+        let span = BalanceSpan {
+            book: name("cash"),
+            account: account.into(),
+            asset: "EUR".into(),
+            since,
+            at,
+        };
+        let source = Prover(&depot, SELLER);
         let mut writer = Writer::private_balance(
             &source,
             span.clone(),
@@ -424,7 +424,8 @@ fn party_proves_a_past_balance_and_nothing_else() {
         "10 after 0, by Org04"
     );
 
-    let (mut parts, mut rest) = (Vec::<Part>::new(), &past[MAGIC.len()..]);
+    let mut parts = Vec::<Part>::new();
+    let mut rest = &past[MAGIC.len()..];
     while let Some((size, after)) = rest.split_first_chunk() {
         let (part, after) = after.split_at(u32::from_be_bytes(*size) as usize);
         parts.push(codec::decode(part, part.len()).unwrap());

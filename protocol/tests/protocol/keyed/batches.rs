@@ -23,7 +23,8 @@ fn batch_takes_effect_whole_and_is_purged_by_record() {
     let mut all = Consortium::new(&[4]);
     let [one, two, three] = ["1", "2", "3"].map(|number| all.row(number, json!({})));
     let referring = rewritten(one, &order("1", json!({"lot": "L-1", "follows": "2"})));
-    let (edits, rows) = ([lot("L-1", 1)], [referring, two.clone()]);
+    let edits = [lot("L-1", 1)];
+    let rows = [referring, two.clone()];
     assert_eq!([1, 2].map(|at| all.held(at, &edits, &rows)), ["ok", "ok"]);
     assert!(all.held(2, &[], &rows).starts_with("bad-reference: record 0"));
     assert_eq!(all.judged(&signers(&[1, 3, 4]), operation(&edits, &rows)), "private-not-held");
@@ -85,8 +86,8 @@ fn each_row_of_a_batch_is_checked_and_errors_quote_no_content() {
 #[test]
 fn draft_of_a_batch_has_all_contents_in_order() {
     let all = Consortium::new(&[]);
-    let (rows, network) =
-        (["1", "2"].map(|number| all.row(number, json!({}))), all.food.network.id);
+    let rows = ["1", "2"].map(|number| all.row(number, json!({})));
+    let network = all.food.network.id;
     let bare = Draft::of(all.parsed(&[1], operation(&[], &rows)).bytes, &network).unwrap();
     let with = |order: &[usize]| {
         bare.clone().with_contents(order.iter().map(|at| rows[*at].1.clone()).collect())

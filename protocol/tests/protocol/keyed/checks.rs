@@ -34,7 +34,8 @@ pub fn checks(rules: &[&str]) -> Value {
 }
 
 pub fn schema() -> Value {
-    let (number, text) = (json!({"type": "number"}), json!({"type": "string"}));
+    let number = json!({"type": "number"});
+    let text = json!({"type": "string"});
     json!({"properties": {
         "status": text, "note": text, "lot": text, "follows": text, "total": number, "paid": number,
         "lots": {"type": "array", "items": text}, "due": {"type": "string", "format": "date-time"},
@@ -142,7 +143,8 @@ fn failed_check_invalidates_a_block_and_names_row_field_and_values() {
         error.message,
         "The total must be the sum of the lines: total is 99,999; the sum is 1,250"
     );
-    let (of, record) = (&food.ledger.registry.record_types[&name("order")], content(wrong));
+    let of = &food.ledger.registry.record_types[&name("order")];
+    let record = content(wrong);
     assert_eq!(
         of.check_content(None, &Content::from_json(&record), NOW).unwrap_err().to_string(),
         error.message
@@ -257,7 +259,8 @@ fn old_records_take_their_steps_and_can_be_cancelled() {
     for due in [json!({"format": "date"}), json!({})] {
         change_type(&mut food, "order", |set| {
             let schema = &mut set["schema"];
-            (schema["required"], schema["properties"]["due"]) = (json!(["note"]), due);
+            schema["required"] = json!(["note"]);
+            schema["properties"]["due"] = due;
             schema["properties"]["lines"]["items"]["required"] = json!(["tax"]);
             schema["if"] = json!({"properties": {"status": {"const": "paid"}}});
             schema["then"] = json!({"required": ["paid", "due"]});
@@ -309,7 +312,8 @@ fn step_of_an_old_record_cannot_choose_a_missing_value() {
                 "properties": {"credits": {"maxItems": 9}},
                 "additionalProperties": {},
             });
-            (set["checks"], set["keyed"]["states"]) = (checks(&[rule]), states(&["true"]));
+            set["checks"] = checks(&[rule]);
+            set["keyed"]["states"] = states(&["true"]);
         });
         assert_eq!(
             amend(&food, json!({"status": "paid", "paid": 5, "bank": bank})),
@@ -406,8 +410,8 @@ fn records_without_a_key_are_in_no_block_after_their_deadline() {
         }
     };
     assert_eq!(food.check(FARM, records(1.0)).unwrap_err().details()[0].index, Some(1));
-    let (waiting, before) =
-        (food.network.shared(&food.sign(FARM, records(0.3))), food.ledger.registry.clone());
+    let waiting = food.network.shared(&food.sign(FARM, records(0.3)));
+    let before = food.ledger.registry.clone();
     let mut pool = Mempool::default();
     pool.insert(waiting.clone(), NOW).unwrap();
     let mut block = food.network.certified(&food.ledger.head, &[waiting], &[]).block;
@@ -438,7 +442,8 @@ fn third_rules_refuse_checks_and_deadlines_in_any_form() {
         bytes[0] += 1;
         codec::decode::<T>(&bytes, bytes.len()).is_ok()
     }
-    let (food, private) = (Food::new(), PrivateRecord::new(Hash::ZERO, vec![name("Org01")]));
+    let food = Food::new();
+    let private = PrivateRecord::new(Hash::ZERO, vec![name("Org01")]);
     for operation in [
         setting(&food, "note", |set| set["checks"] = checks(&["true"])),
         setting(&food, "lot", |set| set["keyed"]["states"] = states(&["true"])),

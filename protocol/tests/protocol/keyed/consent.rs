@@ -216,7 +216,8 @@ fn bad_keyed_types_are_refused_in_a_change_and_in_a_genesis() {
         }))
         .is_ok()
     );
-    let (other_key, common) = (json!({"key": ["kg"]}), json!({"key": ["number"], "common": true}));
+    let other_key = json!({"key": ["kg"]});
+    let common = json!({"key": ["number"], "common": true});
     for (name, keyed) in [
         ("lot", Some(other_key.clone())),
         ("lot", Some(common)),

@@ -134,8 +134,9 @@ impl Consortium {
     }
 
     pub fn view<T>(&self, at: usize, read: impl FnOnce(RecordView<'_, dyn StateReader>) -> T) -> T {
-        let (reader, registry, own): (&dyn StateReader, _, _) =
-            (&*self.food.ledger.state, &*self.food.ledger.registry, org(at));
+        let reader: &dyn StateReader = &*self.food.ledger.state;
+        let registry = &*self.food.ledger.registry;
+        let own = org(at);
         let holdings = Holdings::new(reader, &self.stores[&own], &own, registry);
         read(RecordView {
             reader,
@@ -156,13 +157,16 @@ impl Consortium {
 
     /// What Org01 submits for an order, or the kind of the refusal.
     pub fn compare(&self, number: &str, fields: Value) -> Result<Row, &'static str> {
-        let (of, author, record) = (name("order"), identity(ADMINS[0].0), order(number, fields));
+        let of = name("order");
+        let author = identity(ADMINS[0].0);
+        let record = order(number, fields);
         let row =
             RowToCompare { content: Content::from_json(&record), revision: None, owner: None };
         self.view(1, |table| {
             let registry = table.registry;
             let (found, rules) = keyed_type(&of, registry).unwrap();
-            let (record_type, formats) = ((&of, found, rules), Formats::of_type(found));
+            let record_type = (&of, found, rules);
+            let formats = Formats::of_type(found);
             let sheet = Sheet {
                 table,
                 registry,
@@ -227,7 +231,8 @@ impl Consortium {
         for ((record, private), (_, content)) in
             transaction.private_ids().zip(rows).filter(|_| result == "ok")
         {
-            let (scope, tag) = (Scope::of(private).unwrap(), private.keyed.unwrap().tag().copied());
+            let scope = Scope::of(private).unwrap();
+            let tag = private.keyed.unwrap().tag().copied();
             let entry =
                 TagTable::at(&self.food.ledger.state, Moment::LATEST).last(&scope, tag.as_ref());
             let location = tag.map(|tag| Location {

@@ -122,7 +122,8 @@ fn nobody_occupies_the_key_of_another_and_no_reference_is_misled() {
 fn key_of_several_others_is_ambiguous() {
     let mut food = stocked();
     let find = |food: &super::Food| {
-        let (registry, lot) = (&food.ledger.registry, crate::common::name("lot"));
+        let registry = &food.ledger.registry;
+        let lot = crate::common::name("lot");
         let rules = registry.record_types[&lot].keyed.as_ref().unwrap();
         let table = RecordTable::at(&*food.ledger.state, Moment::LATEST);
         match table.find((&lot, rules), "L-1", &crate::common::name("Org03"), registry).unwrap() {
@@ -177,7 +178,8 @@ fn large_record_is_named_and_defended_without_being_read() {
         |kg| create("lot", json!({"number": "L-9", "kg": kg, "report": "x".repeat(30_000)}));
     let amendment = Edit { replaces: Some(1), before: large(1).content, ..large(2) };
     assert_eq!(food.block(vec![(FARM, vec![large(1)]), (FARM, vec![amendment])]), ["ok"; 2]);
-    let (moment, second) = (food.now(), food.get("lot", "L-9@Org01"));
+    let moment = food.now();
+    let second = food.get("lot", "L-9@Org01");
     assert_eq!(Some(&second.content), large(2).content.as_ref());
     let proof = food.prove(&[id("lot", "L-9@Org01")]);
     assert_eq!(proof.verify(&food.network.genesis).unwrap().revision.as_ref(), Some(&second));
@@ -259,7 +261,8 @@ fn many_edits_find_the_one_key_that_is_taken() {
 
 #[test]
 fn edit_budget_holds_back_a_sheet_but_no_other_author() {
-    let (food, mut pool) = (stocked(), Mempool::default());
+    let food = stocked();
+    let mut pool = Mempool::default();
     let now = food.ledger.head.created;
     for (at, by) in [FARM, FARM, FARM, SHOP].into_iter().enumerate() {
         let edits = (0..10).map(|row| lot(&format!("M-{at}-{row}"), 1)).collect();

@@ -67,7 +67,8 @@ impl Holders {
     fn record(&mut self, record_type: &str, keyed: PrivateEdit, record: &Value) -> PrivateRecord {
         let seed = [self.contents.len() as u8; 32];
         let content = PrivateContent::new(identity(TRADER.0), seed, Content::from_json(record));
-        let (root, Scope { record_type, holders }) = (content.root().unwrap(), scope(record_type));
+        let root = content.root().unwrap();
+        let Scope { record_type, holders } = scope(record_type);
         self.contents.insert(root, content);
         PrivateRecord {
             record_type: Some(record_type),
@@ -77,14 +78,16 @@ impl Holders {
     }
 
     fn tag(&self, record_type: &str, named: &str) -> Hash {
-        let (ledger, own) = (&self.food.ledger, name("Org01"));
+        let ledger = &self.food.ledger;
+        let own = name("Org01");
         let holdings = Holdings::new(&ledger.state, self, &own, &ledger.registry);
         holdings.tag(&scope(record_type), &id(record_type, named)).unwrap().unwrap()
     }
 
     /// Why a holder does not endorse it, or `ok`.
     fn held(&self, record: &PrivateRecord) -> String {
-        let (ledger, content) = (&self.food.ledger, &self.contents[&record.root]);
+        let ledger = &self.food.ledger;
+        let content = &self.contents[&record.root];
         let own = name("Org01");
         match Holdings::new(&ledger.state, self, &own, &ledger.registry).check(
             &[],
@@ -159,8 +162,9 @@ fn private_key_is_taken_once_and_a_purge_ends_its_record() {
         moments.push(holders.food.now());
     }
     for (moment, revision) in moments.iter().zip(1..) {
-        let (reader, registry, both) =
-            (&holders.food.ledger.state, &holders.food.ledger.registry, scope("lot").holders);
+        let reader = &holders.food.ledger.state;
+        let registry = &holders.food.ledger.registry;
+        let both = scope("lot").holders;
         let holdings = Holdings::new(reader, &holders, &both[0], registry);
         let view = RecordView {
             reader,
@@ -213,8 +217,8 @@ fn private_key_is_taken_once_and_a_purge_ends_its_record() {
 #[test]
 fn private_revision_is_checked_by_holders_and_its_needs_by_blocks() {
     let mut holders = Holders::new();
-    let (tag, lot_tag) =
-        (holders.tag("shipment", "2026/P-1@Org01"), holders.tag("lot", "P-9@Org01"));
+    let tag = holders.tag("shipment", "2026/P-1@Org01");
+    let lot_tag = holders.tag("lot", "P-9@Org01");
     let packed = shipment("P-1", &["L-1", "P-9"]);
     let creation = holders.record("shipment", PrivateEdit::Create { tag }, &packed);
     assert!(holders.held(&creation).ends_with("names lot P-9, which does not exist"));
@@ -230,8 +234,8 @@ fn private_revision_is_checked_by_holders_and_its_needs_by_blocks() {
     holders.food.commit(FARM, vec![holders.food.cancel("lot", "L-1@Org01")]);
 
     let receiver = Policy::Leaf { organisation: name("Org02"), role: Role::Submitter.into() };
-    let (amend, cancel) =
-        (PrivateEdit::Amend { tag, replaces: 1 }, PrivateEdit::Cancel { tag, replaces: 1 });
+    let amend = PrivateEdit::Amend { tag, replaces: 1 };
+    let cancel = PrivateEdit::Cancel { tag, replaces: 1 };
     let mut revision = |keyed, fields: Value, needs: Option<&Policy>| {
         let mut content = packed.clone();
         content.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
@@ -318,12 +322,14 @@ fn holders_cannot_waive_a_policy_that_blocks_can_apply() {
 fn attachments_of_a_private_step_need_the_signatures_of_an_amendment() {
     for (rules, is_refused) in [(RulesVersion::THIRD, false), (RulesVersion::FOURTH, true)] {
         let mut holders = Holders::by(rules);
-        let (tag, mut content) = (holders.tag("shipment", "2026/P-1@Org01"), shipment("P-1", &[]));
+        let tag = holders.tag("shipment", "2026/P-1@Org01");
+        let mut content = shipment("P-1", &[]);
         let creation = holders.record("shipment", PrivateEdit::Create { tag }, &content);
         holders.commit(&[creation]);
         content["status"] = json!("received");
         let step = holders.record("shipment", PrivateEdit::Amend { tag, replaces: 1 }, &content);
-        let (ledger, plain) = (&holders.food.ledger, holders.contents[&step.root].clone());
+        let ledger = &holders.food.ledger;
+        let plain = holders.contents[&step.root].clone();
         let own = name("Org02");
         let holdings = Holdings::new(&ledger.state, &holders, &own, &ledger.registry);
         let by_receiver = |content| holdings.check(&[], &[(&step, &content)], &own, &(NOW..=NOW));

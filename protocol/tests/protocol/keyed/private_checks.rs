@@ -49,8 +49,8 @@ fn each_holder_runs_checks_with_and_without_a_key() {
 #[test]
 fn only_a_near_deadline_is_signed_and_blocks_enforce_it() {
     let all = consortium("now <= self.due");
-    let (near, far) =
-        (all.row("1", json!({"due": SOON})), all.row("2", json!({"due": "2023-11-20T00:00:00Z"})));
+    let near = all.row("1", json!({"due": SOON}));
+    let far = all.row("2", json!({"due": "2023-11-20T00:00:00Z"}));
     let deadline = NOW.plus_millis(10_000);
     assert_eq!([near.0.deadline, far.0.deadline], [Some(deadline), None]);
     for later in [None, Some(deadline.plus_millis(1))] {
@@ -107,8 +107,8 @@ fn old_private_records_take_steps_also_with_a_joining_holder() {
     let mut all = consortium("true");
     all.agree(&[1, 2], all.row("1", json!({"status": "open", "total": 777})));
     change_type(&mut all.food, "order", |set| {
-        (set["schema"]["required"], set["checks"]) =
-            (json!(["note"]), checks(&["self.total < 100"]));
+        set["schema"]["required"] = json!(["note"]);
+        set["checks"] = checks(&["self.total < 100"]);
         set["keyed"]["states"] = states(&["self.paid == self.total"]);
     });
     let paid = |total: u32, paid: u32| {

@@ -66,7 +66,8 @@ fn content_names_the_holders_and_the_type_the_readers() {
         None,
         "these holders have no secret"
     );
-    let (row, rival) = (all.row("1", json!({"bank": ""})), all.row("1", json!({"buyer": "Org03"})));
+    let row = all.row("1", json!({"bank": ""}));
+    let rival = all.row("1", json!({"buyer": "Org03"}));
     for readers in [&[][..], &[3], &[3, 4]] {
         let row = forged(&row, |it| it.readers = orgs(readers));
         assert_eq!(all.judged(&signers(&[1, 2, 3]), operation(&[], &[row])), "wrong-readers");

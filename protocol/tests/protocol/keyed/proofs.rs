@@ -16,7 +16,8 @@ fn proof_shows_the_current_revision_and_no_other() {
     let mut food = stocked();
     let first = food.prove(&[id("lot", "L-1@Org01")]);
     food.commit(FARM, vec![food.set("lot", "L-1@Org01", json!({"kg": 510}))]);
-    let (proof, genesis) = (food.prove(&[id("lot", "L-1@Org01")]), food.network.genesis.clone());
+    let proof = food.prove(&[id("lot", "L-1@Org01")]);
+    let genesis = food.network.genesis.clone();
     let proven = RecordProof::from_text(&proof.to_text()).unwrap().verify(&genesis).unwrap();
     assert_eq!((proven.height.get(), proven.revision), (3, Some(food.get("lot", "L-1@Org01"))));
     assert_eq!(first.verify(&genesis).unwrap().height.get(), 1);
@@ -43,7 +44,8 @@ fn proof_shows_the_current_revision_and_no_other() {
 fn proof_of_absence_names_its_organisations_and_gives_no_record_away() {
     let mut empty = Food::new();
     let absent = [id("lot", "L-9@Org01"), id("lot", "L-9@Org02")];
-    let (before, genesis) = (empty.prove(&absent), empty.network.genesis.clone());
+    let before = empty.prove(&absent);
+    let genesis = empty.network.genesis.clone();
     assert_eq!(before.verify(&genesis).unwrap().ids, absent);
 
     let mut food = stocked();
@@ -57,8 +59,8 @@ fn proof_of_absence_names_its_organisations_and_gives_no_record_away() {
     assert!(food.prove(&[id("asset", "Z")]).verify(&genesis).is_ok());
 
     // Each of these is true of the tree, and would mislead: the record lies elsewhere.
-    let (without_owner, with_owner) =
-        (food.prove(&[id("lot", "L-1")]), food.prove(&[id("asset", "A@Org01")]));
+    let without_owner = food.prove(&[id("lot", "L-1")]);
+    let with_owner = food.prove(&[id("asset", "A@Org01")]);
     let of_other_type =
         RecordProof { definition: with_owner.definition.clone(), ..without_owner.clone() };
     // So is the absence of any other entry of the state.

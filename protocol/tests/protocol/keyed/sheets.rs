@@ -20,7 +20,8 @@ pub fn judge(
     row: Value,
     revision: Option<u64>,
 ) -> String {
-    let (registry, of) = (&*food.ledger.registry, name(of));
+    let registry = &*food.ledger.registry;
+    let of = name(of);
     let record_type = &registry.record_types[&of];
     let sheet = Sheet {
         table: RecordTable::at(&*food.ledger.state, Moment::LATEST),

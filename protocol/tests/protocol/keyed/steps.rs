@@ -105,7 +105,8 @@ fn step_adds_documents_only_if_its_type_says_so() {
             },
         )
     };
-    let (receiver, both) = ([false, true, true], [false, false, true]);
+    let receiver = [false, true, true];
+    let both = [false, false, true];
     assert_eq!(with_terms(THIRD, &keyed), [receiver, receiver]);
     assert_eq!(with_terms(FOURTH, &keyed), [both, both]);
     for (documents, expected) in [(true, receiver), (false, both)] {

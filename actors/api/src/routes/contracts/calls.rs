@@ -168,7 +168,8 @@ async fn ask(
     asked: OwnedQuery,
 ) -> Result<(Height, Answer), Problem> {
     let turn = turn(state, &caller.identity).await?;
-    let (node, payer) = (state.clone(), Payer::direct(&caller.identity.organisation));
+    let node = state.clone();
+    let payer = Payer::direct(&caller.identity.organisation);
     blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.
         let _turn = turn;

@@ -70,7 +70,9 @@ fn page(
     let key_of = |key: &[u8]| {
         String::from_utf8_lossy(key.strip_prefix(prefix.as_slice()).unwrap_or(key)).into_owned()
     };
-    let (mut entries, mut bytes, mut next) = (Vec::new(), 0, None);
+    let mut entries = Vec::new();
+    let mut bytes = 0;
+    let mut next = None;
     for (at, (key, value)) in rows.into_iter().enumerate() {
         if at == limit || bytes >= PAGE_BYTES {
             next = Some(key_of(&key));

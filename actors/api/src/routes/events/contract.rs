@@ -61,8 +61,8 @@ pub fn next(state: &State, filter: &Filter, from: Height, head: Height) -> Resul
 
 /// All calls of one block that emitted events: at most as many as it has transactions.
 fn all_of(state: &State, key: &[u8], height: Height) -> Result<Vec<ChangePosition>, Problem> {
-    let (mut all, mut after) =
-        (Vec::new(), height.previous().map(|height| ChangePosition { height, position: u64::MAX }));
+    let mut all = Vec::new();
+    let mut after = height.previous().map(|height| ChangePosition { height, position: u64::MAX });
     loop {
         let more = state.api.ledger.history(key, after, SCANNED_CALLS)?;
         let is_last = more.len() < SCANNED_CALLS || more.iter().any(|place| place.height != height);

@@ -109,8 +109,8 @@ async fn frame_of(
 }
 
 fn ids(state: &State, height: Height) -> Result<Option<String>, Problem> {
-    let (network, recovery) =
-        (&state.lineage.network_at(height), blocks::recovery_before(state, height));
+    let network = &state.lineage.network_at(height);
+    let recovery = blocks::recovery_before(state, height);
     if height == Height::GENESIS {
         let created = state.lineage.founding().created;
         return encode(&BlockIds {
@@ -134,7 +134,8 @@ fn ids(state: &State, height: Height) -> Result<Option<String>, Problem> {
             (block.header, ids)
         }
     };
-    let (hash, created) = (header.hash(network), header.created);
+    let hash = header.hash(network);
+    let created = header.created;
     encode(&BlockIds { height, hash, created, proposer: Some(header.proposer), recovery, ids })
         .map(Some)
 }

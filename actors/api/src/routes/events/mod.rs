@@ -302,7 +302,8 @@ struct Stream {
 
 impl Stream {
     async fn run(mut self, incoming: MessageStream) {
-        let (state, session) = (self.state.clone(), self.session.clone());
+        let state = self.state.clone();
+        let session = self.session.clone();
         let end = tokio::select! {
             end = self.deliver() => end,
             end = listen(incoming, session) => end,
@@ -334,8 +335,8 @@ impl Stream {
 
     /// Sends everything from `next` on, until the stream ends.
     async fn deliver(&mut self) -> End {
-        let (mut heads, mut signed_out) =
-            (self.state.api.ledger.heads(), self.state.signed_out.subscribe());
+        let mut heads = self.state.api.ledger.heads();
+        let mut signed_out = self.state.signed_out.subscribe();
         loop {
             let head = heads.borrow_and_update().height;
             if let Err(end) = self.catch_up(head).await {
@@ -377,7 +378,8 @@ impl Stream {
 
     /// Sends the next frame, if there is one up to `head`, and advances `next`.
     async fn send_next(&mut self, head: Height) -> Result<(), End> {
-        let (state, is_old) = (self.state.clone(), is_old(&self.state, self.next));
+        let state = self.state.clone();
+        let is_old = is_old(&self.state, self.next);
         let turn = match is_old || !self.shares_frame() {
             true => Some(state.replays.turn(self.turns.clone()).await.ok_or(End::Stopping)?),
             false => None,
@@ -388,20 +390,26 @@ impl Stream {
                 frame.map(|frame| (self.next, Some(frame)))
             }
             Subject::Matches(filter) => {
-                let (node, filter, height) = (state.clone(), filter.clone(), self.next);
+                let node = state.clone();
+                let filter = filter.clone();
+                let height = self.next;
                 let access = private_access(&state, height, View::Full, &self.reader.identity);
                 let frame =
                     blocking(move || filter::frame(&node, height, &filter, access.as_ref())).await;
                 frame.map(|frame| (height, Some(frame.into())))
             }
             Subject::Events(filter) => {
-                let (node, filter, from) = (state.clone(), filter.clone(), self.next);
+                let node = state.clone();
+                let filter = filter.clone();
+                let from = self.next;
                 let found = blocking(move || contract::next(&node, &filter, from, head)).await;
                 found.map(|Scan { upto, frame }| (upto, frame.map(ByteString::from)))
             }
             Subject::Revisions(name, conditions) => {
-                let (node, name, conditions, from) =
-                    (state.clone(), name.clone(), conditions.clone(), self.next);
+                let node = state.clone();
+                let name = name.clone();
+                let conditions = conditions.clone();
+                let from = self.next;
                 let access = self
                     .with_private
                     .then(|| state.private.access(&self.reader.identity))
@@ -499,7 +507,8 @@ impl Stream {
 
     /// Sends a small frame.
     async fn say(&mut self, frame: &impl Serialize) -> Result<(), End> {
-        let (state, frame) = (self.state.clone(), encode(frame).map_err(|_| End::Failed)?);
+        let state = self.state.clone();
+        let frame = encode(frame).map_err(|_| End::Failed)?;
         in_time(&state, 0, self.send(frame.into())).await
     }
 

@@ -63,9 +63,11 @@ pub fn next(
     let block = ledger
         .block(height)?
         .ok_or_else(|| Problem::internal(format!("block {height} is missing")))?;
-    let (registry, mut revisions) = (state.api.members.registry(), Vec::new());
+    let registry = state.api.members.registry();
+    let mut revisions = Vec::new();
     let (_, rules) = type_named(record_type, &registry)?;
-    let (mut omitted, mut size) = (Vec::new(), 0);
+    let mut omitted = Vec::new();
+    let mut size = 0;
     let is_wanted = |made: &RecordEvent| meets(conditions, &made.content);
     for (bytes, position) in block.transactions.iter().zip(0..) {
         let broken = |reason: &dyn std::fmt::Display| {

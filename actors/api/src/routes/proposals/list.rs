@@ -41,7 +41,8 @@ pub async fn get(
     let after = after.as_deref().map(cursor).transpose()?;
     let store = state.api.proposals.inbox.store.clone();
     if let Some(known) = changes {
-        let (_waiting, mut changes) = (place_to_wait(&state, &caller.identity)?, store.changes());
+        let _waiting = place_to_wait(&state, &caller.identity)?;
+        let mut changes = store.changes();
         let with_private = state.private.access(&caller.identity).is_ok();
         tokio::select! {
             // Both answer with what there is.
@@ -57,7 +58,8 @@ pub async fn get(
         };
         let (counts, mut chosen) = sort(&viewer, all, folder);
         chosen.drain(..chosen.partition_point(|(place, _)| Some(*place) <= after));
-        let (mut shown, mut count) = (PageItems::default(), 0);
+        let mut shown = PageItems::default();
+        let mut count = 0;
         while let Some((_, proposal)) =
             chosen.get(count).filter(|_| count < limit && !shown.is_full())
         {
@@ -89,7 +91,8 @@ fn sort(
     all: Vec<Arc<Proposal>>,
     wanted: Option<Folder>,
 ) -> (FolderCounts, Vec<(Cursor, Arc<Proposal>)>) {
-    let (mut counts, mut chosen) = (FolderCounts::default(), Vec::new());
+    let mut counts = FolderCounts::default();
+    let mut chosen = Vec::new();
     for proposal in all.into_iter().filter(|proposal| viewer.sees(proposal)) {
         let (folder, time) = viewer.place_of(&proposal);
         *match folder {

@@ -49,7 +49,8 @@ pub async fn get(
     path: web::Path<String>,
     Query(ProposalQuery { ended }): Query<ProposalQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let (id, viewer) = (part("id", &path)?, Viewer::new(&state, &caller.identity));
+    let id = part("id", &path)?;
+    let viewer = Viewer::new(&state, &caller.identity);
     in_turn(&state.shown, &caller.identity, move || {
         let proposal = viewer.current(&*viewer.find(&id)?)?;
         match proposal.ending().filter(|_| ended != Some(true)) {
@@ -68,9 +69,11 @@ pub async fn attachment(
     path: web::Path<(String, String)>,
 ) -> Result<HttpResponse, Problem> {
     let (id, name) = path.into_inner();
-    let (id, viewer): (Hash, _) = (part("id", &id)?, Viewer::new(&state, &caller.identity));
-    let (turn, node, wanted) =
-        (state.transfers.wait(&caller.identity).await?, state.clone(), name.clone());
+    let id: Hash = part("id", &id)?;
+    let viewer = Viewer::new(&state, &caller.identity);
+    let turn = state.transfers.wait(&caller.identity).await?;
+    let node = state.clone();
+    let wanted = name.clone();
     let file = blocking(move || {
         let unknown =
             || Problem::not_found(format!("proposal {id} has no attachment {wanted:?} here"));
@@ -104,7 +107,8 @@ pub async fn post(
 ) -> Result<HttpResponse, Problem> {
     is_up_to_date(&state).await?;
     let body = body::read(&state, &caller.identity, &request, payload, PREPARATION_BYTES).await?;
-    let (registry, viewer) = (state.api.members.registry(), Viewer::new(&state, &caller.identity));
+    let registry = state.api.members.registry();
+    let viewer = Viewer::new(&state, &caller.identity);
     let submission = if request.content_type() == CBOR {
         let read = Submission::read(&body.bytes).map_err(|refusal| Problem::refused(&refusal))?;
         Submission { transaction: signed::lowered(read.transaction, &registry), ..read }
@@ -176,7 +180,8 @@ pub async fn withdraw(
 ) -> Result<HttpResponse, Problem> {
     let id: Hash = part("id", &path)?;
     let author = Viewer::new(&state, &caller.identity).find(&id)?.transaction().author.clone();
-    let (own, organisation) = (&caller.identity, &author.organisation);
+    let own = &caller.identity;
+    let organisation = &author.organisation;
     let is_admin = own.organisation == *organisation && caller.require(Role::Admin).is_ok();
     if *own != author && !is_admin {
         return Err(Problem::forbidden(format!(

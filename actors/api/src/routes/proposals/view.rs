@@ -40,7 +40,8 @@ pub struct Viewer {
 
 impl Viewer {
     pub fn new(state: &web::Data<State>, who: &Identity) -> Self {
-        let (access, registry) = (state.private.access(who).ok(), state.api.members.registry());
+        let access = state.private.access(who).ok();
+        let registry = state.api.members.registry();
         Self {
             state: state.clone(),
             who: who.clone(),
@@ -169,7 +170,8 @@ impl Viewer {
     /// Nobody relays a private record, so its author must learn of a holder that this node cannot
     /// reach.
     fn missing_link(&self, transaction: &Transaction) -> Option<String> {
-        let (api, registry) = (&self.state.api, &self.registry);
+        let api = &self.state.api;
+        let registry = &self.registry;
         let is_connected =
             |node: &&Identity| **node == api.me || api.members.programs().known_by(node).is_some();
         let holders =
@@ -204,7 +206,8 @@ impl Viewer {
         draft: Option<&'a Draft>,
         content_bytes: usize,
     ) -> Result<WaitingProposal<Readable<'a>>, Problem> {
-        let (transaction, complete) = (proposal.transaction(), proposal.is_complete());
+        let transaction = proposal.transaction();
+        let complete = proposal.is_complete();
         let waiting = proposal.ending().is_none().then_some(transaction);
         let policies = waiting.map(|waiting| waiting.explain(&self.registry)).unwrap_or_default();
         let refusal = waiting

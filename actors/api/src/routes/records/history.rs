@@ -40,11 +40,12 @@ pub async fn get(
 ) -> Result<HttpResponse, Problem> {
     let (completeness, rest) = Completeness::split(&request)?;
     let query: RevisionsQuery = query(&rest)?;
-    let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let target = Target::new(path.into_inner(), &caller.identity)?;
+    let reading = state.clone();
     let target =
         target.held_by(&state, &caller.identity, query.holders.as_deref(), query.private)?;
-    let (after, limit) =
-        (query.after.unwrap_or_default(), page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?);
+    let after = query.after.unwrap_or_default();
+    let limit = page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?;
     in_turn(&state.pages, &caller.identity, move || {
         let (moment, height) = moment(&reading, RecordQuery::default())?;
         target.selection.read(&reading, moment, |view, contents| {
@@ -136,10 +137,12 @@ fn page(
             return Ok(RecordHistory { revisions, next: Some(done) });
         }
         let Some(found) = history.revision(subject, done + 1)? else {
-            (before, bytes) = (None, bytes + REVISION_BYTES);
+            before = None;
+            bytes = bytes + REVISION_BYTES;
             continue;
         };
-        let (content, size) = (json(&found), found.revision.content.as_bytes().len());
+        let content = json(&found);
+        let size = found.revision.content.as_bytes().len();
         let changes = before.map(|before| changes(&before, &content)).unwrap_or_default();
         let (endorsers, read) = endorsers(state, &found.revision)?.unzip();
         // This bounds the work, and the answer. A private revision is completed from all earlier
@@ -193,7 +196,8 @@ pub fn made_by_edits<'a>(
     body: &Body,
     edits: impl Iterator<Item = &'a Edit>,
 ) -> Result<Vec<RevisionStatus>, ReadError> {
-    let (registry, reader) = (state.api.members.registry(), state.api.ledger.state());
+    let registry = state.api.members.registry();
+    let reader = state.api.ledger.state();
     let status = |edit: &Edit| {
         // A type is never removed, and its key never changes.
         let rules = keyed_type(&edit.record_type, &registry).ok();
@@ -206,7 +210,8 @@ pub fn made_by_edits<'a>(
         let (id, (current, cancelled)) = id
             .zip(found)
             .ok_or_else(|| ReadError("a record that was committed is missing".into()))?;
-        let (name, revision) = (id.name(), edit.replaces.unwrap_or_default() + 1);
+        let name = id.name();
+        let revision = edit.replaces.unwrap_or_default() + 1;
         Ok(RevisionStatus { record_type: id.record_type, name, revision, current, cancelled })
     };
     edits.map(status).collect()

@@ -62,7 +62,8 @@ pub async fn of_type(
     let registry = state.api.members.registry();
     apply_type(&mut conditions, Some(&record_type), &registry);
     let names = Names::widen(&mut conditions, type_named(&record_type, &registry)?.1, &registry);
-    let (as_of, reading) = (pages.as_of, state.clone());
+    let as_of = pages.as_of;
+    let reading = state.clone();
     if !conditions.is_empty() {
         state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
     }
@@ -114,14 +115,16 @@ pub async fn links(
     let (completeness, rest) = Completeness::split(&request)?;
     let LinksQuery { direction, depth, height, time, limit, after, holders, private } =
         query(&rest)?;
-    let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let target = Target::new(path.into_inner(), &caller.identity)?;
+    let reading = state.clone();
     let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
     let limit = page_limit(limit, DEFAULT_PAGE_LINKS, PAGE_LINKS)?;
     if depth == Some(0) {
         return Err(wrong("depth", "0", "from 1 on; leave it out for any depth"));
     }
     let pages: Pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
-    let (as_of, direction) = (pages.as_of, direction.unwrap_or_default());
+    let as_of = pages.as_of;
+    let direction = direction.unwrap_or_default();
     if direction != Directions::Out {
         state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
     }

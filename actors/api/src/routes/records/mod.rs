@@ -116,7 +116,8 @@ fn lacking(contents: Option<&IndexedContents<'_>>) -> String {
 
 impl Target {
     pub fn new((record_type, name): (String, String), caller: &Identity) -> Result<Self, Problem> {
-        let (own, selection) = (caller.organisation.clone(), Selection::default());
+        let own = caller.organisation.clone();
+        let selection = Selection::default();
         Ok(Self { record_type: part("type", &record_type)?, name, own, selection })
     }
 
@@ -300,7 +301,8 @@ pub async fn get(
     path: web::Path<(String, String)>,
     Query(OneRecordQuery { height, time, holders, private }): Query<OneRecordQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let target = Target::new(path.into_inner(), &caller.identity)?;
+    let reading = state.clone();
     let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
     in_turn(&state.shown, &caller.identity, move || {
         let (moment, height) = moment(&reading, RecordQuery { height, time })?;
@@ -317,7 +319,8 @@ pub async fn proof(
     path: web::Path<(String, String)>,
     Query(RecordProofQuery { holders, private, disclose }): Query<RecordProofQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let target = Target::new(path.into_inner(), &caller.identity)?;
+    let reading = state.clone();
     let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
     let file = format!("attachment; filename=\"{}.proof.json\"", target.record_type);
     wait::certified(&state).await;

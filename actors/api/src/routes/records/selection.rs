@@ -109,7 +109,8 @@ impl Selection {
         moment: Moment,
         read: impl FnOnce(&View<'_>, Option<&IndexedContents<'_>>) -> Result<T, Problem>,
     ) -> Result<T, Problem> {
-        let (reader, registry) = (&state.api.ledger.state(), &*state.api.members.registry());
+        let reader = &state.api.ledger.state();
+        let registry = &*state.api.members.registry();
         let own = self.access.as_ref().map(|access| access.view().organisation);
         let contents = own.map(|own| state.api.vault.contents(own, reader));
         let holdings = own.zip(contents.as_ref()).map(|(own, contents)| {

@@ -96,7 +96,8 @@ fn check_join(
     let join = join.filter(fits).ok_or_else(|| {
         Problem::bad_request("join: it is missing, or does not match the invitation")
     })?;
-    let (change, members) = (Change::Join(join.clone().into()), &state.api.members);
+    let change = Change::Join(join.clone().into());
+    let members = &state.api.members;
     let entries = governance::entries(&change, &members.registry(), members.ledger_clock().now);
     entries.map(drop).map_err(|refused| Problem::refused(&Refusal::from(refused)))
 }
@@ -159,7 +160,8 @@ pub async fn invite(
     name.map_err(|error| Problem::bad_request(format!("display_name: {error}")))?;
     let identity =
         Identity::new(user, organisation.unwrap_or_else(|| caller.identity.organisation.clone()));
-    let (registry, user) = (state.api.members.registry(), sign_in.name_of(&identity));
+    let registry = state.api.members.registry();
+    let user = sign_in.name_of(&identity);
     if identity.organisation != caller.identity.organisation {
         may_host(sign_in, &caller, &identity.organisation, &registry)?;
         roles = [Role::Admin].into();
@@ -174,7 +176,8 @@ pub async fn invite(
         )));
     }
     caller.confirms(&state, &request)?;
-    let (token, expires) = (token(), after(INVITATION_TIME));
+    let token = token();
+    let expires = after(INVITATION_TIME);
     let invitation = Invitation {
         token: Some(digest(&token)),
         replaces: sign_in.key_of(&user, &registry),
@@ -186,7 +189,8 @@ pub async fn invite(
         account: None,
         join: None,
     };
-    let (by, invited) = (caller.clone(), identity.clone());
+    let by = caller.clone();
+    let invited = identity.clone();
     change(&state, move |logins| {
         may_manage(&by, (&invited, &user), &invitation.roles, &registry, logins)?;
         Ok(logins.invite(user, invitation)?)
@@ -203,7 +207,8 @@ pub async fn withdraw(
     path: web::Path<String>,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let (sign_in, own) = (inviting(&state, &caller)?, caller.identity.organisation.clone());
+    let sign_in = inviting(&state, &caller)?;
+    let own = caller.identity.organisation.clone();
     let identity = if path.contains('@') {
         part("user", &path)?
     } else {
@@ -212,7 +217,9 @@ pub async fn withdraw(
     caller.confirms(&state, &request)?;
     let user = sign_in.name_of(&identity);
     let none = Problem::not_found(format!("{identity} has no open invitation"));
-    let (by, invited, registry) = (caller.clone(), identity.clone(), state.api.members.registry());
+    let by = caller.clone();
+    let invited = identity.clone();
+    let registry = state.api.members.registry();
     change(&state, move |logins| {
         if logins.invitations.get(&user).is_some_and(|one| one.invited_by.organisation != own) {
             return Err(none);
@@ -234,8 +241,8 @@ fn used(sign_in: &SignIn) -> Problem {
 }
 
 fn with_token(visit: &SignInRequest, token: &str) -> Result<(UserName, Invitation), Problem> {
-    let (all, token) =
-        (open(&visit.sign_in, &visit.state.api.members.registry()), Some(digest(token)));
+    let all = open(&visit.sign_in, &visit.state.api.members.registry());
+    let token = Some(digest(token));
     all.into_iter()
         .find(|(_, invitation)| invitation.token == token)
         .ok_or_else(|| used(&visit.sign_in))
@@ -252,14 +259,15 @@ pub async fn read(visit: SignInRequest, payload: web::Payload) -> Result<HttpRes
 
 pub async fn accept(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let Acceptance { token, login, join } = visit.body(payload).await?;
-    let ((user, Invitation { token, invited_by, .. }), sign_in) =
-        (with_token(&visit, &token)?, &visit.sign_in);
-    let (identity, public_key) = (sign_in.identity(&user), login.public_key);
+    let (user, Invitation { token, invited_by, .. }) = with_token(&visit, &token)?;
+    let sign_in = &visit.sign_in;
+    let identity = sign_in.identity(&user);
+    let public_key = login.public_key;
     // Otherwise the key that the user has on the ledger could be named, and the login would count
     // at once.
     sign_in.confirm(&visit.request, &visit.state.network, &identity, &public_key)?;
-    let (is_of_organisation, needs_provider) =
-        (invited_by.organisation != identity.organisation, sign_in.needs_provider(&user));
+    let is_of_organisation = invited_by.organisation != identity.organisation;
+    let needs_provider = sign_in.needs_provider(&user);
     if is_of_organisation {
         check_join(&visit.state, join.as_ref(), &identity, public_key)?;
     }
@@ -278,7 +286,8 @@ pub async fn accept(visit: SignInRequest, payload: web::Payload) -> Result<HttpR
             additions.passkey().ok_or_else(|| Problem::bad_request("passkey: it is missing"))?,
         ),
     };
-    let (account, used) = (session.account.clone(), used(sign_in));
+    let account = session.account.clone();
+    let used = used(sign_in);
     change(&visit.state, move |logins| {
         // Two may accept it at once.
         let invitation = logins
@@ -286,8 +295,9 @@ pub async fn accept(visit: SignInRequest, payload: web::Payload) -> Result<HttpR
             .get_mut(&user)
             .filter(|invitation| invitation.token == token)
             .ok_or(used)?;
-        (invitation.token, invitation.public_key, invitation.account) =
-            (None, Some(public_key), account);
+        invitation.token = None;
+        invitation.public_key = Some(public_key);
+        invitation.account = account;
         invitation.join = join.filter(|_| is_of_organisation);
         additions.add_to(logins)
     })

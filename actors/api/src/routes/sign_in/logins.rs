@@ -128,7 +128,8 @@ impl Additions {
 
 pub async fn list(state: web::Data<State>, By(caller): By) -> Result<HttpResponse, Problem> {
     let (sign_in, user) = &at_home(&state, &caller)?;
-    let (all, key) = (sign_in.logins.now(), sign_in.key_of(user, &state.api.members.registry()));
+    let all = sign_in.logins.now();
+    let key = sign_in.key_of(user, &state.api.members.registry());
     let own =
         all.logins.iter().filter(|login| login.user == *user && Some(login.public_key) == key);
     let shown = |Login { id, credential, sealed_key, device, created, .. }: Login| {
@@ -158,13 +159,14 @@ pub async fn add(
         Some(Holder::Credential(credential)) => Some(credential),
         _ => None,
     };
-    let (on_ledger, key) = (sign_in.key_of(&user, &state.api.members.registry()), new.public_key);
+    let on_ledger = sign_in.key_of(&user, &state.api.members.registry());
+    let key = new.public_key;
     // Otherwise a thief of the old key could name the one that is about to replace it.
     if on_ledger != Some(key) {
         sign_in.confirm(&request, &state.network, &caller.identity, &key)?;
     }
-    let (is_by_link, additions) =
-        (held.is_none(), Additions::new(sign_in, &user, on_ledger, held, new)?);
+    let is_by_link = held.is_none();
+    let additions = Additions::new(sign_in, &user, on_ledger, held, new)?;
     // From now on it signs the person in, so a later key must be carried over to it.
     let passkey =
         additions.passkey().filter(|_| !sign_in.needs_provider(&user) && on_ledger == Some(key));
@@ -185,7 +187,8 @@ pub async fn remove(
 ) -> Result<HttpResponse, Problem> {
     let (sign_in, user) = at_home(&state, &caller)?;
     caller.confirms(&state, &request)?;
-    let (who, name) = (caller.identity.clone(), user.clone());
+    let who = caller.identity.clone();
+    let name = user.clone();
     change(&state, move |all| {
         let own = all.logins.iter().find(|login| login.id == *id && login.user == name);
         let credential = own

@@ -58,7 +58,8 @@ impl FromRequest for SignInRequest {
     type Future = Ready<Result<Self, Problem>>;
 
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
-        let (state, sign_in) = (request.app_data().cloned(), request.app_data().cloned());
+        let state = request.app_data().cloned();
+        let sign_in = request.app_data().cloned();
         let visit = state.zip(sign_in).map(|(state, sign_in)| Self {
             state,
             sign_in,
@@ -161,7 +162,8 @@ pub async fn by_passkey(
     visit: SignInRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
-    let (assertion, sign_in): (Assertion, _) = (visit.body(payload).await?, &visit.sign_in);
+    let assertion: Assertion = visit.body(payload).await?;
+    let sign_in = &visit.sign_in;
     let logins = sign_in.logins.now();
     // Otherwise whoever has left the company would still get in.
     if sign_in.provider.is_some()
@@ -225,7 +227,8 @@ pub struct Callback {
 
 pub async fn from_provider(visit: SignInRequest, Query(callback): Query<Callback>) -> HttpResponse {
     let Callback { code, state, error, error_description } = callback;
-    let (sign_in, challenges) = (&visit.sign_in, &visit.sign_in.challenges);
+    let sign_in = &visit.sign_in;
+    let challenges = &visit.sign_in.challenges;
     let answer = async {
         let provider = visit.provider()?;
         let own = sign_in.cookie(&visit.request, STATE_COOKIE);
@@ -292,8 +295,8 @@ pub async fn make_link(
 /// The node's sign-in, if the caller is one of those whom it is for.
 fn at_home<'a>(state: &'a State, caller: &Caller) -> Result<(&'a SignIn, UserName), Problem> {
     let none = "nobody signs in at this node; its operator can give it the setting sign_in";
-    let (sign_in, who) =
-        (state.sign_in.as_deref().ok_or_else(|| Problem::not_found(none))?, &caller.identity);
+    let sign_in = state.sign_in.as_deref().ok_or_else(|| Problem::not_found(none))?;
+    let who = &caller.identity;
     if !state.api.serves(&who.organisation) || !state.api.members.registry().users.contains_key(who)
     {
         let detail = format!(
@@ -315,11 +318,12 @@ async fn change<T: Send + 'static>(
     let sign_in: Arc<SignIn> =
         state.sign_in.clone().ok_or_else(|| Problem::internal("nobody signs in here"))?;
     // What it forgets, the other nodes of its organisation forget, too.
-    let (members, is_current) =
-        (state.api.members.clone(), *state.api.progress.borrow() == Progress::CaughtUp);
+    let members = state.api.members.clone();
+    let is_current = *state.api.progress.borrow() == Progress::CaughtUp;
     let changed = blocking(move || {
         let key_of = |user: &UserName| {
-            let (registry, user) = (members.registry(), sign_in.identity(user));
+            let registry = members.registry();
+            let user = sign_in.identity(user);
             let listed =
                 registry.users.get(&user).filter(|user| user.standing != MemberStatus::Revoked);
             listed

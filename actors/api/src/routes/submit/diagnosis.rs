@@ -48,7 +48,8 @@ pub async fn named(
 
 fn of(state: &State, transaction: TransactionBytes) -> Option<Refusal> {
     let transaction = Transaction::parse(transaction, &state.network).ok()?;
-    let (author, signature) = (&transaction.author, &transaction.signature);
+    let author = &transaction.author;
+    let signature = &transaction.signature;
     let key = state.api.members.registry().key_of(author)?;
     if let Some(mistake) = mistake(&key, &transaction.id, signature) {
         return Some(Refusal::BadSignature(mistake));
@@ -61,7 +62,8 @@ fn of(state: &State, transaction: TransactionBytes) -> Option<Refusal> {
 
 /// The keys that a user has had: that of the genesis, and those that its first changes gave it.
 fn keys_of(state: &State, user: &Identity) -> Vec<PublicKey> {
-    let (ledger, entry) = (&state.api.ledger, EntryKey::User(user.clone()).to_string());
+    let ledger = &state.api.ledger;
+    let entry = EntryKey::User(user.clone()).to_string();
     let changes = ledger.history(entry.as_bytes(), None, PAGE_CHANGES).unwrap_or_default();
     let given = changes.into_iter().filter_map(|place| {
         let (_, body) = open(ledger.transaction_at(place).ok()??.as_slice()).ok()?;

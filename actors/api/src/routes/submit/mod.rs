@@ -300,7 +300,8 @@ async fn many(
         return Err(Problem::refused(first).with(|problem| {
             problem.transactions =
                 outcomes.iter().filter_map(|one| one.as_ref().err()).map(refused_one).collect();
-            (problem.accepted, problem.refused) = (Some(accepted), Some(refused));
+            problem.accepted = Some(accepted);
+            problem.refused = Some(refused);
         }));
     }
     let all_committed = refused == 0 && outcomes.iter().flatten().all(|id| places.contains_key(id));

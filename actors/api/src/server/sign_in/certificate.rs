@@ -23,7 +23,8 @@ const WARNING_DAYS: i64 = 7;
 
 /// Goes on with the certificate that it has while the files cannot be used.
 pub fn acceptor(files: SiteCertificate, metrics: Arc<Metrics>) -> io::Result<SslAcceptorBuilder> {
-    let (mut acceptor, (renewed, current)) = (read(&files)?, watch::channel(read(&files)?.build()));
+    let mut acceptor = read(&files)?;
+    let (renewed, current) = watch::channel(read(&files)?.build());
     acceptor.set_client_hello_callback(move |ssl, _| {
         ssl.set_ssl_context(current.borrow().context()).map(|()| ClientHelloResponse::SUCCESS)
     });

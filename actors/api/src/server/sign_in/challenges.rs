@@ -95,7 +95,8 @@ mod tests {
 
     #[test]
     fn challenge_is_good_once_in_time_at_its_own_node() {
-        let (own, other) = (Challenges::new([1; 32]), Challenges::new([2; 32]));
+        let own = Challenges::new([1; 32]);
+        let other = Challenges::new([2; 32]);
         let challenge = own.issue();
         assert!(other.spend(&challenge, "a").is_err());
         assert!(own.is_open(&challenge) && own.spend(&challenge, "a").is_ok());

@@ -11,10 +11,12 @@ use crate::State;
 /// Whoever was suspended for a stolen cookie must not get it back by being resumed. And a stolen
 /// certificate may have made a link, which must not outlast its CA or its revocation.
 pub async fn follow(state: web::Data<State>, sign_in: Arc<SignIn>) {
-    let (mut heads, mut before) = (state.api.ledger.heads(), state.api.members.registry());
+    let mut heads = state.api.ledger.heads();
+    let mut before = state.api.members.registry();
     while tokio::select! { changed = heads.changed() => changed.is_ok(), () = state.closed() => false }
     {
-        let (now, own) = (state.api.members.registry(), &sign_in.organisation);
+        let now = state.api.members.registry();
+        let own = &sign_in.organisation;
         if Arc::ptr_eq(&before, &now) {
             continue;
         }

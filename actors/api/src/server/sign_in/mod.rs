@@ -156,16 +156,15 @@ impl SignIn {
             );
             return wire::Session { detail: Some(detail), ..nobody };
         };
-        let (identity, on_ledger) = (self.identity(&user), self.key_of(&user, registry));
+        let identity = self.identity(&user);
+        let on_ledger = self.key_of(&user, registry);
 
         let logins = self.logins.now();
         let accepted = logins
             .invitation(&user, on_ledger)
             .filter(|one| one.public_key.is_some_and(|key| keys.contains(&key)));
-        let (awaited, fingerprint) = (
-            accepted.and_then(|one| one.public_key),
-            accepted.and_then(|one| Some(one.join.as_ref()?.request.fingerprint())),
-        );
+        let awaited = accepted.and_then(|one| one.public_key);
+        let fingerprint = accepted.and_then(|one| Some(one.join.as_ref()?.request.fingerprint()));
         let admin = format!(
             "an administrator of {}",
             accepted.map_or(&identity, |one| &one.invited_by).organisation
@@ -281,7 +280,8 @@ impl SignIn {
     }
 
     pub fn cookie<'a>(&self, request: &'a HttpRequest, name: &str) -> Option<&'a str> {
-        let (name, lines) = (self.cookie_name(name), request.headers().get_all(header::COOKIE));
+        let name = self.cookie_name(name);
+        let lines = request.headers().get_all(header::COOKIE);
         let pairs = lines
             .filter_map(|line| std::str::from_utf8(line.as_bytes()).ok())
             .flat_map(|line| line.split(';'));
@@ -295,7 +295,8 @@ impl SignIn {
     pub fn set_cookie(&self, name: &str, value: Option<&str>) -> (header::HeaderName, String) {
         let secure = if self.is_https() { "; Secure" } else { "" };
         let end = if value.is_none() { "; Max-Age=0" } else { "" };
-        let (name, value) = (self.cookie_name(name), value.unwrap_or_default());
+        let name = self.cookie_name(name);
+        let value = value.unwrap_or_default();
         (header::SET_COOKIE, format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{secure}{end}"))
     }
 

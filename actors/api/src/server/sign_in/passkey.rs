@@ -38,9 +38,10 @@ pub fn public_key(text: &str) -> Option<PKey<Public>> {
 
 /// Returns the challenge that the passkey has answered on a page of `origin`.
 pub fn verify(assertion: &Assertion, key: &str, origin: &str) -> Option<String> {
-    let (key, signature) = (public_key(key)?, decode(&assertion.signature)?);
-    let (client, authenticator) =
-        (decode(&assertion.client_data)?, decode(&assertion.authenticator_data)?);
+    let key = public_key(key)?;
+    let signature = decode(&assertion.signature)?;
+    let client = decode(&assertion.client_data)?;
+    let authenticator = decode(&assertion.authenticator_data)?;
     let verifier = match key.id() {
         Id::ED25519 => Verifier::new_without_digest(&key),
         _ => Verifier::new(MessageDigest::sha256(), &key),
@@ -86,7 +87,8 @@ mod tests {
                     Assertion { id: String::new(), client_data, authenticator_data, signature };
                 verify(&assertion, &encode(&key.public_key_to_der().unwrap()), ORIGIN)
             };
-        let (get, host) = ("webauthn.get", "ledger.example");
+        let get = "webauthn.get";
+        let host = "ledger.example";
         assert_eq!(verified(&key, get, ORIGIN, false, host, 0x1d).as_deref(), Some("c"));
         assert_eq!(verified(&other, get, ORIGIN, false, host, 5), None);
         assert_eq!(verified(&key, "webauthn.create", ORIGIN, false, host, 5), None);

@@ -127,7 +127,8 @@ impl Provider {
     /// Where the browser goes to sign in. `state` is a challenge.
     pub async fn address(&self, state: &str, challenges: &Challenges) -> Result<String, Problem> {
         let (verifier, nonce) = secrets(state, challenges);
-        let (client, state) = (self.client().await?, CsrfToken::new(state.into()));
+        let client = self.client().await?;
+        let state = CsrfToken::new(state.into());
         let request =
             client.authorize_url(CoreAuthenticationFlow::AuthorizationCode, || state, || nonce);
         let request =
@@ -145,7 +146,8 @@ impl Provider {
         let busy =
             |_| Problem::too_many_requests("too many are signing in at this moment; try again");
         let _turn = timeout(PROVIDER_TIME, self.redeeming.acquire()).await.map_err(busy)?;
-        let ((verifier, nonce), client) = (secrets(state, challenges), self.client().await?);
+        let (verifier, nonce) = secrets(state, challenges);
+        let client = self.client().await?;
         let request = client
             .exchange_code(AuthorizationCode::new(code))
             .map_err(|error| self.down(&error))?;
@@ -230,7 +232,8 @@ impl Provider {
         let audience = if is_bearer { &self.settings.audience } else { &self.settings.client };
         let types = ["JWT", "at+jwt"].map(|name| JsonWebTokenType::new(name.into()).normalize());
         let judge = |provider: &Metadata| {
-            let (issuer, keys) = (provider.issuer().clone(), provider.jwks().clone());
+            let issuer = provider.issuer().clone();
+            let keys = provider.jwks().clone();
             let verifier = CoreIdTokenVerifier::new_public_client(
                 ClientId::new(audience.clone()),
                 issuer,
@@ -291,8 +294,8 @@ impl Provider {
     /// Asks the provider first, so that nobody is sent to one that is down.
     async fn client(&self) -> Result<Client, Problem> {
         let description = Metadata::clone(&*self.description(PROVIDER_PAUSE).await?);
-        let (id, secret) =
-            (ClientId::new(self.settings.client.clone()), self.settings.secret.clone());
+        let id = ClientId::new(self.settings.client.clone());
+        let secret = self.settings.secret.clone();
         let callback =
             RedirectUrl::new(self.callback.clone()).map_err(|error| self.down(&error))?;
         Ok(CoreClient::from_provider_metadata(description, id, secret.map(ClientSecret::new))

@@ -103,7 +103,8 @@ impl Sessions {
 
     /// Uses a link up. Returns its session, which is not open yet, and its sealed key.
     pub fn follow(&self, token: &str) -> Option<(Session, Option<String>)> {
-        let (mut all, id) = (self.all(), digest(token));
+        let mut all = self.all();
+        let id = digest(token);
         all.get(&id).filter(|entry| entry.is_link() && clock::now() < entry.ends)?;
         let Entry { session, kind: Kind::Link { sealed_key }, .. } = all.remove(&id)? else {
             return None;
@@ -135,7 +136,8 @@ impl Sessions {
     }
 
     fn insert(&self, new: Entry) -> Result<String, Problem> {
-        let (mut all, now) = (self.all(), clock::now());
+        let mut all = self.all();
+        let now = clock::now();
         let is_full = all.len() >= SIGNED_IN;
         all.retain(|_, entry| now < entry.ends && !(is_full && entry.user.is_none()));
         let own = all.iter().filter(|(_, one)| {

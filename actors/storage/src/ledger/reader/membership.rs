@@ -61,12 +61,14 @@ impl Reader {
         from: Height,
         most_bytes: usize,
     ) -> Result<Option<MembershipProof>, ReadError> {
-        let (head, registry) = (self.head(), self.registry());
+        let head = self.head();
+        let registry = self.registry();
         let header = self
             .certified_header(head.height)?
             .filter(|_| head.height > self.lineage().recovered_at());
         let Some(header) = header else { return Ok(None) };
-        let (mut members, mut bytes) = (Vec::new(), 0usize);
+        let mut members = Vec::new();
+        let mut bytes = 0usize;
         for key in whom(&registry, me) {
             let proven = self.proven(&key.to_string(), head.certified_version)?;
             // The member was enrolled by the last block, or by one that was committed meanwhile.

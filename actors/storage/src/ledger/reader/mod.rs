@@ -200,7 +200,8 @@ impl Reader {
         id: &Hash,
     ) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError> {
         let Some(located) = self.locate(id)? else { return Ok(None) };
-        let (height, position) = (located.height, located.position as u64);
+        let height = located.height;
+        let position = located.position as u64;
         let bytes = self.transaction_at(ChangePosition { height, position })?;
         let bytes = bytes
             .ok_or_else(|| ReadError(format!("block {height} has no transaction {position}")))?;
@@ -282,7 +283,9 @@ impl Reader {
         limit_bytes: usize,
         max: usize,
     ) -> Result<Vec<CertifiedBlock>, ReadError> {
-        let (mut blocks, mut bytes, mut height) = (Vec::new(), 0usize, from.max(Height::new(1)));
+        let mut blocks = Vec::new();
+        let mut bytes = 0usize;
+        let mut height = from.max(Height::new(1));
         let head = self.head().height;
         while height <= head && blocks.len() < max {
             let certified = self.certified_block(height)?;
@@ -368,14 +371,15 @@ impl Reader {
         version: u64,
     ) -> Result<Option<CertifiedHead>, ReadError> {
         let Some(header) = self.certified_header(height)? else { return Ok(None) };
-        let (network, voter_changes) =
-            (self.lineage().network_at(height), self.voter_changes(height)?);
+        let network = self.lineage().network_at(height);
+        let voter_changes = self.voter_changes(height)?;
         Ok(Some(CertifiedHead { network, voter_changes, header, version }))
     }
 
     /// What a recovery genesis goes on from. `None` before the first block.
     pub fn end(&self) -> Result<Option<ChainEnd>, ReadError> {
-        let (head, registry) = (self.head(), self.registry());
+        let head = self.head();
+        let registry = self.registry();
         let Some(last) = self.certified_header(head.height)? else { return Ok(None) };
         Ok(Some(ChainEnd { voter_changes: self.voter_changes(head.height)?, head, registry, last }))
     }

@@ -36,10 +36,8 @@ impl Reader {
         else {
             return Ok(None);
         };
-        let (state, chain) = (
-            (head.certified_version, self.moment(before)?),
-            (header, self.voter_changes(head.height)?),
-        );
+        let state = (head.certified_version, self.moment(before)?);
+        let chain = (header, self.voter_changes(head.height)?);
         Ok(RecordProof::make(
             &*self.database,
             state,

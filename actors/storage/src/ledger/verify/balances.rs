@@ -30,8 +30,9 @@ pub fn check(
     options: &Options<'_>,
     failed: impl Fn(StateError) -> VerifyError,
 ) -> Result<u64, VerifyError> {
-    let (secret, mut sums, mut count) =
-        (Digests::new().secret, BTreeMap::<Name, [i128; 2]>::new(), 0);
+    let secret = Digests::new().secret;
+    let mut sums = BTreeMap::<Name, [i128; 2]>::new();
+    let mut count = 0;
     let mut add = |id: &BalanceId, amounts: Balance, sign: i128| -> Result<(), VerifyError> {
         let weight = sign * i128::from(Digest::short(&secret, &id.key()) | 1);
         for (sum, amount) in sums
@@ -80,7 +81,8 @@ pub fn check(
     for (book, account) in
         registry.books.keys().flat_map(|book| [(book, None), (book, Some(OUTSTANDING))])
     {
-        let (table, mut after) = (BookTable::at(state, Moment::LATEST), None::<BalanceId>);
+        let table = BookTable::at(state, Moment::LATEST);
+        let mut after = None::<BalanceId>;
         loop {
             tell(count)?;
             let rows = table.list(book, account, after.as_ref(), ROWS_AT_ONCE).map_err(&failed)?;
@@ -125,7 +127,8 @@ mod tests {
 
     #[test]
     fn balance_without_a_record_or_overdrawn_is_found() {
-        let (mut registry, height) = (Registry::new(ConsensusMode::Bft, []), Height::new(1));
+        let mut registry = Registry::new(ConsensusMode::Bft, []);
+        let height = Height::new(1);
         registry.books = from_value(json!({"cash": {"decimals": 0}})).unwrap();
         for (reserved, said) in
             [("0", "book 'cash' differ from its records"), ("6", "is overdrawn")]

@@ -106,8 +106,10 @@ fn check(entries: &[Entry], registry: &Registry) -> Vec<Result<DecidedBlock, Str
     let hashes: Vec<Result<Hash, String>> = entries.iter().zip(certificates).map(parse).collect();
     let mut verified = Transaction::verify_each(all, registry).into_iter();
     let decide = |(entry, hash): (&Entry, Result<Hash, String>)| {
-        let (hash, CertifiedBlock { block, certificate }) = (hash?, &entry.certified);
-        let (mut transactions, mut refused) = (Vec::<SharedTransaction>::new(), None);
+        let hash = hash?;
+        let CertifiedBlock { block, certificate } = &entry.certified;
+        let mut transactions = Vec::<SharedTransaction>::new();
+        let mut refused = None;
         for (position, one) in verified.by_ref().take(block.transactions.len()).enumerate() {
             match one {
                 Ok(transaction) => transactions.push(transaction.into()),
@@ -134,7 +136,8 @@ fn check(entries: &[Entry], registry: &Registry) -> Vec<Result<DecidedBlock, Str
 /// The hash of the block, if its certificate is for it.
 fn certified_hash(entry: &Entry) -> Result<Hash, String> {
     let CertifiedBlock { block, certificate } = &entry.certified;
-    let (hash, height) = (block.header.hash(&entry.network), block.header.height);
+    let hash = block.header.hash(&entry.network);
+    let height = block.header.height;
     if certificate.block != hash {
         return Err(format!(
             "the block's hash is {hash}, its certificate is for {}",

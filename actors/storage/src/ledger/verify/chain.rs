@@ -70,8 +70,8 @@ impl<'a> Chain<'a> {
         options: &'a Options<'a>,
         stage: Stage,
     ) -> Result<Self, VerifyError> {
-        let (lineage, mut state) =
-            (database.lineage.clone(), Scratch::open(database.clone(), options)?);
+        let lineage = database.lineage.clone();
+        let mut state = Scratch::open(database.clone(), options)?;
         let (at, registry, stored, pruned) = match checkpoint(&state, database, meta)? {
             Some(at) => {
                 options.tell(Progress::Resumed(at.head.height))?;
@@ -96,8 +96,9 @@ impl<'a> Chain<'a> {
                 (at, lineage.founding().registry(), stored, pruned)
             }
         };
-        let (registry, state, engine) =
-            (going_on(&lineage, &at.head, registry.into())?, Arc::new(state), Engine::default());
+        let registry = going_on(&lineage, &at.head, registry.into())?;
+        let state = Arc::new(state);
+        let engine = Engine::default();
         let transactions = rows.about(Family::Transactions);
         Ok(Self {
             rows,
@@ -117,7 +118,8 @@ impl<'a> Chain<'a> {
 
     /// Verifies all blocks up to the head of the ledger, which must be the last one.
     pub fn walk(&mut self) -> Result<(), VerifyError> {
-        let (rows, options) = (self.rows, self.options);
+        let rows = self.rows;
+        let options = self.options;
         let blocks = rows.blocks(self.at.head.height, self.meta.head.height);
         replay(self, blocks.map(|block| Ok((block?, None))), options)?;
         Ok(self.stored.end(self.at.head.height)?)
@@ -131,7 +133,8 @@ impl<'a> Chain<'a> {
 
     /// Compares what only the end of the chain tells.
     pub fn finish(mut self) -> Result<Summary, VerifyError> {
-        let (head, rules) = (self.head(), self.registry.rules);
+        let head = self.head();
+        let rules = self.registry.rules;
         let current = self
             .state
             .current()
@@ -211,7 +214,8 @@ impl Replica for Chain<'_> {
     }
 
     fn progress(&self) -> Progress {
-        let (done, total) = (self.at.head.height.get(), self.meta.head.height.get());
+        let done = self.at.head.height.get();
+        let total = self.meta.head.height.get();
         let work = |blocks: u64, transactions: u64| {
             blocks as f64 * BLOCK_WEIGHT as f64 + transactions as f64
         };
@@ -229,7 +233,9 @@ impl Replica for Chain<'_> {
         if self.state.bytes() > self.options.memory_bytes {
             self.spill()?;
         }
-        let (before, header, height) = (&self.at.head, &block.header, block.header.height);
+        let before = &self.at.head;
+        let header = &block.header;
+        let height = block.header.height;
         let failed = |error| failed(&self.state, height, error);
         let allowed = check_against_state(&block.transactions, &self.state, &self.registry)
             .map_err(failed)?;

@@ -171,8 +171,8 @@ pub fn check_nothing_more(
         }
     };
     for family in FAMILIES {
-        let (found, right) =
-            (rows.scan(family, head, options, |_, _| Ok(()))?, digests.rows(family));
+        let found = rows.scan(family, head, options, |_, _| Ok(()))?;
+        let right = digests.rows(family);
         if found == right {
             continue;
         }

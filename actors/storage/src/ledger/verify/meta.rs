@@ -34,7 +34,8 @@ pub fn check(rows: &Rows<'_>, lineage: &Lineage) -> Result<Meta, FirstBad> {
         }
     }
     let schema = entry::<u32>(rows, meta::SCHEMA)?;
-    let (network, expected) = (entry::<Hash>(rows, meta::NETWORK)?, lineage.network());
+    let network = entry::<Hash>(rows, meta::NETWORK)?;
+    let expected = lineage.network();
     // A ledger from before a recovery is the beginning of the same chain.
     if !lineage.has_been(&network) {
         return Err(wrong(

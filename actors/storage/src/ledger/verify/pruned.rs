@@ -52,8 +52,8 @@ pub struct Tally {
 
 impl Tally {
     pub fn new(meta: &Meta, after: Option<&Head>) -> Self {
-        let (after, [rows, stale, missing]) =
-            (after.map(|head| head.state_version), Default::default());
+        let after = after.map(|head| head.state_version);
+        let [rows, stale, missing] = Default::default();
         Self { position: meta.pruned, after, rows, stale, missing, counted: BTreeSet::new() }
     }
 
@@ -151,7 +151,8 @@ impl<'a> PrunedVersions<'a> {
                 "other pages are missing than those that pruning drops",
             ));
         }
-        let (family, mut found) = (Family::History, Digest::default());
+        let family = Family::History;
+        let mut found = Digest::default();
         for (row, count) in rows.of_pruned_versions().zip(1..) {
             let (key, value) = row.map_err(|error| unreadable(height, family, &error))?;
             if pruned::version_of(&key).is_none_or(|version| Some(version) > self.tally.after) {

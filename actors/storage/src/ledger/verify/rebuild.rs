@@ -95,7 +95,8 @@ pub fn rebuild(
     let blocks = blocks.map(|block| block.map(|(certified, results)| (certified, Some(results))));
     let replayed = replay(&mut ledger, blocks, options);
     replayed.and(ledger.save())?;
-    let (head, registry) = (ledger.head(), ledger.registry());
+    let head = ledger.head();
+    let registry = ledger.registry();
     let unreadable = |error| VerifyError::scratch(directory, error);
     let balances =
         balances::check(&*ledger.reader.state(), &registry, head.height, options, unreadable)?;
@@ -119,7 +120,8 @@ impl<'a> NewLedger<'a> {
         genesis: &Genesis,
         last: Height,
     ) -> Result<Self, VerifyError> {
-        let (mut options, mut unlogged) = (database_options(), WriteOptions::default());
+        let mut options = database_options();
+        let mut unlogged = WriteOptions::default();
         options.set_atomic_flush(true);
         unlogged.disable_wal(true);
         let settings = Settings::new(directory.to_owned(), genesis.clone().into(), node.clone());

@@ -48,7 +48,8 @@ pub fn replay(
 ) -> Result<(), VerifyError> {
     thread::scope(|scope| {
         let mut workers = Workers::new(scope, options.threads, Batch::check);
-        let (mut end, mut saved) = (None, Instant::now());
+        let mut end = None;
+        let mut saved = Instant::now();
         loop {
             while end.is_none() && workers.have_room() {
                 let mut batch = Batch::new(replica.registry());
@@ -65,8 +66,9 @@ pub fn replay(
             }
             let Some(verdicts) = workers.receive() else { return end.unwrap_or(Ok(())) };
             for mut verdict in verdicts {
-                let (head, registry, results) =
-                    (replica.head(), replica.registry(), verdict.entry.results.take());
+                let head = replica.head();
+                let registry = replica.registry();
+                let results = verdict.entry.results.take();
                 let height = head.height.next();
                 let block = verdict.by(&registry).map_err(|what| bad(height, what))?;
                 let follows = block.header.check_follows(&head, registry.validators_at(height));
@@ -97,7 +99,8 @@ pub fn check_results(
     results: Vec<ExecutionResult>,
     head: &Head,
 ) -> Result<(), FirstBad> {
-    let (count, are_as_many) = (ids.len() as u64, ids.len() == results.len());
+    let count = ids.len() as u64;
+    let are_as_many = ids.len() == results.len();
     let leaf = |((transaction, outcome), position)| {
         ResultLeaf { transaction, position, count, outcome }.hash()
     };

@@ -93,7 +93,8 @@ impl<'a> Rows<'a> {
         options: &Options<'_>,
         mut take: impl FnMut(&[u8], &[u8]) -> Result<(), VerifyError>,
     ) -> Result<u64, VerifyError> {
-        let (mut count, total) = (0, self.about(family));
+        let mut count = 0;
+        let total = self.about(family);
         for row in self.all(family) {
             let (key, value) = row.map_err(|error| unreadable(height, family, &error))?;
             take(&key, &value)?;
@@ -171,7 +172,8 @@ impl Column<'_> {
             None => Ok(()),
             Some(Err(error)) => Err(unreadable(last, self.family, &error)),
             Some(Ok((key, _))) => {
-                let (name, key) = (self.family.name(), hex::encode(key));
+                let name = self.family.name();
+                let key = hex::encode(key);
                 Err(bad(last, format_args!("{name}: an entry beyond the head, under {key}")))
             }
         }
@@ -189,7 +191,8 @@ fn block(
     let Outline { header, transactions: count } =
         outline.map_err(|error| bad(height, format_args!("block: {error}")))?;
     let name = Family::Bodies.name();
-    let (mut transactions, mut keys) = (Vec::<TransactionBytes>::new(), Vec::new());
+    let mut transactions = Vec::<TransactionBytes>::new();
+    let mut keys = Vec::new();
     let prefix = height_key(height);
     while let Some(row) =
         pieces.rows.next_if(|row| !matches!(row, Ok((key, _)) if !key.starts_with(&prefix)))

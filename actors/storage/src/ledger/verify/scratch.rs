@@ -212,8 +212,8 @@ impl Disk {
                 VerifyError::checkpoint(&path, format_args!("damaged: {reason}"))
             }
         })?;
-        let (mut options, mut table) =
-            (rocksdb::Options::default(), table_options(&Cache::new_lru_cache(CACHE_BYTES)));
+        let mut options = rocksdb::Options::default();
+        let mut table = table_options(&Cache::new_lru_cache(CACHE_BYTES));
         table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
         options.set_block_based_table_factory(&table);
         options.create_if_missing(true);
@@ -232,8 +232,8 @@ impl Disk {
             fs::remove_file(&next).map_err(|error| VerifyError::scratch(&next, error))?;
         }
         let add = || {
-            let (mut file, mut moving) =
-                (SstFileWriter::create(&self.options), IngestExternalFileOptions::default());
+            let mut file = SstFileWriter::create(&self.options);
+            let mut moving = IngestExternalFileOptions::default();
             file.open(&next)?;
             rows.iter().try_for_each(|(key, value)| file.put(key, value))?;
             file.finish()?;

@@ -108,7 +108,8 @@ pub fn compare_current(
     head: Height,
     options: &Options<'_>,
 ) -> Result<(), VerifyError> {
-    let (family, mut expected) = (Family::State(Table::Current), expected.peekable());
+    let family = Family::State(Table::Current);
+    let mut expected = expected.peekable();
     // Of the wrong rows, that of the lowest version. One that no block wrote comes last.
     let mut first: Option<(u64, Vec<u8>, &str)> = None;
     let mut note = |key: &[u8], right: &[u8], what| {

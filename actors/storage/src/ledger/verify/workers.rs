@@ -37,8 +37,9 @@ impl<'scope, 'env, Job: Send + 'scope, Done: Send + 'scope> Workers<'scope, 'env
 
     pub fn send(&mut self, job: Job) {
         if self.started.len() < self.threads {
-            let ((jobs, to_do), (done, results), work) =
-                (sync_channel(JOBS_EACH), sync_channel(JOBS_EACH), self.work);
+            let (jobs, to_do) = sync_channel(JOBS_EACH);
+            let (done, results) = sync_channel(JOBS_EACH);
+            let work = self.work;
             self.scope
                 .spawn(move || to_do.into_iter().try_for_each(|job| done.send(work(job))).is_ok());
             self.started.push((jobs, results));

@@ -164,8 +164,10 @@ impl SortedSet {
         prefix: &[u8],
         from: &[u8],
     ) -> impl Iterator<Item = Result<Vec<u8>, SetError>> + use<'a> {
-        let (mut next, prefix) = (Some(from.max(prefix).to_vec()), prefix.to_vec());
-        let (mut entries, mut position) = (Arc::<Entries>::default(), 0);
+        let mut next = Some(from.max(prefix).to_vec());
+        let prefix = prefix.to_vec();
+        let mut entries = Arc::<Entries>::default();
+        let mut position = 0;
         iter::from_fn(move || {
             loop {
                 if let Some(entry) = entries.get(position) {

@@ -87,12 +87,15 @@ impl Entries {
 pub fn split<'a, 'b>(entries: &'a [&'b [u8]], max_bytes: usize) -> Vec<&'a [&'b [u8]]> {
     let total: usize = entries.iter().map(|entry| LENGTH_BYTES + entry.len()).sum();
     let each = total.div_ceil(total.div_ceil(max_bytes).max(1));
-    let (mut parts, mut first, mut bytes) = (Vec::new(), 0, 0);
+    let mut parts = Vec::new();
+    let mut first = 0;
+    let mut bytes = 0;
     for (last, entry) in entries.iter().enumerate() {
         bytes += LENGTH_BYTES + entry.len();
         if bytes >= each || last + 1 == entries.len() {
             parts.push(&entries[first..=last]);
-            (first, bytes) = (last + 1, 0);
+            first = last + 1;
+            bytes = 0;
         }
     }
     parts

@@ -105,7 +105,8 @@ impl Store {
         options.set_compression_type(DBCompressionType::None);
         options.set_merge_operator_associative("append", append);
         let db = DB::open(&options, path).map_err(failed)?;
-        let (mut segments, mut owned) = (Segments::new(), Vec::new());
+        let mut segments = Segments::new();
+        let mut owned = Vec::new();
         for row in db.iterator(IteratorMode::From(&[START], Direction::Forward)) {
             let (name, start) = row.map_err(failed)?;
             let slot = Slot::from_be_bytes(
@@ -151,7 +152,8 @@ impl Store {
     pub fn insert(&self, entries: Vec<Vec<u8>>, marker: &[u8]) -> io::Result<()> {
         self.change(|writer| {
             self.by_segment(entries, |span, new| {
-                let (segment, plain) = (span.segment, frame(new)?);
+                let segment = span.segment;
+                let plain = frame(new)?;
                 let size = match writer.sizes.get(&segment.slot) {
                     Some(size) => *size,
                     None => self.body(&segment)?.len(),

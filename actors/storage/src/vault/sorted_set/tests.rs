@@ -12,7 +12,8 @@ use crate::vault::{keys::KEY_BYTES, rows::VaultRow};
 
 /// 80 bytes. Those with the prefix 0 ascend; those with 1 and 2 are scattered.
 fn entry(number: u32) -> Vec<u8> {
-    let (prefix, bytes) = ((number % 3) as u8, number.to_be_bytes());
+    let prefix = (number % 3) as u8;
+    let bytes = number.to_be_bytes();
     let mut entry =
         [vec![prefix], if prefix == 0 { bytes.to_vec() } else { sha256(&bytes).to_vec() }].concat();
     entry.resize(80, b'x');
@@ -42,7 +43,8 @@ fn rows(set: &SortedSet, kinds: &[u8]) -> Vec<VaultRow> {
 
 /// What these rows reveal to someone who tries every key in the file.
 fn decrypt(set: &SortedSet, rows: &[VaultRow]) -> Vec<Vec<u8>> {
-    let (keys, mut plain) = (fs::read(set.path.join(KEYS_FILE)).unwrap(), Vec::new());
+    let keys = fs::read(set.path.join(KEYS_FILE)).unwrap();
+    let mut plain = Vec::new();
     for (name, value) in rows {
         let slot = u32::from_be_bytes(*name.last_chunk().unwrap());
         plain.extend(
@@ -61,11 +63,13 @@ fn reveals(set: &SortedSet, rows: &[VaultRow], entry: &[u8]) -> bool {
 
 #[test]
 fn set_matches_a_model_across_reopening() {
-    let (directory, mut model) = (tempdir().unwrap(), BTreeSet::<Vec<u8>>::new());
+    let directory = tempdir().unwrap();
+    let mut model = BTreeSet::<Vec<u8>>::new();
     let mut set = SortedSet::open(directory.path()).unwrap();
     for step in 0..60_u8 {
         let random = sha256(&[step]);
-        let (first, prefix) = (u32::from(random[0]) * 20, [random[1] % 3]);
+        let first = u32::from(random[0]) * 20;
+        let prefix = [random[1] % 3];
         let mut new = entries(first..first + u32::from(random[2]) * 3);
         new.extend([vec![], vec![step % 3; MAX_ENTRY_BYTES]]);
         model.extend(new.clone());
@@ -99,7 +103,8 @@ fn set_matches_a_model_across_reopening() {
 #[test]
 fn no_row_ever_written_reveals_a_removed_entry() {
     for way in ["entry", "predicate", "crash", "clear"] {
-        let (directory, mut written) = (tempdir().unwrap(), Vec::<VaultRow>::new());
+        let directory = tempdir().unwrap();
+        let mut written = Vec::<VaultRow>::new();
         let mut set = SortedSet::open(directory.path()).unwrap();
         set.insert(entries(0..250), &[]).unwrap();
         let start = decrypt(&set, &rows(&set, &[START])).into_iter().max().unwrap();
@@ -173,7 +178,8 @@ fn marker_alone_needs_no_database() {
 #[test]
 fn scan_misses_nothing_while_segments_split() {
     let directory = tempdir().unwrap();
-    let (set, old) = (SortedSet::open(directory.path()).unwrap(), entries(0..500));
+    let set = SortedSet::open(directory.path()).unwrap();
+    let old = entries(0..500);
     set.insert(old.clone(), &[]).unwrap();
     thread::scope(|scope| {
         scope.spawn(|| {

@@ -79,7 +79,8 @@ impl Plain {
     }
 
     pub fn condition(&self) -> Condition {
-        let (bound, inclusive) = (scalar(&self.value), self.operator.ends_with('e'));
+        let bound = scalar(&self.value);
+        let inclusive = self.operator.ends_with('e');
         let test = match self.operator {
             "eq" => Test::Equals(
                 [Some(bound), self.other.as_ref().map(scalar)].into_iter().flatten().collect(),
@@ -284,7 +285,8 @@ pub fn fill(world: &mut World, random: &mut Random, blocks: usize) {
             transactions.push(world.record(author, &contents));
         }
         if random.below(3) == 0 {
-            let (record, is_ours) = (content(random), random.below(4) > 0);
+            let record = content(random);
+            let is_ours = random.below(4) > 0;
             transactions.push(world.private_record(TRADER, &record, is_ours));
         }
         if random.below(5) == 0 {
@@ -339,7 +341,8 @@ fn answers_are_those_of_looking_at_everything(index: &Index, world: &World, rand
 #[test]
 #[ignore = "ci"]
 fn query_answers_are_the_same_with_any_indexes() {
-    let (mut random, mut world) = (random(), World::new());
+    let mut random = random();
+    let mut world = World::new();
     fill(&mut world, &mut random, 60);
     assert!(world.all().iter().any(|(_, _, body)| body.author.to_string() == ADMIN.0));
     for fields in [&[][..], &["a"], &["b", "c.d"], &FIELDS] {
@@ -353,7 +356,8 @@ fn query_answers_are_the_same_with_any_indexes() {
 #[test]
 #[ignore = "ci"]
 fn query_answers_are_the_same_if_each_block_is_indexed_alone() {
-    let (mut random, mut world) = (random(), World::new());
+    let mut random = random();
+    let mut world = World::new();
     let (index, mut follower) = world.open(&FIELDS);
     for _ in 0..600 {
         let record = world.record(TRADER, &[content(&mut random)]);
@@ -365,7 +369,8 @@ fn query_answers_are_the_same_if_each_block_is_indexed_alone() {
 
 #[test]
 fn query_pages_continue_where_they_were_while_blocks_are_added() {
-    let (mut random, mut world) = (random(), World::new());
+    let mut random = random();
+    let mut world = World::new();
     fill(&mut world, &mut random, 20);
     let (index, mut follower) = world.open(&["a"]);
     finish(&mut follower, &world.reader);

@@ -116,7 +116,8 @@ impl World {
         let blocks =
             (1..=head).map(|height| self.reader.block(Height::new(height)).unwrap().unwrap());
         let of_block = |block: minidlt_protocol::block::Block| {
-            let (height, created) = (block.header.height, block.header.created);
+            let height = block.header.height;
+            let created = block.header.created;
             let each =
                 |(position, bytes): (u32, minidlt_protocol::transaction::TransactionBytes)| {
                     (
@@ -194,7 +195,9 @@ fn ask_as(
     limit: usize,
     private: Option<MemberView<'_>>,
 ) -> Result<(Answer, bool), SearchError> {
-    let (mut hits, mut partial, mut begin) = (Answer::new(), false, None);
+    let mut hits = Answer::new();
+    let mut partial = false;
+    let mut begin = None;
     loop {
         let Page { hits: more, next, is_partial, .. } =
             index.search(question, begin, limit, private)?;

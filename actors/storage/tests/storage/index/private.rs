@@ -57,7 +57,8 @@ fn commit(world: &mut World, operation: Operation) -> Hash {
 
 /// Commits revisions, and returns their contents.
 fn revise(world: &mut World, rows: Vec<(PrivateEdit, Content)>) -> Vec<New> {
-    let (own, expires) = (identity(0).organisation, world.reader.head().created);
+    let own = identity(0).organisation;
+    let expires = world.reader.head().created;
     let rows = rows.into_iter().map(|(keyed, record)| {
         let content = PrivateContent::new(TRADER.0.parse().unwrap(), [7; 32], record);
         let record = PrivateRecord::new(content.root().unwrap(), vec![own.clone()]);
@@ -79,9 +80,11 @@ fn start(world: &World, directory: &Path) -> (Arc<Vault>, PrivateIndexer) {
 
 /// Returns how many records were read to find those with the price 3.
 fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) -> usize {
-    let (reader, registry, own) =
-        (&world.reader.state(), &*world.reader.registry(), identity(0).organisation);
-    let (index, contents) = (world.indexed(&[]), vault.contents(&vault.own, reader));
+    let reader = &world.reader.state();
+    let registry = &*world.reader.registry();
+    let own = identity(0).organisation;
+    let index = world.indexed(&[]);
+    let contents = vault.contents(&vault.own, reader);
     let holdings = Holdings::new(reader, &contents, &own, registry);
     let view = RecordView {
         reader,
@@ -91,8 +94,8 @@ fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) ->
         holders: &[],
     };
     let private = PrivateSource::new(&view, &contents);
-    let (as_of, mut looked_at) =
-        (AsOf { moment: view.moment, height: world.reader.head().height }, 0);
+    let as_of = AsOf { moment: view.moment, height: world.reader.head().height };
+    let mut looked_at = 0;
     let filters = [
         (vec![], 0..99),
         (vec![at_least("price", json!(19))], 19..99),
@@ -106,12 +109,14 @@ fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) ->
             owner: None,
             with_cancelled: false,
         };
-        let (mut found, mut next) = (Vec::new(), Some(None));
+        let mut found = Vec::new();
+        let mut next = Some(None);
         looked_at = 0;
         while let Some(begin) = next {
             let page = index.records(&query, Option::as_ref(&begin), 20, Some(&private)).unwrap();
             found.extend(page.records.into_iter().map(|one| one.id.key));
-            (next, looked_at) = (page.next.map(Some), looked_at + page.looked_at);
+            next = page.next.map(Some);
+            looked_at = looked_at + page.looked_at;
         }
         let expected = model
             .iter()
@@ -151,7 +156,8 @@ fn private_index_follows_commits_arrivals_types_and_purges_and_is_rebuilt() {
         .users
         .iter_mut()
         .for_each(|user| user.roles.extend([minidlt_protocol::registry::Role::PolicyInvoker]));
-    let (mut world, directory) = (World::of(Network::of(Arc::new(genesis))), tempdir().unwrap());
+    let mut world = World::of(Network::of(Arc::new(genesis)));
+    let directory = tempdir().unwrap();
     let (vault, indexer) = start(&world, directory.path());
     let tag = |number| Hash::from_bytes([number; 32]);
     let creation = |number, record| (PrivateEdit::Create { tag: tag(number) }, record);
@@ -170,8 +176,8 @@ fn private_index_follows_commits_arrivals_types_and_purges_and_is_rebuilt() {
     vault.keep(&late).unwrap();
     model.extend(odd.into_iter().chain([(1, 3)]));
     let amendment = (PrivateEdit::Amend { tag: tag(1), replaces: 1 }, content(1, 3));
-    let (loser, without_key) =
-        (creation(3, content(250, 3)), creation(251, Content::from_json(&json!({"price": 3}))));
+    let loser = creation(3, content(250, 3));
+    let without_key = creation(251, Content::from_json(&json!({"price": 3})));
     for row in [amendment, loser, without_key] {
         vault.keep(&revise(&mut world, vec![row])).unwrap();
     }
@@ -225,7 +231,8 @@ fn purge_continues_over_several_steps() {
     let types = json!({"deal": {"schema": true, "keyed": rules(), "indexes": ["a", "b"]}});
     let record_types = serde_json::from_value(types).unwrap();
     let genesis = Genesis { rules: RulesVersion::FOURTH, record_types, ..support::genesis("test") };
-    let (mut world, directory) = (World::of(Network::of(Arc::new(genesis))), tempdir().unwrap());
+    let mut world = World::of(Network::of(Arc::new(genesis)));
+    let directory = tempdir().unwrap();
     let (vault, indexer) = start(&world, directory.path());
     // Each request waits for a step of the indexer.
     let step = |world: &World| {

@@ -40,7 +40,8 @@ fn name(text: &str) -> Name {
 }
 
 fn definition(keyed: Value, indexes: &[&str]) -> TypeDefinition {
-    let (schema, keyed) = (Content::from_json(&json!({})), serde_json::from_value(keyed).unwrap());
+    let schema = Content::from_json(&json!({}));
+    let keyed = serde_json::from_value(keyed).unwrap();
     TypeDefinition {
         schema,
         policy: None,
@@ -54,7 +55,8 @@ fn definition(keyed: Value, indexes: &[&str]) -> TypeDefinition {
 /// Boxes hold lots and other boxes. Lines have a key of two fields, which is common.
 fn genesis() -> Genesis {
     let mut genesis = Genesis { rules: RulesVersion::THIRD, ..support::genesis("food") };
-    let (who, key) = (FARMER.0.parse().unwrap(), support::key(FARMER.1).public_key());
+    let who = FARMER.0.parse().unwrap();
+    let key = support::key(FARMER.1).public_key();
     genesis.organisations.insert(0, Organisation::new(name("Farm"), "another certificate".into()));
     genesis
         .users
@@ -137,7 +139,8 @@ impl Model {
         type_name: &str,
         TypeDefinition { schema, policy, keyed, indexes, tally, checks }: TypeDefinition,
     ) {
-        let (name, standing) = (name(type_name), None);
+        let name = name(type_name);
+        let standing = None;
         let revision =
             self.world.reader.registry().record_types.get(&name).map(|found| found.revision);
         let set = SetRecordType {
@@ -168,9 +171,10 @@ impl Model {
         by: (&'static str, u8),
         may_cancel: bool,
     ) -> Option<(Revision, Edit)> {
-        let (record_type, mut content) =
-            (name(TYPES[random.below(3)]), super::answers::content(random));
-        let (owner, now) = (name(by.0.split_once('@').unwrap().1), self.at(usize::MAX));
+        let record_type = name(TYPES[random.below(3)]);
+        let mut content = super::answers::content(random);
+        let owner = name(by.0.split_once('@').unwrap().1);
+        let now = self.at(usize::MAX);
         let keys = [
             json!(1),
             json!(2),
@@ -181,7 +185,8 @@ impl Model {
             json!("x y"),
             json!("é"),
         ];
-        (content["a"], content["id"]) = (keys[random.below(8)].clone(), json!(random.below(9)));
+        content["a"] = keys[random.below(8)].clone();
+        content["id"] = json!(random.below(9));
         let [a, id] = ["a", "id"].map(|field| content[field].to_string().replace('"', ""));
         let (key, of) = match record_type.as_str() {
             "lot" => (a, Some(owner.clone())),
@@ -211,17 +216,18 @@ impl Model {
             }
             links.extend(chosen.iter().map(|one| one.id.clone()));
         }
-        let (number, block) = (before.map_or(1, |before| before.number + 1), self.moments.len());
+        let number = before.map_or(1, |before| before.number + 1);
+        let block = self.moments.len();
         // An amendment must change something.
         content["revision"] = json!(number);
         let mut made = Revision { id, number, by, is_cancelled: false, content, links, block };
         let mut edit = Edit::create(record_type, Content::from_json(&made.content));
         if let Some(before) = before {
-            (edit.replaces, edit.before) =
-                (Some(before.number), Some(Content::from_json(&before.content)));
+            edit.replaces = Some(before.number);
+            edit.before = Some(Content::from_json(&before.content));
             if may_cancel && random.below(5) == 0 {
-                (made, edit.content) =
-                    (Revision { number, block, is_cancelled: true, ..(*before).clone() }, None);
+                made = Revision { number, block, is_cancelled: true, ..(*before).clone() };
+                edit.content = None;
             }
         }
         Some((made, edit))
@@ -230,17 +236,19 @@ impl Model {
     /// Commits random blocks with edits, edits that fail, and records of a type without a key.
     fn fill(&mut self, random: &mut Random, blocks: usize) {
         for _ in 0..blocks {
-            let (mut block, height) = (Vec::new(), self.world.reader.head().height.next());
+            let mut block = Vec::new();
+            let height = self.world.reader.head().height.next();
             for _ in 0..random.below(5) {
-                let (by, count) = ([TRADER, FARMER][random.below(2)], 1 + random.below(3));
+                let by = [TRADER, FARMER][random.below(2)];
+                let count = 1 + random.below(3);
                 let place = TransactionPosition { height, position: block.len() as u32 };
                 let made = (0..count).filter_map(|_| self.revision(random, by, count == 1));
                 let made: BTreeMap<_, _> = made.map(|made| (made.0.id.clone(), made)).collect();
                 let (made, mut edits): (Vec<_>, Vec<_>) = made.into_values().unzip();
                 if made.is_empty() || random.below(6) == 0 {
                     let note = super::answers::content(random);
-                    let (record_type, contents) =
-                        (Some(name("note")), vec![Content::from_json(&note)]);
+                    let record_type = Some(name("note"));
+                    let contents = vec![Content::from_json(&note)];
                     block.push(self.signed(
                         by,
                         Operation::Record { record_type, contents, documents: vec![] },
@@ -420,12 +428,15 @@ fn searching(record_type: Option<&str>, conditions: Vec<Condition>) -> Transacti
 
 /// The records of all pages with their revisions, and how many records were read.
 fn list(index: &Index, query: &RecordQuery, limit: usize) -> (Vec<(RecordId, u64)>, usize) {
-    let (mut all, mut looked_at, mut begin) = (Vec::new(), 0, None);
+    let mut all = Vec::new();
+    let mut looked_at = 0;
+    let mut begin = None;
     loop {
         let page = index.records(query, begin.as_ref(), limit, None).unwrap();
         assert!(page.records.len() <= limit && page.looked_at <= COST);
         all.extend(page.records.into_iter().map(|found| (found.id, found.revision.revision)));
-        (looked_at, begin) = (looked_at + page.looked_at, page.next);
+        looked_at = looked_at + page.looked_at;
+        begin = page.next;
         if begin.is_none() {
             return (all, looked_at);
         }
@@ -433,7 +444,8 @@ fn list(index: &Index, query: &RecordQuery, limit: usize) -> (Vec<(RecordId, u64
 }
 
 fn walk(index: &Index, query: &LinkQuery, limit: usize) -> Result<Vec<Link>, SearchError> {
-    let (mut all, mut begin) = (Vec::new(), None);
+    let mut all = Vec::new();
+    let mut begin = None;
     loop {
         let page = index.links(query, begin.as_ref(), limit, None)?;
         assert!(page.links.len() <= limit);
@@ -448,7 +460,8 @@ fn walk(index: &Index, query: &LinkQuery, limit: usize) -> Result<Vec<Link>, Sea
 #[test]
 #[ignore = "ci"]
 fn records_are_listed_linked_and_found_as_the_model_says() {
-    let (mut random, mut model) = (random(), Model::new());
+    let mut random = random();
+    let mut model = Model::new();
     let (index, mut follower) = model.world.open(&[]);
     for _ in 0..30 {
         model.fill(&mut random, 2);

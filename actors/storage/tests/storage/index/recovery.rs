@@ -26,7 +26,8 @@ use crate::{
 #[test]
 #[ignore = "ci"]
 fn index_is_complete_again_after_a_crash_at_any_point() {
-    let (mut random, mut world) = (random(), World::new());
+    let mut random = random();
+    let mut world = World::new();
     fill(&mut world, &mut random, 12);
     let (index, mut follower) = world.open(&["a"]);
     let mut lengths = vec![];
@@ -71,7 +72,8 @@ fn index_is_complete_again_after_a_crash_at_any_point() {
 
 #[test]
 fn index_of_a_new_field_is_made_and_an_unwanted_one_removed() {
-    let (mut random, mut world) = (random(), World::new());
+    let mut random = random();
+    let mut world = World::new();
     fill(&mut world, &mut random, 20);
     drop(world.indexed(&["a"]));
     let (index, mut follower) = world.open(&["a", "b"]);
@@ -161,7 +163,8 @@ async fn index_does_not_pause_while_a_query_waits() {
 
 #[test]
 fn index_that_is_damaged_or_of_another_chain_is_made_again() {
-    let (mut random, mut world) = (random(), World::new());
+    let mut random = random();
+    let mut world = World::new();
     fill(&mut world, &mut random, 10);
     drop(world.indexed(&["a"]));
     let mut other = World::new();
@@ -206,7 +209,8 @@ fn index_that_is_damaged_or_of_another_chain_is_made_again() {
 #[test]
 #[ignore = "ci"]
 fn index_damage_never_causes_wrong_answers() {
-    let (mut random, mut world) = (random(), World::new());
+    let mut random = random();
+    let mut world = World::new();
     fill(&mut world, &mut random, 200);
     // When the index is opened again, its entries are written to tables.
     drop(world.indexed(&["a"]));
@@ -225,7 +229,8 @@ fn index_damage_never_causes_wrong_answers() {
         });
         answers.all(|is_whole| is_whole)
     };
-    let (mut tables, mut found_late) = (0, 0);
+    let mut tables = 0;
+    let mut found_late = 0;
     for entry in fs::read_dir(world.index_path()).unwrap() {
         let path = entry.unwrap().path();
         if path.extension().is_none_or(|extension| extension != "sst") {
@@ -263,7 +268,8 @@ fn index_damage_never_causes_wrong_answers() {
 /// A temporary error of the system is not damage.
 #[test]
 fn index_that_is_in_use_is_an_error_and_not_made_again() {
-    let (mut random, mut world) = (random(), World::new());
+    let mut random = random();
+    let mut world = World::new();
     fill(&mut world, &mut random, 5);
     let held = world.indexed(&["a"]);
     let settings = Settings { directory: world.index_path(), fields: vec!["a".into()] };

@@ -98,7 +98,8 @@ impl Machine {
 
     /// Runs the task until it ends or needs a reply.
     pub fn step(&mut self) -> Value {
-        let (woken, mut step) = (Arc::new(Woken(true.into())), json!({}));
+        let woken = Arc::new(Woken(true.into()));
+        let mut step = json!({});
         while woken.0.swap(false, Relaxed) {
             if let Poll::Ready(last) =
                 self.task.as_mut().poll(&mut Context::from_waker(&woken.clone().into()))

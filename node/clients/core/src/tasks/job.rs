@@ -125,8 +125,8 @@ impl Job {
     pub fn records(&self, part: &[Change], keep_for: Option<u64>) -> Result<Value, RequestId> {
         let mut contents: Vec<_> =
             part.iter().filter_map(|change| change.edit.content.clone()).collect();
-        let (record_type, documents) =
-            (Some(self.sheet.record_type.clone()), self.sheet.options.attachments.clone());
+        let record_type = Some(self.sheet.record_type.clone());
+        let documents = self.sheet.options.attachments.clone();
         let Some(record) = contents.pop_if(|_| !self.holders().is_empty()) else {
             return self
                 .transaction(&Operation::Record { record_type, contents, documents }, vec![]);
@@ -138,7 +138,8 @@ impl Job {
             .map(|millis| Timestamp::from_millis(self.exchange.now.get()).plus_millis(millis));
         let record =
             PrivateRecord::new(content.root().map_err(Error::unfit)?, self.holders().to_vec());
-        let (needs, deadline) = (part[0].private.needs.clone(), deadline(&part[0].private, part));
+        let needs = part[0].private.needs.clone();
+        let deadline = deadline(&part[0].private, part);
         let record = PrivateRecord { record_type, until, needs, deadline, ..record };
         self.transaction(&Operation::Private(record.into()), vec![content])
     }
@@ -183,7 +184,8 @@ impl Job {
             (_, [only]) => to_value(&only.record),
             (_, all) => to_value(Vec::from_iter(all.iter().map(|content| &content.record))),
         };
-        let (record, first) = (record.map_err(Error::unfit)?, operation.private_records().first());
+        let record = record.map_err(Error::unfit)?;
+        let first = operation.private_records().first();
         // The node that gave the tag has the revision before it.
         let own = slice::from_ref(&self.author.organisation);
         let only = first.map(|first| if first.keyed.is_some() { own } else { &first.holders[..] });

@@ -281,7 +281,9 @@ async fn compare(job: &Job, rows: &[InputRow]) -> Result<Vec<ComparedRow>, Error
 }
 
 async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
-    let (mut shown, mut changes, mut errors) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let mut shown = Vec::new();
+    let mut changes = Vec::new();
+    let mut errors = BTreeMap::new();
     let each = |_: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
         shown.push(json!(verdict));
         changes.extend(finding.derived.as_ref().map(|derived| derived.change.clone()));
@@ -290,7 +292,8 @@ async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
     plan.deferred.values().cloned().for_each(keep(&mut errors));
     changes.iter().for_each(|change| shown[change.row]["edit"] = json!(change.edit));
     changes.retain(|change| !errors.contains_key(&change.row));
-    let (own, offered) = (&job.author.organisation, plan.offered());
+    let own = &job.author.organisation;
+    let offered = plan.offered();
     let matches: BTreeMap<_, _> = plan.offers.iter().flat_map(|offer| &offer.matches).collect();
     let edits =
         changes.iter().map(|change| matches.get(&change.row).copied().unwrap_or(&change.edit));
@@ -338,11 +341,14 @@ async fn load(job: &Job, rows: &[InputRow], delivery: &Delivery) -> Result<Value
 }
 
 async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result<Value, Failure> {
-    let (ids, proposed, declined) = (RefCell::new(BTreeMap::new()), Cell::new(0), Cell::new(0));
+    let ids = RefCell::new(BTreeMap::new());
+    let proposed = Cell::new(0);
+    let declined = Cell::new(0);
     // Adds ids to those of a report, and updates its counts.
     let update = |mut report: Value, new: &[(&str, Value)]| {
         let mut counts = json!(load.counts());
-        (counts["proposed"], counts["declined"]) = (proposed.get().into(), declined.get().into());
+        counts["proposed"] = proposed.get().into();
+        counts["declined"] = declined.get().into();
         for list in ["transactions", "proposals"] {
             let new = new.iter().filter(|(of, _)| *of == list).map(|(_, id)| id.clone());
             counts[list] = report[list]
@@ -477,23 +483,26 @@ async fn propose_all(
     records: Vec<Content>,
     delivery: &Delivery,
 ) -> Result<Value, Failure> {
-    let (batches, name) = (parties(job, records).await?, &job.sheet.record_type);
+    let batches = parties(job, records).await?;
+    let name = &job.sheet.record_type;
     if batches.iter().flatten().any(|change| change.name.is_some()) {
         return Err(Failure::Usage(format!(
             "type {name} has a key: use records(type).load with propose"
         )));
     }
-    let (mut changes, mut offers) = (Vec::from_iter(batches.into_iter().flatten()), Vec::new());
+    let mut changes = Vec::from_iter(batches.into_iter().flatten());
+    let mut offers = Vec::new();
     if let Some(own) = &job.sheet.options.signer {
         offers = take_offered((job, &job.sheet, own), &mut changes, false).await?;
     }
     let (waiting, direct): (Vec<_>, _) =
         by_parties(changes).into_iter().partition(|batch| waits_for(batch).is_some());
-    let (proposed, submitted) = (delivery.cut(&job.sheet, &waiting)?, cut(&direct, 1));
+    let proposed = delivery.cut(&job.sheet, &waiting)?;
+    let submitted = cut(&direct, 1);
     // Nothing is sent if a record cannot be encoded.
     proposed.iter().chain(&submitted).try_for_each(|part| job.records(part, None).map(drop))?;
-    let (total, results) =
-        (proposed.len() + submitted.len() + offers.len(), RefCell::new(BTreeMap::new()));
+    let total = proposed.len() + submitted.len() + offers.len();
+    let results = RefCell::new(BTreeMap::new());
     let note = |first: usize,
                 mut result: Value,
                 outcome: Result<(RequestId, String), Error<RequestId>>| {

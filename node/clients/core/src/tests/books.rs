@@ -91,8 +91,8 @@ impl Node {
     }
 
     fn propose(&mut self, organisation: &str, edits: &Value) -> Value {
-        let (by, operation) =
-            (json!({"name": "trader", "organisation": organisation}), json!({"revise": edits}));
+        let by = json!({"name": "trader", "organisation": organisation});
+        let operation = json!({"revise": edits});
         let body: Body = read(&json!({
             "network": Hash::ZERO,
             "author": by,
@@ -104,7 +104,8 @@ impl Node {
         let signed =
             SignedTransaction::new(codec::encode(&body), Signature::read(&[1; 64]).unwrap());
         let id = json!(Draft::of((&signed).into(), &Hash::ZERO).unwrap().id);
-        let (body, signature) = (STANDARD.encode(&signed.body), STANDARD.encode([1_u8; 64]));
+        let body = STANDARD.encode(&signed.body);
+        let signature = STANDARD.encode([1_u8; 64]);
         self.proposals.push(json!({
             "id": id, "author": by, "operation": operation, "asks_you": by != author(),
             "transaction": {"body": body, "signature": signature, "endorsements": []},
@@ -130,7 +131,8 @@ impl Node {
         verdict["waits_for"] = self.waits_for.into();
         if let Some(before) = before {
             content = merged(read::<Option<_>>(&asked["fields"]).as_ref(), before, &content);
-            (verdict["status"], verdict["current"]) = ("changed".into(), record(before));
+            verdict["status"] = "changed".into();
+            verdict["current"] = record(before);
             match changes(before, &content).len() {
                 0 => return json!({"status": "unchanged", "name": content["id"]}),
                 1 if takes_step => verdict["matching"] = "match".into(),
@@ -142,8 +144,8 @@ impl Node {
         }
         if content["state"] == "settled" {
             let funds = [(&content["from"], "-"), (&content["to"], "")].map(|(account, sign)| {
-                let (available, change) =
-                    (self.balance(account).to_string(), format!("{sign}{}", content["sum"]));
+                let available = self.balance(account).to_string();
+                let change = format!("{sign}{}", content["sum"]);
                 json!({
                     "book": "cash",
                     "account": account,
@@ -239,7 +241,8 @@ fn names(errors: &Value) -> Value {
 
 #[test]
 fn load_finds_all_shortfalls_and_sends_funds_first() {
-    let (mut node, rows) = (Node::default(), transfers("settled"));
+    let mut node = Node::default();
+    let rows = transfers("settled");
     let errors = &node.load(&json!(rows))["failed"]["rows"];
     assert_eq!(names(errors), json!(["t1", "t3", "t4"]));
     assert!(errors[1]["detail"].as_str().unwrap().starts_with("A has 40 of EUR"), "{errors}");
@@ -335,8 +338,8 @@ fn row_without_the_amount_does_not_match() {
 
 #[test]
 fn corrected_row_signs_only_a_break_whose_bytes_are_equal() {
-    let (mut node, rows) =
-        (Node { has_reported: true, ..Node::default() }, json!([trade("a", 2, "reported")]));
+    let mut node = Node { has_reported: true, ..Node::default() };
+    let rows = json!([trade("a", 2, "reported")]);
     node.add([trade("a", 1, "reported")]);
     let edit = |id, sum| amendment(&trade(id, 1, "reported"), &trade(id, sum, "matched"));
     node.propose("Org02", &json!([edit("a", 2), edit("b", 2)]));
@@ -371,8 +374,8 @@ fn old_row_signs_an_amendment_only_with_propose_and_amend() {
         for (amend, propose, signed) in
             [("none", false, 0), ("none", true, 0), ("all", false, 0), ("all", true, 1)]
         {
-            let (task, rows) =
-                (json!({"load": {"propose": propose}}), json!([paid(70, "reported")]));
+            let task = json!({"load": {"propose": propose}});
+            let rows = json!([paid(70, "reported")]);
             run(json!({"amend": amend}), task, &rows, |request| node.answer(request));
             assert_eq!(node.signed.len(), signed, "{state}, {amend}, {propose}");
         }
@@ -410,10 +413,8 @@ fn signer_is_told_what_is_paid_and_when() {
 
 #[test]
 fn type_without_matching_signs_only_with_propose_and_amend() {
-    let (mut node, row) = (
-        Node { has_reported: true, waits_for: "Org02", ..Node::default() },
-        trade("a", 2, "reported"),
-    );
+    let mut node = Node { has_reported: true, waits_for: "Org02", ..Node::default() };
+    let row = trade("a", 2, "reported");
     node.add([trade("a", 1, "reported")]);
     node.propose("Org02", &json!([amendment(&trade("a", 1, "reported"), &row)]));
     let types =
@@ -459,8 +460,8 @@ fn node_cannot_keep_a_value_that_differs_from_the_row() {
 #[test]
 fn only_decimal_fields_are_equal_in_another_spelling() {
     for (field, signed) in [("sum", 1), ("article", 0)] {
-        let (mut node, mut row) =
-            (Node { waits_for: "Org02", ..Node::default() }, trade("a", 1, "reported"));
+        let mut node = Node { waits_for: "Org02", ..Node::default() };
+        let mut row = trade("a", 1, "reported");
         row[field] = "1.0".into();
         node.propose("Org02", &json!([{"type": "lot", "content": row, "consent": consent()}]));
         row[field] = "1.00".into();

@@ -46,7 +46,8 @@ fn new_row_is_compared_once_unless_it_has_changed_or_needs_more() {
             Content::from_json(&json!({"status": "new", "name": name, "waits_for": people})),
         )
     };
-    let (host, rows) = (Echo(0.into()), [row(0, "A", ""), row(1, "B", "an admin")]);
+    let host = Echo(0.into());
+    let rows = [row(0, "A", ""), row(1, "B", "an admin")];
     let sheet = Sheet { record_type: "lot".parse().unwrap(), options: Options::default() };
     let plan = survey((&host, &sheet), in_memory(&rows), |_, _, _| (), drop)
         .now_or_never()

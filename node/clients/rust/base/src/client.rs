@@ -130,8 +130,8 @@ impl Client {
     /// Creates, amends or cancels records with a key, all or none. `None` if they are all so
     /// already.
     pub async fn revise(&self, requests: &[Request]) -> Result<Option<Commit>, ClientError> {
-        let (mut session, types) =
-            (self.session.clone(), Vec::from_iter(requests.iter().map(|one| &one.record_type)));
+        let mut session = self.session.clone();
+        let types = Vec::from_iter(requests.iter().map(|one| &one.record_type));
         let node = session.node_for(self.node.clone(), &types).await?;
         let edits = Request::held_edits(requests, &node, Some(true)).await?;
         if edits.is_empty() {
@@ -287,8 +287,8 @@ async fn commit(
     signed: Envelope,
     files: &[AttachmentFile],
 ) -> Result<Commit, ClientError> {
-    let (id, outcome) =
-        (signed.id, decide_with(&session.nodes, &signed.id, &signed.bytes, files).await?);
+    let id = signed.id;
+    let outcome = decide_with(&session.nodes, &signed.id, &signed.bytes, files).await?;
     let (height, result) =
         result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
     Ok(Commit { id, height, result })

@@ -288,7 +288,8 @@ mod tests {
         assert!(ClientError::Unexpected { url: url(), what: "<html>".into() }.may_be_this_nodes());
         let other = ClientError::OtherNetwork { url: url(), theirs: "a".into(), ours: "b".into() };
         assert!(!other.may_be_this_nodes());
-        let (subject, reason) = ("CN=x".into(), "expired".into());
+        let subject = "CN=x".into();
+        let reason = "expired".into();
         let suspect =
             ClientError::Certificate { url: url(), subject, reason, remedy: Remedy::Renewal };
         assert!(suspect.may_be_this_nodes() && !suspect.is_transient());

@@ -66,8 +66,11 @@ pub fn genesis() -> Genesis {
 }
 
 fn certified(genesis: &Genesis, header: Header) -> CertifiedHeader {
-    let (network, validators) = (genesis.id(), genesis.registry().orderers());
-    let (height, round, block) = (header.height, Round::ZERO, header.hash(&network));
+    let network = genesis.id();
+    let validators = genesis.registry().orderers();
+    let height = header.height;
+    let round = Round::ZERO;
+    let block = header.hash(&network);
     let vote = Vote { phase: Phase::Precommit, height, round, block: Some(block) };
     let signatures = (1..=COUNT).map(|seed| CommitSignature {
         voter: Identity::new(name(&format!("node{seed}")), name("Org01")),
@@ -112,7 +115,8 @@ pub fn receipt(genesis: &Genesis, at: usize) -> Receipt {
         rules: RulesVersion::FIRST,
     };
     let registry = Arc::new(genesis.registry());
-    let (none, engine) = (Arc::new(Empty), Engine::default());
+    let none = Arc::new(Empty);
+    let engine = Engine::default();
     let execution =
         execute(&none, &registry, &head, &header, transactions.iter(), &engine).unwrap();
     let next = Header {

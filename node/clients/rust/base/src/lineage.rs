@@ -17,7 +17,8 @@ pub fn networks(genesis: &Genesis) -> Vec<Hash> {
 
 /// Checks that a node serves the last of these [`networks`].
 pub fn check(node: &NodeClient, status: &Status, networks: &[Hash]) -> Result<(), ClientError> {
-    let (url, theirs) = (node.url().to_string(), status.network.id);
+    let url = node.url().to_string();
+    let theirs = status.network.id;
     let Some((ours, former)) = networks.split_last().filter(|(ours, _)| **ours != theirs) else {
         return Ok(());
     };
@@ -90,7 +91,9 @@ mod tests {
         let mut status = fixture::status(&[]);
         status.network.id = id(0);
         for (number, height) in (0..).zip(heights) {
-            let (height, before, after) = (Height::new(*height), id(number), id(number + 1));
+            let height = Height::new(*height);
+            let before = id(number);
+            let after = id(number + 1);
             status.recoveries.push(Recovery { height, before, after, without: Vec::new() });
             status.network.id = after;
         }

@@ -21,7 +21,8 @@ use crate::fixture::genesis;
 
 /// TLS as `node1@Org01`.
 pub fn acceptor() -> SslAcceptorBuilder {
-    let (node, organisation) = ("node1@Org01".parse().unwrap(), "Org01".parse().unwrap());
+    let node = "node1@Org01".parse().unwrap();
+    let organisation = "Org01".parse().unwrap();
     let issued = Authority::new(&organisation)
         .unwrap()
         .issue(&node, &Purpose::Node { host: "localhost" })
@@ -50,7 +51,8 @@ impl World {
     pub fn new() -> Self {
         let [one, two] =
             ["Org01", "Org02"].map(|name| Authority::new(&name.parse().unwrap()).unwrap());
-        let (mut genesis, key) = (genesis(), generate_key().unwrap());
+        let mut genesis = genesis();
+        let key = generate_key().unwrap();
         genesis.organisations = vec![organisation(&one), organisation(&two)];
         genesis.nodes[1].organisation = two.organisation().clone();
         genesis.users[0].public_key = key.public_key;

@@ -121,7 +121,8 @@ impl Session {
         is_good: fn(&Status) -> bool,
     ) -> Result<(NodeClient, Status), ClientError> {
         let mut last = ClientError::no_node();
-        let (mut distrusted, mut second) = (Vec::new(), None);
+        let mut distrusted = Vec::new();
+        let mut second = None;
         for node in &self.nodes {
             match status_once_trusted(node).await {
                 Ok(status) => {
@@ -187,7 +188,8 @@ impl Session {
     /// Keeps only the nodes of these organisations, because others must not see what is sent. Each
     /// node is asked for its status: only its certificate says whose it is.
     pub async fn only_of(&mut self, organisations: &[Name]) -> Result<(), ClientError> {
-        let (own, home) = (&self.user.identity.organisation, self.user.home());
+        let own = &self.user.identity.organisation;
+        let home = self.user.home();
         let organisations = &Vec::from_iter(
             organisations.iter().map(|one| if one == own { home } else { one }).cloned(),
         );
@@ -292,7 +294,8 @@ impl Session {
     /// this machine, so its clock is compared with the node's.
     pub async fn first_to_sign_for(&self) -> Result<(NodeClient, Status), ClientError> {
         let (node, status) = self.first_alive().await?;
-        let (seconds, url) = (node.clock_ahead(), node.url().to_string());
+        let seconds = node.clock_ahead();
+        let url = node.url().to_string();
         if seconds > CLOCK_WINDOW_S + WORTH_WAITING_S {
             return Err(ClientError::Clock { url, seconds });
         }
@@ -318,7 +321,9 @@ impl Session {
 fn connect(tls: &Rc<Tls>, url: NodeUrl) -> Result<NodeClient, ClientError> {
     url.check_proxy()?;
     let verdict = Verdict::default();
-    let (tls, at, seen) = (tls.clone(), url.clone(), verdict.clone());
+    let tls = tls.clone();
+    let at = url.clone();
+    let seen = verdict.clone();
     Ok(NodeClient::new(url, move || tls.connector(&at, seen).map(http_client))
         .with_verdict(verdict))
 }

@@ -296,7 +296,9 @@ mod tests {
     #[test]
     fn transaction_tells_where_its_records_stand() {
         let prepared = |place, records| {
-            let (id, expires, bytes) = (Hash::ZERO, Timestamp::default(), Vec::<u8>::new().into());
+            let id = Hash::ZERO;
+            let expires = Timestamp::default();
+            let bytes = Vec::<u8>::new().into();
             Envelope { id, bytes, records, expires, place }.whereabouts()
         };
         assert_eq!(prepared(Some(Place::Line(3)), 1), " (line 3)");

@@ -179,7 +179,8 @@ impl Reader {
     }
 
     pub fn keep(&mut self, file: Vec<u8>) {
-        (self.file, self.records) = (Some(file.into()), None);
+        self.file = Some(file.into());
+        self.records = None;
     }
 
     pub fn answer(&mut self, question: Question) -> Result<Value, Refusal> {
@@ -313,7 +314,8 @@ fn named(kind: Kind) -> &'static str {
 
 impl Requirements {
     fn check(&self, value: &Value, before: Option<&Value>) -> Result<(), Unfit> {
-        let (content, before) = (Content::from_json(value), before.map(Content::from_json));
+        let content = Content::from_json(value);
+        let before = before.map(Content::from_json);
         let bytes =
             if self.private.is_none() { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
         Fit { schema: None, bytes, private: self.private.as_deref() }.check(content.clone())?;

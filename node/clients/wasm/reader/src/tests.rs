@@ -117,8 +117,8 @@ fn workbook_with_lines_is_read_back() {
     let line =
         json!({"properties": {"kg": {"title": "Net wt.", "type": "number", "multipleOf": 0.001}}});
     let schema = json!({"properties": {"no": {"type": "string"}, "lines": {"items": line}}});
-    let (mut reader, record) =
-        (Reader::new(), json!({"no": "A", "lines": [{"kg": 1.25}, {"kg": 3}]}));
+    let mut reader = Reader::new();
+    let record = json!({"no": "A", "lines": [{"kg": 1.25}, {"kg": 3}]});
     let columns = json!([{"field": "no", "heading": "No"}, {"field": "lines", "heading": "Lines"}]);
     ask(
         &mut reader,

@@ -37,7 +37,9 @@ impl Workbook {
             &fields,
             &Vec::from_iter(wanted.iter().map(|column| column.field.clone())),
         );
-        let (mut columns, mut headings, mut rows) = (Vec::new(), Vec::new(), Vec::new());
+        let mut columns = Vec::new();
+        let mut headings = Vec::new();
+        let mut rows = Vec::new();
         for cells in &writer.columns {
             let name = fields.lines().filter(|_| cells.is_line()).unwrap_or(&cells.field.name);
             let Some(WantedColumn { heading, time, .. }) =

@@ -138,8 +138,8 @@ impl Question {
                 Ok(records::verify(&read(&genesis)?, &proof, about.as_ref())?)
             }
             Self::Verify { genesis, proof } => {
-                let (genesis, receipt) =
-                    (read(&genesis)?, Receipt::from_text(&proof).map_err(text)?);
+                let genesis = read(&genesis)?;
+                let receipt = Receipt::from_text(&proof).map_err(text)?;
                 receipt.verify(&genesis)?;
                 proven("receipt", &receipt)
             }
@@ -197,7 +197,8 @@ fn proven(kind: &str, receipt: &Receipt) -> Result<Value, String> {
     let bytes = TransactionBytes::from(STANDARD.decode(&receipt.transaction).map_err(text)?);
     let (_, body) = open(bytes.as_slice()).map_err(text)?;
     let Receipt { network, id, height, result, .. } = receipt;
-    let (created, result) = (receipt.block.header.created, result.clone().readable());
+    let created = receipt.block.header.created;
+    let result = result.clone().readable();
     Ok(json!({
         "kind": kind,
         "network": network,
@@ -212,7 +213,8 @@ fn proven(kind: &str, receipt: &Receipt) -> Result<Value, String> {
 fn disclosure(genesis: &Genesis, proof: &str) -> Result<Value, Refusal> {
     let disclosure = Disclosure::from_text(proof).map_err(text)?;
     let transaction = disclosure.verify(genesis)?;
-    let (mut fields, mut attachments) = (Map::new(), Vec::new());
+    let mut fields = Map::new();
+    let mut attachments = Vec::new();
     for DisclosedField { name, value, attachment, .. } in &disclosure.fields {
         fields.insert(name.clone(), value.to_json().map_err(text)?);
         if *attachment {
@@ -232,7 +234,8 @@ fn disclosure(genesis: &Genesis, proof: &str) -> Result<Value, Refusal> {
 fn state_proof(genesis: &Genesis, proof: &str) -> Result<Value, Refusal> {
     let proof = StateProof::from_text(proof).map_err(text)?;
     let height: Height = proof.verify(genesis)?;
-    let (network, created) = (&proof.network, proof.header.header.created);
+    let network = &proof.network;
+    let created = proof.header.header.created;
     let value = proof.proven.value.as_ref().map(|value| STANDARD.encode(&value.0));
     Ok(json!({
         "kind": "state_proof",

@@ -35,7 +35,8 @@ impl Hide {
         if self.salts.len() != self.fields.len() {
             return Err("each field needs a salt".into());
         }
-        let (mut hashes, mut openings) = (Map::new(), Vec::new());
+        let mut hashes = Map::new();
+        let mut openings = Vec::new();
         for (field, salt) in self.fields.iter().zip(&self.salts) {
             let salt =
                 STANDARD.decode(salt).ok().and_then(|salt| <[u8; SALT_BYTES]>::try_from(salt).ok());

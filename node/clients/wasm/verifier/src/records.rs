@@ -60,7 +60,9 @@ pub fn verify(
     if let Some((record, ProvenPrivacy { holders, readers, private_id })) =
         record.as_mut().zip(private.clone())
     {
-        (record.holders, record.readers, record.private_id) = (holders, readers, Some(private_id));
+        record.holders = holders;
+        record.readers = readers;
+        record.private_id = Some(private_id);
     }
     let record = serde_json::to_value(record).map_err(text)?;
     let mut answer = json!({

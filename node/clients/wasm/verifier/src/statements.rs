@@ -21,7 +21,8 @@ pub fn begin(genesis: Genesis) -> Value {
 }
 
 pub fn read(bytes: &str, wants_entries: bool) -> Result<Value, Refusal> {
-    let (bytes, mut entries) = (STANDARD.decode(bytes).map_err(text)?, Vec::new());
+    let bytes = STANDARD.decode(bytes).map_err(text)?;
+    let mut entries = Vec::new();
     let take = |entry| entries.extend(wants_entries.then_some(entry));
     verifier().as_mut().ok_or_else(|| text(NOT_BEGUN))?.read_lines(&bytes, take)?;
     Ok(serde_json::to_value(entries).map_err(text)?)
@@ -30,7 +31,8 @@ pub fn read(bytes: &str, wants_entries: bool) -> Result<Value, Refusal> {
 pub fn end() -> Result<Value, Refusal> {
     let summary = verifier().take().ok_or_else(|| text(NOT_BEGUN))?.finish()?;
     let mut answer = json!(summary);
-    (answer["kind"], answer["says"]) = ("statement".into(), summary.to_string().into());
+    answer["kind"] = "statement".into();
+    answer["says"] = summary.to_string().into();
     answer["caveats"] = summary.caveats().into();
     // Nobody should take a book for a record type without records.
     _ = answer

@@ -95,7 +95,9 @@ struct Section {
 impl Format {
     fn new(code: &str) -> Self {
         let mut sections = Vec::new();
-        let (mut codes, mut condition, mut is_elapsed) = (String::new(), None, false);
+        let mut codes = String::new();
+        let mut condition = None;
+        let mut is_elapsed = false;
         let mut signs = code.chars().map(|sign| sign.to_ascii_lowercase());
         loop {
             match signs.next() {
@@ -119,7 +121,8 @@ impl Format {
                             sections,
                         };
                     }
-                    (codes, is_elapsed) = (String::new(), false);
+                    codes = String::new();
+                    is_elapsed = false;
                 }
                 Some(sign) => codes.push(sign),
             }
@@ -176,7 +179,8 @@ fn shown_by(codes: &str) -> Option<FormatKind> {
 /// A whole number in a format of zeros, with a text before or between them: `04-00-04` for 40004 in
 /// `00-00-00`, `D-01067` for 1067 in `"D-"00000`. `None` for other formats.
 fn with_zeros(number: u64, format: &str) -> Option<String> {
-    let (mut places, mut shown) = (0, Vec::new());
+    let mut places = 0;
+    let mut shown = Vec::new();
     let mut signs = format.chars();
     while let Some(sign) = signs.next() {
         match sign {

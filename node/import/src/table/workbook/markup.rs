@@ -33,7 +33,8 @@ impl Markup {
             relation.text("Type").is_some_and(|is| is.ends_with("/officeDocument"))
         };
         let workbook = related(archive, "", is_workbook)?;
-        let (mut markup, mut id) = (Self::default(), None);
+        let mut markup = Self::default();
+        let mut id = None;
         archive.visit(&workbook, |element| {
             if element.is("sheet") && element.text("name").as_deref() == Some(sheet) {
                 id = element.text("id");
@@ -63,7 +64,10 @@ impl Markup {
 
     /// OpenDocument is ISO/IEC 26300.
     pub fn of_ods(archive: &mut Archive<'_>, sheet: &str) -> Result<Self, Refusal> {
-        let (mut markup, mut is_within, mut rows, mut columns) = (Self::default(), false, 0, 0);
+        let mut markup = Self::default();
+        let mut is_within = false;
+        let mut rows = 0;
+        let mut columns = 0;
         let mut cell: Position = (0, 0);
         archive.visit("content.xml", |element| {
             let pass = |count: &mut u32, repeated, hidden: &mut Vec<Range<u32>>| {

@@ -52,7 +52,8 @@ impl Sheet {
             corners().map(of).min().unwrap_or_default()
                 ..corners().map(of).max().map_or(0, |last| last + 1)
         };
-        let (rows, columns) = (span(|(row, _)| row), span(|(_, column)| column));
+        let rows = span(|(row, _)| row);
+        let columns = span(|(_, column)| column);
         let mut sheet = Self {
             file: file.into(),
             cells,
@@ -72,7 +73,8 @@ impl Sheet {
             }
         }
         let computed = sheet.formulas.iter().filter(|at| !is_placeholder(sheet.data(**at)));
-        (sheet.computed, sheet.timed) = (computed.map(|(_, column)| *column).collect(), timed);
+        sheet.computed = computed.map(|(_, column)| *column).collect();
+        sheet.timed = timed;
         sheet
     }
 

@@ -364,10 +364,8 @@ fn long_code_that_was_stored_as_a_number_is_refused() {
 
 #[test]
 fn amount_that_a_workbook_may_have_altered_is_refused() {
-    let (euros, decimal) = (
-        json!({"type": "number", "x-unit": "EUR"}),
-        json!({"type": "string", "format": "decimal"}),
-    );
+    let euros = json!({"type": "number", "x-unit": "EUR"});
+    let decimal = json!({"type": "string", "format": "decimal"});
     for (field, format, number, expected) in [
         (&euros, "0.00", "0.30000000000000004", "ROUND"),
         (&euros, "0 [$CHF]", "5", "its unit is"),

@@ -94,8 +94,11 @@ pub fn duration(days: f64) -> Result<String, String> {
 }
 
 fn clock(millis: i64) -> String {
-    let (sign, millis) = (if millis < 0 { "-" } else { "" }, millis.unsigned_abs());
-    let (hours, minutes, seconds) = (millis / 3_600_000, millis / 60_000 % 60, millis / 1_000 % 60);
+    let sign = if millis < 0 { "-" } else { "" };
+    let millis = millis.unsigned_abs();
+    let hours = millis / 3_600_000;
+    let minutes = millis / 60_000 % 60;
+    let seconds = millis / 1_000 % 60;
     let fraction =
         if millis % 1_000 == 0 { String::new() } else { format!(".{:03}", millis % 1_000) };
     format!("{sign}{hours:02}:{minutes:02}:{seconds:02}{fraction}")

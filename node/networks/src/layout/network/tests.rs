@@ -166,7 +166,8 @@ fn init_lets_only_its_own_organisation_administer_a_node_among_others() {
 #[test]
 fn init_lets_nodes_listen_where_others_reach_them() {
     let parent = tempfile::tempdir().unwrap();
-    let (dir, file) = (parent.path().join("network"), parent.path().join("network.yaml"));
+    let dir = parent.path().join("network");
+    let file = parent.path().join("network.yaml");
     let hosts = [
         ("::1", "[::1]"),
         ("[::1]", "[::1]"),
@@ -254,7 +255,8 @@ fn user_bundle_uses_algorithms_that_old_browsers_read() {
 #[test]
 fn certificates_name_owner_uses_and_hosts() {
     let parent = tempfile::tempdir().unwrap();
-    let (dir, file) = (parent.path().join("network"), parent.path().join("network.yaml"));
+    let dir = parent.path().join("network");
+    let file = parent.path().join("network.yaml");
     let text = "organisations: [A, B]\nnodes:\n- {organisation: A, host: a.example}\n\
                 - {organisation: B, host: 192.0.2.7}\n";
     fs::write(&file, text).unwrap();
@@ -379,7 +381,8 @@ fn two_founders(parent: &Path) -> (Network, [PathBuf; 2], [Founder; 2]) {
     let names = ["Org01", "Org02"];
     let directories = names.map(|name| parent.join(name));
     let founders = std::array::from_fn(|at| {
-        let (name, dir) = (names[at], &directories[at]);
+        let name = names[at];
+        let dir = &directories[at];
         founding::lay_out_own(&network, &name.parse().unwrap(), dir, &Stop::default()).unwrap();
         Founder::load(&dir.join(format!("{name}.yaml"))).unwrap()
     });

@@ -40,7 +40,8 @@ use super::*;
 
 /// A certificate of nil votes by these nodes, which leads to this round or to the next one.
 fn round_certificate(round: u32, reason: RoundReason, nodes: &[u8]) -> ConsensusMessage {
-    let (round, height) = (Round::new(round), HEIGHT);
+    let round = Round::new(round);
+    let height = HEIGHT;
     let phase = match reason {
         RoundReason::Skip => Phase::Prevote,
         RoundReason::Precommit => Phase::Precommit,
@@ -221,7 +222,9 @@ fn verdict_on_body_is_taken_once_and_may_only_become_valid() {
 fn message_of_another_height_is_refused() {
     let (mut bench, _) = Bench::new(1, ConsensusMode::Bft);
     for height in [0, 3, 5, 6, u64::MAX].map(Height::new) {
-        let (round, phase, block) = (Round::ZERO, Phase::Prevote, block(1));
+        let round = Round::ZERO;
+        let phase = Phase::Prevote;
+        let block = block(1);
         let proposer = (height.get() % 4) as u8;
         let proposal = Proposal { height, round, polka_round: None, block };
         let signature = key(proposer).sign(&proposal.statement(&NETWORK));
@@ -231,7 +234,8 @@ fn message_of_another_height_is_refused() {
             .iter()
             .map(|one| CommitSignature { voter: one.voter.clone(), signature: one.signature });
         let reasons = votes.iter().map(|one| {
-            let (voter, signature) = (one.voter.clone(), one.signature);
+            let voter = one.voter.clone();
+            let signature = one.signature;
             RoundVote { voter, phase, block: Some(block), signature }
         });
         let messages = [

@@ -167,8 +167,8 @@ fn cost_of_reading_a_record() {
     ] {
         let mut world = World::new();
         let record = world.sign(TRADER, Operation::records(contents));
-        let (id, transaction) =
-            (id_of(&world.network.id, &record.body), TransactionBytes::from(&record));
+        let id = id_of(&world.network.id, &record.body);
+        let transaction = TransactionBytes::from(&record);
         let size = transaction.as_slice().len();
         let parsed = Transaction::parse(transaction.clone(), &world.network.id);
         assert!(parsed.is_ok(), "{what}: {size}, {:?}", parsed.err());

@@ -48,9 +48,11 @@ fn cost_of_compiling_the_most_expensive_modules_is_limited() {
     for (what, size, shape) in SHAPES {
         let module = most(*shape, *size);
         peak_mib();
-        let (before, started) = (peak_mib(), cpu_time());
+        let before = peak_mib();
+        let started = cpu_time();
         compile(what, &module);
-        let (took, peak) = (cpu_time() - started, peak_mib().saturating_sub(before));
+        let took = cpu_time() - started;
+        let peak = peak_mib().saturating_sub(before);
         println!("  {took:.2?}, {peak} MiB");
         assert!(took < LONGEST && peak < MOST_MEMORY_MIB, "{what}");
     }

@@ -49,8 +49,8 @@ fn cash() -> Books {
     });
     let books =
         json!({"cash": {"decimals": 2, "issue": {"organisation": "Org01", "role": "submitter"}}});
-    let (record_types, books) =
-        (serde_json::from_value(types).unwrap(), serde_json::from_value(books).unwrap());
+    let record_types = serde_json::from_value(types).unwrap();
+    let books = serde_json::from_value(books).unwrap();
     let mut cash =
         Books::of(Genesis { rules: RulesVersion::FOURTH, record_types, books, ..food_genesis() });
     commit(&mut cash, vec![edit("issue", json!({"id": "I", "amount": 2_000}))]);
@@ -68,7 +68,8 @@ fn commit(cash: &mut Books, edits: Vec<Edit>) {
 
 /// With the times of these blocks.
 fn span(account: &str, since: Option<u64>, at: Option<u64>) -> BalanceSpan {
-    let (since, at) = (since.map(time), at.map(time));
+    let since = since.map(time);
+    let at = at.map(time);
     BalanceSpan { book: name("cash"), account: account.into(), asset: "EUR".into(), since, at }
 }
 

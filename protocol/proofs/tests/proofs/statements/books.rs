@@ -108,7 +108,8 @@ impl Books {
         let deals = [30, 31].map(|price| (TRADER, books.private("trade", None, &deal(price))));
         let first = books.private("lot", Some(PrivateEdit::Create { tag: TAG }), &held(7));
         let purged = books.commit([&deals[..], &[(TRADER, first)]].concat())[1];
-        let (weighed, sold) = (json!({"kg": 480}), json!({"holder": "Org01"}));
+        let weighed = json!({"kg": 480});
+        let sold = json!({"holder": "Org01"});
         let edits =
             vec![books.food.set("lot", "L-1@Org01", weighed), books.food.set("asset", "A-1", sold)];
         let second =
@@ -233,7 +234,8 @@ impl Books {
     pub fn parts(&self, mut writer: Writer) -> Vec<Part> {
         let pieces = std::iter::repeat_with(|| writer.next(self, 100).unwrap());
         let bytes = pieces.take_while(|piece| !piece.is_empty()).flatten().collect::<Vec<u8>>();
-        let (mut rest, mut parts) = (bytes.strip_prefix(MAGIC).unwrap(), Vec::new());
+        let mut rest = bytes.strip_prefix(MAGIC).unwrap();
+        let mut parts = Vec::new();
         while let Some((size, after)) = rest.split_first_chunk() {
             let (part, after) = after.split_at(u32::from_be_bytes(*size) as usize);
             parts.push(codec::decode(part, part.len()).unwrap());
@@ -248,7 +250,8 @@ impl Books {
 
     /// In pieces that end anywhere.
     pub fn verify_bytes(&self, bytes: &[u8]) -> Result<(Summary, Vec<Entry>), StatementError> {
-        let (mut verifier, mut entries) = (Verifier::new(self.genesis().clone()), Vec::new());
+        let mut verifier = Verifier::new(self.genesis().clone());
+        let mut entries = Vec::new();
         // An error must last, also for a caller that overlooks it.
         bytes.chunks(13).for_each(|piece| drop(verifier.read(piece, |entry| entries.push(entry))));
         Ok((verifier.finish()?, entries))

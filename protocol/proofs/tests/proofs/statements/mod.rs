@@ -141,7 +141,8 @@ fn tally_of_an_existing_type_begins_after_its_block_and_never_ends() {
 #[test]
 fn tally_takes_the_third_rules() {
     let mut genesis = crate::common::food::food_genesis();
-    (genesis.rules, genesis.record_types) = (RulesVersion::SECOND, Default::default());
+    genesis.rules = RulesVersion::SECOND;
+    genesis.record_types = Default::default();
     let set = SetRecordType {
         tally: true,
         ..SetRecordType::new(name("note"), Content::from_json(&json!(true)))

@@ -75,7 +75,8 @@ fn change(books: &mut Books, batch: Hash) {
     let mut moved = order(books, PrivateEdit::Amend { tag: tag(2), replaces: 1 }, 2, 21);
     moved.first_holders = moved.holders.clone();
     moved.holders.insert(1, name("Org02"));
-    (moved.joining, moved.leaving) = (vec![name("Org02")], vec![name("Org03")]);
+    moved.joining = vec![name("Org02")];
+    moved.leaving = vec![name("Org03")];
     let moved = Operation::revising(vec![lot("L-2", 2)], vec![moved]);
     books.commit(vec![(TRADER, moved), (ADMIN, purge(private_id(&batch, Some(0))))]);
     books.commit(vec![]);
@@ -124,7 +125,8 @@ fn proof_shows_the_current_private_revision_and_no_other() {
     let (mut books, batch) = ordered();
     let old = prove(&books, 2, "kg").unwrap();
     change(&mut books, batch);
-    let (proof, record) = (prove(&books, 2, "kg").unwrap(), held(&books, 2));
+    let proof = prove(&books, 2, "kg").unwrap();
+    let record = held(&books, 2);
     let proven = RecordProof::from_text(&proof.to_text()).unwrap().verify(books.genesis()).unwrap();
     assert_eq!(json!(proven.revision.unwrap().content), json!({"number": "O-2", "kg": 21}));
     assert_eq!(proven.private.unwrap().holders, [name("Org01"), name("Org02")]);
@@ -133,8 +135,8 @@ fn proof_shows_the_current_private_revision_and_no_other() {
     // The first revision is still in the state, so its own path is good.
     let mut superseded =
         RecordProof { revision: old.revision, private: old.private.clone(), ..proof.clone() };
-    let (version, key) =
-        (books.food.ledger.head.certified_version, record.scope.state_key(Some(&tag(2)), 1));
+    let version = books.food.ledger.head.certified_version;
+    let key = record.scope.state_key(Some(&tag(2)), 1);
     superseded.paths[0].beside = RecordPath::of(&books, version, &key).unwrap().beside;
     assert!(
         superseded.verify(books.genesis()).unwrap_err().to_string().contains("no later revision")

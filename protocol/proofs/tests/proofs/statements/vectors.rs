@@ -81,7 +81,8 @@ fn changes(part: &Part) -> Vec<(&'static str, Part)> {
 }
 
 fn of_records(parts: &[Part]) -> Vec<Forgery> {
-    let (body, mut all) = (2..parts.len() - 1, Vec::new());
+    let body = 2..parts.len() - 1;
+    let mut all = Vec::new();
     for at in body.clone() {
         all.push(("left out", with(parts, |parts| drop(parts.remove(at)))));
         all.push(("repeated", with(parts, |parts| parts.insert(at, parts[at].clone()))));
@@ -125,7 +126,8 @@ fn of_period(parts: &[Part], others: &[&Period]) -> Vec<Forgery> {
     let times = parts.iter().filter_map(|part| {
         if let Part::Block { created, .. } = part { Some(*created) } else { None }
     });
-    let (first, last) = (times.clone().min(), times.max());
+    let first = times.clone().min();
+    let last = times.max();
     change("bound shifted", &|it| {
         it.since = it.previous.as_ref().map_or(it.since, |one| one.posting.created)
     });
@@ -141,13 +143,16 @@ fn of_period(parts: &[Part], others: &[&Period]) -> Vec<Forgery> {
     for other in others.iter().filter(|other| other.tally != period.tally) {
         change("another tally", &|it| (it.tally, it.path) = (other.tally, other.path.clone()));
         let rename = |it: &mut Period| {
-            (it.record_type, it.definition) = (other.record_type.clone(), other.definition.clone());
-            (it.organisation, it.member) = (other.organisation.clone(), other.member.clone());
+            it.record_type = other.record_type.clone();
+            it.definition = other.definition.clone();
+            it.organisation = other.organisation.clone();
+            it.member = other.member.clone();
         };
         change("another tally", &rename);
         change("another tally", &|it| {
             rename(it);
-            (it.tally, it.path) = (other.tally, other.path.clone());
+            it.tally = other.tally;
+            it.path = other.path.clone();
         });
     }
     all
@@ -202,8 +207,9 @@ fn false_statements_are_refused_and_equal_the_shared_vectors() {
             "entries": entries,
         })
     });
-    let (good, mut bad, mut seen): (Vec<_>, _, _) =
-        (good.collect(), BTreeSet::new(), BTreeSet::new());
+    let good: Vec<_> = good.collect();
+    let mut bad = BTreeSet::new();
+    let mut seen = BTreeSet::new();
     for (what, parts) in forgeries.chain(added.step_by(3)) {
         if bad.len() < FALSE_STATEMENTS && seen.insert(numbers(&parts)) {
             let line = format!("{what}: {}", numbers(&parts));
@@ -218,12 +224,12 @@ fn false_statements_are_refused_and_equal_the_shared_vectors() {
         "of all kinds"
     );
 
-    let (genesis, parts) = (
-        json!(books.genesis()).to_string(),
-        Vec::from_iter(pool.iter().map(|one| STANDARD.encode(one))),
-    );
+    let genesis = json!(books.genesis()).to_string();
+    let parts = Vec::from_iter(pool.iter().map(|one| STANDARD.encode(one)));
     let good = good.iter().map(ToString::to_string).collect::<Vec<_>>().join(",\n  ");
-    let (genesis, parts, bad) = (json!(genesis), json!(parts), json!(bad));
+    let genesis = json!(genesis);
+    let parts = json!(parts);
+    let bad = json!(bad);
     let made = format!(
         "{{\"genesis\": {genesis},\n\"sound\": [\n  {good}\n],\n\"false\": {bad:#},\n\
          \"parts\": {parts:#}}}\n"

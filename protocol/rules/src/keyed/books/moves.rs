@@ -32,8 +32,10 @@ pub struct Moves {
 impl Moves {
     /// An asset that is another record is named as it is written.
     pub fn of(rules: &KeyRules, id: &RecordId, content: &Content) -> Result<Self, EditRefusal> {
-        let (record, phase) = (in_place(content)?, Self::phase_of(rules, content)?);
-        let (mut moves, mut count) = (Self { phase, ..Self::default() }, 0);
+        let record = in_place(content)?;
+        let phase = Self::phase_of(rules, content)?;
+        let mut moves = Self { phase, ..Self::default() };
+        let mut count = 0;
         for one in &rules.moves {
             let shared = Line::new(one, record);
             let items = one.each.as_deref().map(|each| items(record, each)).transpose()?;

@@ -219,7 +219,8 @@ impl BalanceId {
     pub fn shortfall(&self, available: Decimal, needed: Decimal) -> EditRefusal {
         let [available, needed] =
             [available, needed].map(|amount| amount.to_string().into_boxed_str());
-        let (account, asset) = (self.account.as_str().into(), self.asset.as_str().into());
+        let account = self.account.as_str().into();
+        let asset = self.asset.as_str().into();
         EditRefusal::Shortfall { book: self.book.clone(), account, asset, available, needed }
     }
 }

@@ -45,8 +45,8 @@ impl BalanceLeaf {
     /// The balance's entry, if the decision was committed at this moment. `None` if the leaf is
     /// malformed.
     pub fn entry(&self, Moment { created, height }: Moment) -> Option<BalanceEntry> {
-        let (mut frontier, mut last) =
-            (Frontier::default().extended(self.count, &self.peaks)?, None);
+        let mut frontier = Frontier::default().extended(self.count, &self.peaks)?;
+        let mut last = None;
         for &(digest, balance) in &self.postings {
             frontier.push(
                 last.insert(Posting { height, created, digest, balance: Some(balance) }).leaf(),
@@ -130,7 +130,8 @@ impl<R: StateReader + ?Sized> BalanceTree<'_, R> {
     ) -> Result<Hash, StateError> {
         let before = self.row()?.unwrap_or(TreeRow { leaves: 0, secret: Hash::ZERO, decision });
         let secret = sha256(&[before.secret.as_bytes(), secret.as_bytes()]);
-        let (mut row, mut changed) = (TreeRow { secret, decision, ..before }, BTreeMap::new());
+        let mut row = TreeRow { secret, decision, ..before };
+        let mut changed = BTreeMap::new();
         for (id, entry, postings) in journal.changes() {
             let index = self.leaf(id)?.map_or(row.leaves, |(index, _)| index);
             row.leaves = row.leaves.max(index + 1);

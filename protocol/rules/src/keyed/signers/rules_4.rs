@@ -58,8 +58,10 @@ pub fn demands(
             .map_or_else(|| of.policy.iter().chain([&of_owner]).collect(), |one| vec![one]);
         policies.into_iter().map(|policy| (rule.to_owned(), policy)).collect()
     };
-    let (is_fourth, has_moves) = (version >= RulesVersion::FOURTH, !rules.moves.is_empty());
-    let (adds_documents, mut again) = (is_fourth && !edit.documents.is_empty(), vec![]);
+    let is_fourth = version >= RulesVersion::FOURTH;
+    let has_moves = !rules.moves.is_empty();
+    let adds_documents = is_fourth && !edit.documents.is_empty();
+    let mut again = vec![];
     let with_amendment = |own: Option<_>, is_needed: bool| {
         own.into_iter()
             .chain(if is_needed { to_amend("amend") } else { vec![] })
@@ -136,12 +138,14 @@ pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefu
     let TypeVersion { record_type: of, rules, .. } = versions.after;
     let old = derivation.former_consent();
     let [before, after] = Moves::around(rules, id, edit)?;
-    let (former, step) = (roles(&before, registry), step_of(rules, edit));
+    let former = roles(&before, registry);
+    let step = step_of(rules, edit);
     edit.content
         .iter()
         .try_for_each(|content| check_moves(&after, (id, content), rules, registry))?;
     check_members(&after.transfers, |name| former.contains_key(name) || registry.is_active(name))?;
-    let (parties, terms) = (roles(&after, registry), of.terms);
+    let parties = roles(&after, registry);
+    let terms = of.terms;
     let mut approval = Approval::new(parties, terms);
     let lasts = old.is_some_and(|old| old.terms == terms)
         && step.is_some_and(|step| keeps_terms(rules, step, edit));
@@ -176,8 +180,8 @@ fn add(approval: &mut Approval, change: &Transfer, registry: &Registry) -> Resul
     let Some(book) = registry.books.get(&change.book) else { return Ok(()) };
     let [payer, receiver] =
         [&change.from, &change.to].map(|account| organisation_of(account.as_deref()?));
-    let (grows, is_reversed) =
-        (change.amount.max(change.reserved) > Decimal::ZERO, change.amount < Decimal::ZERO);
+    let grows = change.amount.max(change.reserved) > Decimal::ZERO;
+    let is_reversed = change.amount < Decimal::ZERO;
     if grows || is_reversed {
         check_members(std::slice::from_ref(change), |name| registry.is_active(name))?;
     }

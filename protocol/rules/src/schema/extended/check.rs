@@ -62,7 +62,8 @@ impl Outcome<'_> {
 impl<'a> Check<'a> {
     /// Recursion is safe: see [`super::cost::MAX_NESTED_SCHEMAS`].
     fn part(&mut self, id: PartId, value: &'a Datum<'a>) -> Outcome<'a> {
-        let (part, key) = (&self.parts[id], (value.address(), id));
+        let part = &self.parts[id];
+        let key = (value.address(), id);
         if let Some(known) = part.is_shared.then(|| self.known.get(&key)).flatten() {
             return known.clone();
         }
@@ -94,8 +95,9 @@ impl<'a> Check<'a> {
         if let Some(faults) = known.get(&id) {
             return faults.clone();
         }
-        let (part, mut outcome, mut next) =
-            (&self.parts[id], Outcome::default(), Vec::<PartId>::new());
+        let part = &self.parts[id];
+        let mut outcome = Outcome::default();
+        let mut next = Vec::<PartId>::new();
         let missing = part.assertions.iter().flat_map(|assertion| assertion.missing(record));
         missing
             .filter(|name| names.contains(name))
@@ -237,7 +239,8 @@ impl<'a> Check<'a> {
         value: &'a Datum<'a>,
         outcome: &mut Outcome<'a>,
     ) {
-        let (mut chosen, mut failed) = (None, Alternatives::default());
+        let mut chosen = None;
+        let mut failed = Alternatives::default();
         for (position, part) in parts.iter().enumerate() {
             let found = self.part(*part, value);
             match chosen {

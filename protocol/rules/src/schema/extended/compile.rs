@@ -69,7 +69,8 @@ struct Siblings<'a> {
 
 impl Siblings<'_> {
     fn range(&self, min: &str, max: &str) -> Option<Range> {
-        let (min, max) = (self.counts.get(min).copied(), self.counts.get(max).copied());
+        let min = self.counts.get(min).copied();
+        let max = self.counts.get(max).copied();
         min.or(max).map(|_| Range { min: min.unwrap_or(0), max: max.unwrap_or(u64::MAX) })
     }
 }
@@ -129,12 +130,12 @@ impl<'a> Compiler<'a> {
 
     fn keywords(&mut self, keywords: &'a Map<String, Value>, place: &str, base: &str) -> Part {
         let has_unique_items = keywords.get("uniqueItems") == Some(&Value::Bool(true));
-        let (mut part, mut siblings) =
-            (Part { has_unique_items, ..Part::default() }, Siblings::default());
+        let mut part = Part { has_unique_items, ..Part::default() };
+        let mut siblings = Siblings::default();
         for (name, value) in keywords {
             let at = pointer(place, name);
-            let (items, members) =
-                (value.as_array().into_iter().flatten(), value.as_object().into_iter().flatten());
+            let items = value.as_array().into_iter().flatten();
+            let members = value.as_object().into_iter().flatten();
             match Keyword::read(name, value, self.draft, &mut self.patterns) {
                 // Of a value of the wrong type, nothing else is worth saying.
                 Ok(Keyword::Assertion(first @ Assertion::Type(_))) => {
@@ -196,8 +197,8 @@ impl<'a> Compiler<'a> {
     fn applicators(&mut self, siblings: Siblings<'_>, place: &str) -> Vec<Applicator> {
         let Siblings { counts, single, mut lists, mut maps } = siblings;
         let one = |keyword: &str| single.get(keyword).copied();
-        let (named, others) =
-            (maps.remove("properties").unwrap_or_default(), one("additionalProperties"));
+        let named = maps.remove("properties").unwrap_or_default();
+        let others = one("additionalProperties");
         let mut matched = Vec::new();
         for (source, part) in maps.remove("patternProperties").unwrap_or_default() {
             match self.patterns.compile(&source) {

@@ -82,7 +82,8 @@ fn own(part: &Part) -> ValidationCost {
 
 fn all_ways(own: &[ValidationCost], edges: &[Edges], order: &[PartId]) -> ValidationCost {
     // For each part, the cost of a value that lies `depth` below the one to which the part applies.
-    let (mut costs, mut most) = (own.to_vec(), ValidationCost::default());
+    let mut costs = own.to_vec();
+    let mut most = ValidationCost::default();
     for depth in 0..=MAX_DEPTH {
         let before = costs.clone();
         for &id in order {

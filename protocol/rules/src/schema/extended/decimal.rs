@@ -44,7 +44,8 @@ impl Decimal {
             return Self { sign: 0, digits, exponent: 0 };
         }
         while digits.is_multiple_of(10) {
-            (digits, exponent) = (digits / 10, exponent + 1);
+            digits = digits / 10;
+            exponent = exponent + 1;
         }
         Self { sign: if is_negative { -1 } else { 1 }, digits, exponent }
     }
@@ -99,7 +100,8 @@ impl PartialOrd for Decimal {
 
 impl fmt::Display for Decimal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (sign, digits) = (if self.sign < 0 { "-" } else { "" }, self.digits);
+        let sign = if self.sign < 0 { "-" } else { "" };
+        let digits = self.digits;
         let places = self.exponent.unsigned_abs() as usize;
         match self.exponent {
             0..=20 => write!(f, "{sign}{digits}{}", "0".repeat(places)),

@@ -20,7 +20,8 @@ pub static FORMATS: [Format; 6] = [
 
 /// Numbers with exactly these many digits, between separators.
 fn numbers<const N: usize>(text: &str, separator: char, widths: [usize; N]) -> Option<[i32; N]> {
-    let (mut pieces, mut numbers) = (text.split(separator), [0; N]);
+    let mut pieces = text.split(separator);
+    let mut numbers = [0; N];
     for (number, width) in numbers.iter_mut().zip(widths) {
         *number =
             pieces.next().filter(|piece| piece.len() == width && is_digits(piece))?.parse().ok()?;

@@ -101,7 +101,8 @@ impl<'a> Patterns<'a> {
 }
 
 fn split(source: &str) -> Result<Vec<(String, bool)>, &'static str> {
-    let (mut pieces, mut rest) = (Vec::new(), source.strip_prefix('^').unwrap_or_default());
+    let mut pieces = Vec::new();
+    let mut rest = source.strip_prefix('^').unwrap_or_default();
     while let Some(inside) = rest.strip_prefix("(?!").or_else(|| rest.strip_prefix("(?=")) {
         let end = outermost(inside, ')').ok_or("a look-ahead is not closed")?;
         pieces.push((format!("^(?:{})", &inside[..end]), rest.starts_with("(?=")));
@@ -119,7 +120,9 @@ fn split(source: &str) -> Result<Vec<(String, bool)>, &'static str> {
 
 /// Where a character first stands outside all groups and classes.
 fn outermost(pattern: &str, wanted: char) -> Option<usize> {
-    let (mut groups, mut is_in_class, mut characters) = (0, false, pattern.char_indices());
+    let mut groups = 0;
+    let mut is_in_class = false;
+    let mut characters = pattern.char_indices();
     while let Some((at, character)) = characters.next() {
         match character {
             '\\' => drop(characters.next()),

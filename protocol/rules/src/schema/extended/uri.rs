@@ -37,7 +37,8 @@ impl<'a> Uri<'a> {
 /// Resolves a reference against a base (section 5.2). Returns the URI without its fragment, and the
 /// fragment.
 pub fn resolve<'a>(base: &str, reference: &'a str) -> (String, &'a str) {
-    let (base, own) = (Uri::split(base), Uri::split(reference));
+    let base = Uri::split(base);
+    let own = Uri::split(reference);
     let (authority, path, query) = if own.scheme.is_some() || own.authority.is_some() {
         (own.authority, without_dots(own.path), own.query)
     } else if own.path.is_empty() {
@@ -75,7 +76,8 @@ fn without_dots(path: &str) -> String {
 
 /// Replaces each `%XX` by its byte. `None` if one is incomplete.
 pub fn decode(text: &str) -> Option<Vec<u8>> {
-    let (mut bytes, mut decoded) = (text.bytes(), Vec::with_capacity(text.len()));
+    let mut bytes = text.bytes();
+    let mut decoded = Vec::with_capacity(text.len());
     while let Some(byte) = bytes.next() {
         let mut digit = || char::from(bytes.next()?).to_digit(16);
         decoded.push(if byte == b'%' { (16 * digit()? + digit()?) as u8 } else { byte });

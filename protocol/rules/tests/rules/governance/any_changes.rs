@@ -83,7 +83,8 @@ impl Step {
     }
 
     fn change(&self, registry: &Registry) -> Change {
-        let (user, node) = (self.user(), self.node());
+        let user = self.user();
+        let node = self.node();
         let stale = u64::from(self.stale);
         let revision = registry.users.get(&user).map_or(0, |user| user.revision) + stale;
         let of_node = registry.nodes.get(&node).map_or(0, |node| node.revision) + stale;

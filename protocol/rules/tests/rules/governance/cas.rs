@@ -112,11 +112,14 @@ fn damaged_certificates_are_judged_without_a_panic() {
 
 #[test]
 fn organisations_get_only_good_cas_from_the_second_version_of_the_rules_on() {
-    let (first, mut second, by) = (registry(), registry(), admins(3));
+    let first = registry();
+    let mut second = registry();
+    let by = admins(3);
     second.rules = RulesVersion::SECOND;
     let refused = |of: &str, reason| Err(ChangeRefused::BadCa { organisation: name(of), reason });
     let change = |ca: &str| {
-        let (organisation, ca) = (name("Org01"), Some(ca.to_owned()));
+        let organisation = name("Org01");
+        let ca = Some(ca.to_owned());
         Change::ChangeOrganisation(ChangeOrganisation { organisation, revision: 0, ca })
     };
     let cases = [

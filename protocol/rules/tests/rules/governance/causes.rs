@@ -74,7 +74,8 @@ fn causes_of_policies_keep_their_codes() {
 
 #[test]
 fn causes_of_contracts_keep_their_codes() {
-    let (mut registry, author) = (super::registry(), identity(AUDITOR.0));
+    let mut registry = super::registry();
+    let author = identity(AUDITOR.0);
     let module = json!({"hash": Hash::ZERO, "bytes": 1, "work": 1, "functions": ["f"]});
     let entry = json!({
         "version": "1",

@@ -51,7 +51,8 @@ fn refuses(registry: &Registry, change: &Change, signers: &[Identity], cause: &s
 
 #[test]
 fn bad_request_is_refused_whole() {
-    let (registry, new) = (with_farm(), || hosted("Dairy", 81));
+    let registry = with_farm();
+    let new = || hosted("Dairy", 81);
     let cases = [
         (new(), 82, "was altered"),
         (
@@ -111,7 +112,8 @@ fn host_admits_by_its_own_policy_and_gains_no_vote() {
 
 #[test]
 fn host_signs_for_a_member_only_as_its_peer() {
-    let (registry, signers) = (with_farm(), [node(0), identity("admin@Org01")]);
+    let registry = with_farm();
+    let signers = [node(0), identity("admin@Org01")];
     let is_met = |role| {
         Policy::Leaf { organisation: name("Farm"), role }
             .is_met(&PolicyContext::without_content(&signers, &registry))
@@ -132,7 +134,8 @@ fn host_signs_for_a_member_only_as_its_peer() {
 
 #[test]
 fn member_leaves_a_host_that_has_stolen_its_keys() {
-    let (mut registry, stolen) = (with_farm(), [identity("admin@Farm")]);
+    let mut registry = with_farm();
+    let stolen = [identity("admin@Farm")];
     attempt(&mut registry, &enrol("spy@Farm", 81, &[Role::Admin]), &stolen).unwrap();
     let policy = json!({"organisation": "Farm", "role": "admin", "count": 2});
     let mut bound = registry.clone();
@@ -171,11 +174,13 @@ fn member_leaves_a_host_that_has_stolen_its_keys() {
 
 #[test]
 fn only_an_approved_node_makes_itself_a_validator_and_only_once() {
-    let (new, roles) = ([identity("node@Mill")], Some([NodeRole::Peer, NodeRole::Orderer].into()));
+    let new = [identity("node@Mill")];
+    let roles = Some([NodeRole::Peer, NodeRole::Orderer].into());
     let promotion =
         |revision| ChangeNode { roles: roles.clone(), ..change_node(new[0].clone(), revision) };
     for validator in [false, true] {
-        let (mut registry, ca) = (with_farm(), certificate("A CA with a P-256 key").into());
+        let mut registry = with_farm();
+        let ca = certificate("A CA with a P-256 key").into();
         let first_node = Some(FirstNode {
             name: name("node"),
             public_key: public(90),
@@ -206,7 +211,8 @@ fn only_an_approved_node_makes_itself_a_validator_and_only_once() {
 
 #[test]
 fn removed_member_reads_only_at_its_own_nodes_and_only_by_its_active_users() {
-    let (mut registry, own) = (with_farm(), &admins(4)[3..]);
+    let mut registry = with_farm();
+    let own = &admins(4)[3..];
     attempt(&mut registry, &enrol("gone@Org04", 81, &[Role::Auditor]), own).unwrap();
     let suspend =
         ChangeUser { standing: Some(MemberStatus::Suspended), ..change_user("gone@Org04", 0) };
@@ -227,7 +233,8 @@ fn removed_member_reads_only_at_its_own_nodes_and_only_by_its_active_users() {
 
 #[test]
 fn request_keeps_its_signed_form() {
-    let (request, [admin, recovery]) = (hosted("Farm", 80), [80, RECOVERY].map(public));
+    let request = hosted("Farm", 80);
+    let [admin, recovery] = [80, RECOVERY].map(public);
     let text = format!(
         r#"{{"network":"{}","created":{},"organisation":"Farm","admin":"admin","admin_key":"{admin}","host":"Org01","recovery_key":"{recovery}"}}"#,
         NETWORK.id,

@@ -44,7 +44,8 @@ fn admins(count: usize) -> Vec<Identity> {
 }
 
 fn enrol(who: &str, seed: u8, roles: &[Role]) -> Change {
-    let (user, gateways) = (identity(who), BTreeSet::from([node(0)]));
+    let user = identity(who);
+    let gateways = BTreeSet::from([node(0)]);
     Change::EnrolUser(EnrolUser {
         user,
         public_key: public(seed),
@@ -72,7 +73,8 @@ fn change_node(who: Identity, revision: u64) -> ChangeNode {
 }
 
 fn enrol_node(who: &str, seed: u8, roles: &[NodeRole]) -> Change {
-    let (node, address) = (identity(who), format!("127.0.0.1:{}", 5_000 + u16::from(seed)));
+    let node = identity(who);
+    let address = format!("127.0.0.1:{}", 5_000 + u16::from(seed));
     Change::EnrolNode(EnrolNode {
         node,
         public_key: public(seed),
@@ -118,7 +120,8 @@ fn attempt(
 }
 
 pub fn refused(change: &Change, signers: &[Identity]) -> ChangeRefused {
-    let (before, mut after) = (registry(), registry());
+    let before = registry();
+    let mut after = registry();
     let refused = attempt(&mut after, change, signers).expect_err("it is refused");
     assert_eq!(before, after, "what is refused changes nothing");
     refused
@@ -126,7 +129,8 @@ pub fn refused(change: &Change, signers: &[Identity]) -> ChangeRefused {
 
 #[test]
 fn users_are_enrolled_changed_suspended_and_revoked() {
-    let (mut registry, by) = (registry(), admins(1));
+    let mut registry = registry();
+    let by = admins(1);
     let who = identity("new@Org01");
     attempt(&mut registry, &enrol("new@Org01", 50, &[Role::Submitter]), &by).unwrap();
     assert_eq!(registry.key_of(&who), Some(public(50)));
@@ -225,7 +229,9 @@ fn changes_of_users_have_named_refusals() {
         refused(&Change::ChangeUser(gateway), &by),
         ChangeRefused::Gateway(identity("node9@Org01"))
     );
-    let (what, count, limit) = ("gateways of a user", MAX_GATEWAYS + 1, MAX_GATEWAYS);
+    let what = "gateways of a user";
+    let count = MAX_GATEWAYS + 1;
+    let limit = MAX_GATEWAYS;
     let gateways = Some((0..count).map(|n| identity(&format!("node{n}@Org01"))).collect());
     let many =
         refused(&Change::ChangeUser(ChangeUser { gateways, ..change_user(TRADER.0, 0) }), &by);
@@ -250,7 +256,8 @@ fn changes_of_users_have_named_refusals() {
 #[test]
 fn changes_of_nodes_need_endorsements_only_for_validators() {
     let mut registry = registry();
-    let (alone, majority) = (admins(1), admins(3));
+    let alone = admins(1);
+    let majority = admins(3);
     attempt(&mut registry, &enrol_node("node4@Org01", 70, &[NodeRole::Peer]), &alone).unwrap();
     let to_orderer = ChangeNode {
         roles: Some([NodeRole::Peer, NodeRole::Orderer].into()),
@@ -444,10 +451,8 @@ fn policy_that_nobody_can_meet_is_refused() {
 fn with_organisations(count: usize, rules: RulesVersion) -> Registry {
     let mut registry = registry();
     registry.rules = rules;
-    let (organisation, admin) = (
-        registry.organisations[&name("Org01")].clone(),
-        registry.users[&identity(ADMIN.0)].clone(),
-    );
+    let organisation = registry.organisations[&name("Org01")].clone();
+    let admin = registry.users[&identity(ADMIN.0)].clone();
     for at in registry.organisations.len()..count {
         let named = name(&format!("More{at}"));
         registry
@@ -513,7 +518,8 @@ fn keys_of_validators_cannot_be_replaced_without_end_by_one_organisation() {
             let public_key = Some(public(if revision.is_multiple_of(2) { 71 } else { 72 }));
             let change = ChangeNode { public_key, ..change_node(node(0), revision) };
             attempt(&mut registry, &Change::ChangeNode(change), &admins(signers))?;
-            let (from, validators) = (Height::new(10 * revision + 10), registry.orderers().into());
+            let from = Height::new(10 * revision + 10);
+            let validators = registry.orderers().into();
             registry.validator_epochs.push(ValidatorEpoch { from, validators });
             Ok::<_, ChangeRefused>(())
         };
@@ -535,7 +541,9 @@ fn members_who_left_leave_room_for_others() {
     let new = enrol("new@Org01", 50, &[Role::Submitter]);
     let mut newer = registry.clone();
     newer.rules = RulesVersion::SECOND;
-    let (what, count, limit) = ("users", MAX_MEMBERS + 1, MAX_MEMBERS);
+    let what = "users";
+    let count = MAX_MEMBERS + 1;
+    let limit = MAX_MEMBERS;
     assert_eq!(
         attempt(&mut registry, &new, &admins(1)),
         Err(ChangeRefused::TooMany { what, count, limit })

@@ -65,7 +65,8 @@ fn neither_a_policy_nor_the_thief_prevents_a_suspension() {
 
 #[test]
 fn revocations_only_grow_and_need_the_role_for_changing_the_member() {
-    let (mut registry, clerk) = (by_rules(RulesVersion::FOURTH), [identity("clerk@Org01")]);
+    let mut registry = by_rules(RulesVersion::FOURTH);
+    let clerk = [identity("clerk@Org01")];
     let revoke = |member, time, count: u8| {
         let serials = Vec::from_iter((0..count).map(|n| format!("{n:x}")));
         change(json!({
@@ -76,7 +77,8 @@ fn revocations_only_grow_and_need_the_role_for_changing_the_member() {
             },
         }))
     };
-    let (admin, own_node) = (admins(1).remove(0), node(0));
+    let admin = admins(1).remove(0);
+    let own_node = node(0);
     for member in [&admin, &own_node] {
         assert!(matches!(
             attempt(&mut registry, &revoke(member, 1, 0), &clerk),

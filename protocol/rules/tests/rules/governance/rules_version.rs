@@ -186,7 +186,8 @@ fn first_block_of_a_version_is_empty() {
 
 #[test]
 fn waiting_records_are_judged_anew_when_other_rules_come_in_force() {
-    let (network, bound) = (Network::bft(), 1_u64 << 53);
+    let network = Network::bft();
+    let bound = 1_u64 << 53;
     let mut first = Registry::clone(&network.registry);
     let schema = Content::from_json(&json!({"properties": {"amount": {"maximum": bound}}}));
     let schema = Schema::compile(&schema).unwrap();

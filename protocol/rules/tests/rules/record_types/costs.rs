@@ -118,7 +118,8 @@ fn block_that_costs_too_much_to_check_is_refused() {
 #[ignore = "ci"]
 fn cost_of_records_counts_towards_a_users_share_of_a_block() {
     let run = run_with(&SLOW, None);
-    let (mut pool, created) = (Mempool::default(), run.ledger.head.created);
+    let mut pool = Mempool::default();
+    let created = run.ledger.head.created;
     for nonce in 0..12 {
         pool.insert(admit(&run, &slow(&run, TRADER, nonce)).unwrap(), created)
             .expect("there is room");

@@ -103,7 +103,8 @@ fn large_bounds_are_compared_exactly() {
 
 #[test]
 fn large_bounds_are_exact_in_each_part_of_a_schema() {
-    let (low, high) = (FIRST, FIRST + 1);
+    let low = FIRST;
+    let high = FIRST + 1;
     let above = json!({"minimum": high});
     for (schema, fits, does_not) in [
         (json!({"allOf": [above]}), json!(high), json!(low)),

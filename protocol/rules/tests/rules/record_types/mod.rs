@@ -420,7 +420,8 @@ fn changes_of_record_types_have_named_refusals() {
     let record_type = registry.record_types[&name("trade")].clone();
     (1..MAX_RECORD_TYPES).for_each(|n| put(&mut registry, &format!("t{n}"), record_type.clone()));
     let more = SetRecordType { name: name("more"), ..set(None, &json!({}), None) };
-    let (count, limit) = (MAX_RECORD_TYPES + 1, MAX_RECORD_TYPES);
+    let count = MAX_RECORD_TYPES + 1;
+    let limit = MAX_RECORD_TYPES;
     let over = apply(&change(more), &mut registry, NOW);
     assert_eq!(over, Err(ChangeRefused::TooMany { what: "record types", count, limit }));
 }

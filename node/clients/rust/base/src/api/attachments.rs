@@ -69,8 +69,9 @@ impl AttachmentFile {
         let name = path.file_name().and_then(|name| name.to_str());
         let name =
             name.ok_or_else(|| unreadable(io::ErrorKind::InvalidFilename.into()))?.to_owned();
-        let (mut file, mut hasher, mut bytes) =
-            (File::open(path).map_err(unreadable)?, Sha256::new(), 0);
+        let mut file = File::open(path).map_err(unreadable)?;
+        let mut hasher = Sha256::new();
+        let mut bytes = 0;
         let mut chunk = vec![0; CHUNK];
         loop {
             let read = file.read(&mut chunk).map_err(unreadable)?;
@@ -200,7 +201,8 @@ impl NodeClient {
             reason,
         };
         let mut response = self.download(&path_of(record, &attachment.name)).await?;
-        let (mut hasher, mut bytes) = (Sha256::new(), 0);
+        let mut hasher = Sha256::new();
+        let mut bytes = 0;
         while let Some(chunk) = response.next().await {
             let chunk = chunk.map_err(|error| self.unreachable(error))?;
             bytes += chunk.len() as u64;

@@ -76,7 +76,8 @@ impl NodeClient {
         let malformed = |error: CodecError| {
             self.unexpected(&format!("a block that cannot be decoded: {error}"))
         };
-        let (mut blocks, mut rest) = (Vec::new(), page.as_slice());
+        let mut blocks = Vec::new();
+        let mut rest = page.as_slice();
         while !rest.is_empty() {
             let (item, after) = rest.split_at(codec::first_item(rest).map_err(malformed)?);
             let one: CertifiedBlock = codec::decode(item, item.len()).map_err(malformed)?;

@@ -62,7 +62,8 @@ impl NodeClient {
                 whole.upgraded_from.extend(upgraded_from.remove_entry(&id));
                 all.records.push(held);
             }
-            (all.next, all.lacking) = (page.next, all.lacking.saturating_add(page.lacking));
+            all.next = page.next;
+            all.lacking = all.lacking.saturating_add(page.lacking);
         }
         Ok(WithGaps::new(whole, gaps))
     }

@@ -39,7 +39,9 @@ pub async fn from_any<T>(
 ) -> Result<T, ClientError> {
     let began = Instant::now();
     loop {
-        let (mut lacking, mut failure, mut may_come) = (None, None, false);
+        let mut lacking = None;
+        let mut failure = None;
+        let mut may_come = false;
         for node in nodes {
             match request(node).await {
                 Ok(given) => return Ok(given),

@@ -166,7 +166,8 @@ impl Events {
         loop {
             match self.step().await {
                 Ok(event) => {
-                    (self.broken, pause) = (None, FIRST_PAUSE);
+                    self.broken = None;
+                    pause = FIRST_PAUSE;
                     if let Some(event) = event {
                         return Ok(event);
                     }
@@ -296,7 +297,8 @@ async fn connect(
         View::Ids => EventsQuery { view: Some(minidlt_wire::View::Ids), ..query },
         View::Contract { name, event } => EventsQuery { contract: Some(name), event, ..query },
     };
-    let (url, address) = (node.url().to_string(), node.address(&with_query("/v1/events", &query)));
+    let url = node.url().to_string();
+    let address = node.address(&with_query("/v1/events", &query));
     match node.http()?.ws(address).max_frame_size(EVENT_FRAME_BYTES).connect().await {
         Ok((_, socket)) => Ok(Box::new(socket)),
         Err(WsClientError::InvalidResponseStatus(status)) => {

@@ -25,7 +25,8 @@ pub fn is_apart(status: &Status) -> bool {
 
 /// Says how far a node is, if it is still fetching blocks.
 pub fn lag(node: &NodeClient, status: &Status) -> Option<String> {
-    let (own, others) = (status.height, status.peers.iter().filter_map(|peer| peer.height).max()?);
+    let own = status.height;
+    let others = status.peers.iter().filter_map(|peer| peer.height).max()?;
     (others.get() > own.get() + FEW).then(|| {
         format!("{} has the blocks up to {own} so far, and others have {others}", node.url())
     })

@@ -70,7 +70,9 @@ async fn decide_within(
 ) -> Result<TransactionOutcome, ClientError> {
     let mut places = (0..nodes.len()).cycle();
     let mut at = places.next().ok_or_else(ClientError::no_node)?;
-    let (mut heard, mut noted, mut may_be_taken) = (Instant::now(), false, false);
+    let mut heard = Instant::now();
+    let mut noted = false;
+    let mut may_be_taken = false;
     // The nodes that are no gateways of the user. The transaction may wait at another one that does
     // not answer now.
     let mut strangers = BTreeSet::new();

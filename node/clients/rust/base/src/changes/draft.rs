@@ -327,7 +327,8 @@ mod tests {
         let author: Identity = "admin@Org01".parse().unwrap();
         let content =
             PrivateContent::new(author.clone(), [5; 32], Content::from_json(&json!({"price": 1})));
-        let (root, holders) = (content.root().unwrap(), vec![author.organisation]);
+        let root = content.root().unwrap();
+        let holders = vec![author.organisation];
         let operation = Operation::Private(PrivateRecord::new(root, holders).into());
         let mut deal = draft(now().plus_millis(60_000), operation, Some(content));
         let mode = || path.metadata().unwrap().mode() & 0o777;

@@ -73,7 +73,8 @@ pub fn advice(operation: &Operation) -> Option<String> {
             }
             Change::Join(join) => Some(terms(&join.request)),
             Change::ReplaceAdmin(replace) => {
-                let (admin, key) = (&replace.request.admin, replace.request.public_key);
+                let admin = &replace.request.admin;
+                let key = replace.request.public_key;
                 Some(format!(
                     "this gives {admin} control of its organisation, and suspends its other \
                      admins; sign only if {} has confirmed the key {key}, for example by phone. \
@@ -113,7 +114,8 @@ pub fn advice(operation: &Operation) -> Option<String> {
                     .iter()
                     .cloned()
                     .chain(accept.readers.iter().map(ToString::to_string));
-                let (added, name) = (Vec::from_iter(added).join(", "), &accept.name);
+                let added = Vec::from_iter(added).join(", ");
+                let name = &accept.name;
                 Some(format!(
                     "this lets {added} see new revisions of type {name} that {} holds",
                     accept.organisation

@@ -92,7 +92,8 @@ impl Chain {
             return Err(FollowError::OtherChain(position.height));
         }
         let validators = lineage.validators(&[], Height::new(u64::MAX))?;
-        let (proven, changed) = (Height::GENESIS, position.height);
+        let proven = Height::GENESIS;
+        let changed = position.height;
         Ok(Self { lineage, position, held: None, validators, changes: 0, proven, changed })
     }
 
@@ -117,8 +118,8 @@ impl Chain {
     /// Whether the next block needs a newer proof. The genesis has the validators up to its
     /// recovery.
     pub fn lacks_validators(&self) -> bool {
-        let (next, in_force) =
-            (self.tip().height.next(), self.changed.get().saturating_add(VALIDATOR_UPDATE_DELAY));
+        let next = self.tip().height.next();
+        let in_force = self.changed.get().saturating_add(VALIDATOR_UPDATE_DELAY);
         next > self.proven && in_force > self.proven.get() && next > self.lineage.recovered_at()
     }
 
@@ -127,8 +128,8 @@ impl Chain {
         &mut self,
         proof: &MembershipProof,
     ) -> Result<(), MembershipProofError> {
-        let (MembershipProof { voter_changes, header, .. }, height) =
-            (proof, proof.header.header.height);
+        let MembershipProof { voter_changes, header, .. } = proof;
+        let height = proof.header.header.height;
         if voter_changes.len() > self.changes {
             self.validators = self.lineage.validators(voter_changes, height)?;
             self.changes = voter_changes.len();
@@ -175,8 +176,10 @@ impl Chain {
     /// Checks all but the results.
     fn certified(&self, next: minidlt_wire::CertifiedBlock) -> Result<CheckedBlock, Flaw> {
         let minidlt_wire::CertifiedBlock { block, certificate, results } = next;
-        let (tip, header) = (self.tip(), &block.header);
-        let (height, network) = (tip.height.next(), self.lineage.network_at(tip.height.next()));
+        let tip = self.tip();
+        let header = &block.header;
+        let height = tip.height.next();
+        let network = self.lineage.network_at(tip.height.next());
         let hash = header.hash(&network);
         if (header.height, certificate.height, certificate.block) != (height, height, hash) {
             return Err(Flaw::OtherCertificate);
@@ -194,8 +197,8 @@ impl Chain {
         let transactions = opened
             .collect::<Result<_, _>>()
             .map_err(|refusal| Flaw::Transaction(refusal.into()))?;
-        let (position, certified) =
-            (Position { network, height, hash }, CertifiedBlock { block, certificate });
+        let position = Position { network, height, hash };
+        let certified = CertifiedBlock { block, certificate };
         Ok(CheckedBlock { position, certified, transactions, results })
     }
 }

@@ -147,7 +147,8 @@ impl Follower {
     }
 
     fn adopt(&mut self, survey: Survey) -> Result<(), FollowError> {
-        let (position, tip) = (self.chain.position(), self.chain.tip().height);
+        let position = self.chain.position();
+        let tip = self.chain.tip().height;
         self.next_survey = Survey::start(&self.session, position, SURVEY_EVERY);
         let before = replace(&mut self.survey, survey);
         let is_stuck = !take(&mut self.is_current)
@@ -173,7 +174,8 @@ impl Follower {
 
     /// Does the next thing on the way to `goal`, or waits for a block after it.
     async fn advance(&mut self, goal: Height) -> Result<(), FollowError> {
-        let (at, tip) = (self.source.node, self.chain.tip().height);
+        let at = self.source.node;
+        let tip = self.chain.tip().height;
         let node = self.session.nodes[at].clone();
         let has = self.survey.height_of(at).unwrap_or_default().max(self.source.announced);
         let done = if !self.source.page.is_empty() {
@@ -205,8 +207,9 @@ impl Follower {
 
     /// Takes the next page, and asks for the one after it.
     async fn fetch(&mut self, node: &NodeClient, has: Height) -> Result<(), FollowError> {
-        let (from, began, source) =
-            (self.chain.tip().height.next(), Instant::now(), &mut self.source);
+        let from = self.chain.tip().height.next();
+        let began = Instant::now();
+        let source = &mut self.source;
         let page =
             source.next_page.get_or_insert_with(|| page_from(node, from, has)).output().await;
         source.next_page = None;
@@ -221,7 +224,8 @@ impl Follower {
     async fn check(&mut self, node: &NodeClient) -> Result<(), FollowError> {
         // Lets the next page arrive.
         yield_now().await;
-        let (url, height) = (|| node.url().to_string(), self.chain.tip().height.next());
+        let url = || node.url().to_string();
+        let height = self.chain.tip().height.next();
         if self.chain.lacks_validators() {
             let text = node.within(ANSWER_TIME, membership::text(node)).await?;
             let learnt = MembershipProof::from_text(&text)
@@ -252,7 +256,8 @@ impl Follower {
             self.turn_to(self.source.node);
             return Err(error);
         }
-        let (at, said) = (self.source.node, error.to_string());
+        let at = self.source.node;
+        let said = error.to_string();
         self.survey.strike(at, error);
         // A survey that ended while this node kept us waiting would bring it back at once.
         self.next_survey = Survey::start(&self.session, self.chain.position(), SURVEY_EVERY);
@@ -282,12 +287,12 @@ fn page_from(
     from: Height,
     has: Height,
 ) -> Task<Result<Vec<CertifiedBlock>, FollowError>> {
-    let (node, query) =
-        (node.clone(), CertifiedBlocksQuery { from: from.get(), limit: Some(PAGE_BLOCKS) });
+    let node = node.clone();
+    let query = CertifiedBlocksQuery { from: from.get(), limit: Some(PAGE_BLOCKS) };
     Task::spawn(async move {
         let page = node.within(ANSWER_TIME, node.certified_blocks(&query)).await?;
-        let (count, bytes) =
-            (page.len() as u64, page.iter().map(|block| codec::encode(block).len()));
+        let count = page.len() as u64;
+        let bytes = page.iter().map(|block| codec::encode(block).len());
         let height = Height::new(from.get() + count);
         match height > has || count >= PAGE_BLOCKS || bytes.sum::<usize>() >= PAGE_BYTES {
             true => Ok(page),

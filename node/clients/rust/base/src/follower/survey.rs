@@ -42,7 +42,8 @@ struct Claim {
 impl Survey {
     /// Asks after a pause. Nodes that lack the block at `position` are of no use.
     pub fn start(session: &Session, position: Position, pause: Duration) -> Task<Self> {
-        let (nodes, network) = (session.nodes.clone(), session.user.network);
+        let nodes = session.nodes.clone();
+        let network = session.user.network;
         Task::spawn(async move {
             sleep(pause).await;
             let asked = now();
@@ -148,9 +149,11 @@ fn is_outdated(error: &FollowError) -> bool {
 }
 
 async fn ask(node: &NodeClient, network: Hash, position: Position) -> Result<Claim, FollowError> {
-    let (status, url) = (node.within(STATUS_TIME, node.status()).await?, node.url().to_string());
+    let status = node.within(STATUS_TIME, node.status()).await?;
+    let url = node.url().to_string();
     if status.network.id != network {
-        let (theirs, ours) = (status.network.id.to_string(), network.to_string());
+        let theirs = status.network.id.to_string();
+        let ours = network.to_string();
         return Err(recovery(node, &network)
             .await
             .unwrap_or(ClientError::OtherNetwork { url, theirs, ours }.into()));

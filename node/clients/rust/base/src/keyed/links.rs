@@ -40,17 +40,15 @@ pub async fn walk_with_gaps<E: From<ClientError>>(
         ..query.clone()
     };
     let first = node.record_links(record_type, name, &probe).await?;
-    let (start, height) = (
-        (record_type.clone(), first.record.name.clone()),
-        query.time.is_none().then_some(first.height),
-    );
+    let start = (record_type.clone(), first.record.name.clone());
+    let height = query.time.is_none().then_some(first.height);
     let asked = query.direction.unwrap_or_default();
     for direction in [Directions::Out, Directions::In]
         .into_iter()
         .filter(|one| [*one, Directions::Both].contains(&asked))
     {
-        let (query, mut told) =
-            (LinksQuery { direction: Some(direction), height, ..query.clone() }, BTreeSet::new());
+        let query = LinksQuery { direction: Some(direction), height, ..query.clone() };
+        let mut told = BTreeSet::new();
         let whole = pages(node, &start, query.clone(), &mut gaps, |link| {
             told.insert(id(&link));
             each(link)
@@ -74,7 +72,8 @@ async fn step_by_step<E: From<ClientError>>(
     gaps: &mut Gaps,
     mut each: impl FnMut(RecordLink) -> Result<(), E>,
 ) -> Result<(), E> {
-    let (mut seen, mut open) = (BTreeSet::from([start.clone()]), VecDeque::from([(start, 1)]));
+    let mut seen = BTreeSet::from([start.clone()]);
+    let mut open = VecDeque::from([(start, 1)]);
     while let Some((from, depth)) = open.pop_front() {
         let holders = query.holders.clone().filter(|_| depth == 1);
         let step = pages(

@@ -167,8 +167,8 @@ impl<'a> Load<'a> {
                 NAMED_ROWS,
             )
             .join(", ");
-            let (count, what) =
-                (counted(rows.len(), "record"), if *is_refused { "refused" } else { "not sent" });
+            let count = counted(rows.len(), "record");
+            let what = if *is_refused { "refused" } else { "not sent" };
             format!("{count} for {} {what} ({places}): {cause}", audience::listed(holders))
         };
         let reason = Vec::from_iter(

@@ -45,7 +45,9 @@ pub struct Request {
 impl Request {
     /// One that asks for nothing yet.
     pub fn of(record_type: Name, key: &str) -> Self {
-        let (key, set, remove) = (Some(key.into()), Map::new(), Vec::new());
+        let key = Some(key.into());
+        let set = Map::new();
+        let remove = Vec::new();
         Self { record_type, create: None, key, revision: None, set, remove, cancel: false }
     }
 
@@ -79,7 +81,8 @@ impl Request {
         node: &NodeClient,
         private: Option<bool>,
     ) -> Result<Vec<HeldEdit>, ClientError> {
-        let (mut edits, mut done) = (Vec::new(), None);
+        let mut edits = Vec::new();
+        let mut done = None;
         for request in requests {
             match request.edit(node, private).await? {
                 Some(edit) => edits.push(edit),

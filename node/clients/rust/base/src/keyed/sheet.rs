@@ -88,7 +88,8 @@ impl Sheet<'_> {
         RowError { name, changes, reason, .. }: &RowError,
         places: &[Place],
     ) -> String {
-        let (record, described) = (self.described(name, &[]), self.described(name, changes));
+        let record = self.described(name, &[]);
+        let described = self.described(name, changes);
         match reason {
             Reason::Refused(refusal) => format!("{described}: {}", refusal.detail),
             Reason::DuplicateKey { other } => {

@@ -56,7 +56,8 @@ pub async fn step_all_with(
     StepOptions { consent, signer }: StepOptions,
     progress: &mut dyn Progress,
 ) -> Result<StepReport, ClientError> {
-    let (first, mut session) = (session.first_to_sign_for().await?.0, session.clone());
+    let first = session.first_to_sign_for().await?.0;
+    let mut session = session.clone();
     let node = session.node_for(first, &[of]).await?;
     let types = node.type_catalog().await?;
     node.note_authorities(types.books(of), &AuthorityNotices::default()).await?;

@@ -70,8 +70,9 @@ impl Keys {
     /// Such as `amends lot L-0042: kg 480 → 510`. The owner is named if it is not the `author`'s
     /// organisation.
     pub fn tell(&self, edit: &Edit, author: &Name) -> String {
-        let (record, before, content) =
-            (self.name(edit, author), json(&edit.before), json(&edit.content));
+        let record = self.name(edit, author);
+        let before = json(&edit.before);
+        let content = json(&edit.content);
         let is_unchanged = before == content && edit.documents.is_empty();
         let told = match (before, content) {
             (before, content) if before == content => format!("adds documents to {record}"),
@@ -129,7 +130,8 @@ pub fn differences(changes: &[FieldChange]) -> String {
 
 /// The changes within a list of objects that is too long to be shown whole.
 fn changed_lines(FieldChange { field, from, to }: &FieldChange) -> Option<Vec<FieldChange>> {
-    let (old, new) = (from.as_ref()?.as_array()?, to.as_ref()?.as_array()?);
+    let old = from.as_ref()?.as_array()?;
+    let new = to.as_ref()?.as_array()?;
     // Without their common end, one added or removed line does not shift the others.
     let common =
         old.iter().rev().zip(new.iter().rev()).take_while(|(old, new)| is_same(old, new)).count();
@@ -187,8 +189,8 @@ mod tests {
         let tell = |keys: &Keys, edit: Value| {
             keys.tell(&serde_json::from_value(edit).unwrap(), &"Farm".parse().unwrap())
         };
-        let (before, content) =
-            (json!({"id": "L-1", "kg": 480}), json!({"id": "L-1", "kg": 510, "note": "a, b"}));
+        let before = json!({"id": "L-1", "kg": 480});
+        let content = json!({"id": "L-1", "kg": 510, "note": "a, b"});
         let amendment = json!({"type": "lot", "replaces": 1, "before": before, "content": content});
         assert_eq!(tell(&keys, amendment), "amends lot L-1: kg 480 → 510, note nothing → \"a, b\"");
         assert_eq!(tell(&keys, json!({"type": "lot", "content": before})), "creates lot L-1");

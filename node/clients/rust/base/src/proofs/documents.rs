@@ -15,7 +15,8 @@ use crate::{
 impl Session {
     /// The documents of a committed transaction as its author signed them, by its receipt.
     pub async fn documents(&self, id: &Hash) -> Result<Vec<Attachment>, ClientError> {
-        let (node, genesis) = (self.clone().into_node().await?, &self.user.genesis);
+        let node = self.clone().into_node().await?;
+        let genesis = &self.user.genesis;
         let text =
             receipts::fetch(&node, id, genesis, receipts::Expectation::Nothing, TIMEOUT).await;
         let text = text.map_err(|error| receipts::not_found(error, id))?;

@@ -97,7 +97,8 @@ fn check(text: &str, id: &Hash, genesis: &Genesis) -> Result<(), ReceiptError> {
     let has_record =
         verified.as_ref().is_ok_and(|batch| batch.private_ids().any(|(record, _)| record == *id));
     if receipt.id != *id && !has_record {
-        let (found, expected) = (receipt.id.to_string(), id.to_string());
+        let found = receipt.id.to_string();
+        let expected = id.to_string();
         return Err(HeaderError::Mismatch { what: "id", found, expected }.into());
     }
     verified.map(drop)
@@ -195,7 +196,9 @@ impl Network<'_> {
         genesis: &Genesis,
         patience: Duration,
     ) -> Answer {
-        let (began, mut order, mut answer) = (Instant::now(), self.order(first), Answer::default());
+        let began = Instant::now();
+        let mut order = self.order(first);
+        let mut answer = Answer::default();
         loop {
             let mut again = Vec::new();
             let mut pause: Option<Duration> = None;

@@ -64,8 +64,9 @@ pub async fn links(
     };
     let mut response =
         node.download(&format!("{}/statement", record_path(&id.record_type, &id.name()))).await?;
-    let (mut verifier, mut links, mut count) =
-        (Verifier::new(genesis.clone()), [vec![], vec![]], 0);
+    let mut verifier = Verifier::new(genesis.clone());
+    let mut links = [vec![], vec![]];
+    let mut count = 0;
     while let Some(chunk) = response.next().await {
         let take = |entry: Entry| {
             count += 1;

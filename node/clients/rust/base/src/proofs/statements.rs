@@ -131,7 +131,8 @@ pub async fn fetch(
     if is_private {
         session.only_of(slice::from_ref(own)).await?;
     }
-    let ((node, _), genesis) = (session.first_alive().await?, &session.user.genesis);
+    let (node, _) = session.first_alive().await?;
+    let genesis = &session.user.genesis;
     let rules =
         if has_key { record_type(&node, of).await?.and_then(|it| it.0.keyed) } else { None };
     let failed = |reason| ClientError::File { path: path.into(), action: "be written", reason };
@@ -147,7 +148,9 @@ pub async fn fetch(
     }
     let mut part = NamedTempFile::new_in(path.with_file_name(".")).map_err(failed)?;
     let mut response = node.download(&question.path(of)).await?;
-    let (mut verifier, mut count, mut is_other) = (Verifier::new(genesis.clone()), 0, false);
+    let mut verifier = Verifier::new(genesis.clone());
+    let mut count = 0;
+    let mut is_other = false;
     while let Some(chunk) = response.next().await {
         let chunk = chunk.map_err(|error| node.unreachable(error))?;
         let take = |entry: Entry| {
@@ -196,7 +199,8 @@ pub fn verify_lines(
         path: path.into(),
         what: reason.to_string(),
     };
-    let (mut file, mut chunk) = (File::open(path).map_err(unreadable)?, vec![0; CHUNK]);
+    let mut file = File::open(path).map_err(unreadable)?;
+    let mut chunk = vec![0; CHUNK];
     let mut verifier = Verifier::new(genesis.clone());
     loop {
         match file.read(&mut chunk).map_err(unreadable)? {

@@ -116,7 +116,8 @@ impl Batch<'_> {
     ) -> Result<(), ClientError> {
         let Proposer { session, node, attached, replaces } = self.proposer;
         let holders = Some(self.holders.to_vec()).filter(|holders| !holders.is_empty());
-        let (attachments, force) = (AttachmentFile::named(attached), self.insist);
+        let attachments = AttachmentFile::named(attached);
+        let force = self.insist;
         let batch = changes.iter().any(|change| change.is_batched);
         let options = Options { holders, batch, attachments, force, ..Options::default() };
         let sheet = Sheet { record_type: self.record_type.clone(), options };
@@ -150,7 +151,8 @@ impl Batch<'_> {
                 });
             }
         }
-        let (own, error_of) = (&session.user.identity.organisation, |error| node.error_of(error));
+        let own = &session.user.identity.organisation;
+        let error_of = |error| node.error_of(error);
         if replaces.is_none() && !self.is_keyed {
             for offer in
                 take_offered((node, &sheet, own), &mut changes, true).await.map_err(error_of)?
@@ -165,7 +167,8 @@ impl Batch<'_> {
                 "--replaces is limited to one proposal; select fewer --rows".into(),
             ));
         }
-        let (sign, report) = (RefCell::new(sign), RefCell::new(report));
+        let sign = RefCell::new(sign);
+        let report = RefCell::new(report);
         let send = async |part: &[Change]| {
             let draft = Draft::of((*sign.borrow_mut())(part)?.bytes, &session.user.network);
             let draft = draft.map_err(|refusal| ClientError::Usage(refusal.to_string()))?;

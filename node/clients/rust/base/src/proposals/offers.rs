@@ -35,7 +35,8 @@ pub(super) async fn sign_offer(
     node: &NodeClient,
     offer: &Offer,
 ) -> Result<Proposal, ClientError> {
-    let (id, user) = (offer.proposal, &session.user);
+    let id = offer.proposal;
+    let user = &session.user;
     let review = Review::fetch(node, &id, &user.network).await?;
     if !offer.asks_you {
         return Ok(review.proposal);

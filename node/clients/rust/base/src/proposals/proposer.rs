@@ -58,10 +58,8 @@ impl Proposer<'_> {
         if draft.body.operation.private_records().is_empty() {
             check_public(former, self.session, self.node).await?;
         }
-        let (binds, user) = (
-            self.session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE,
-            &*self.session.user,
-        );
+        let binds = self.session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE;
+        let user = &*self.session.user;
         let report = if binds {
             self.node.explain_unsigned(draft).await?
         } else {

@@ -38,7 +38,8 @@ pub fn withdrawal_of(draft: &Draft, user: &Identity) -> Withdrawal {
 /// Signs and submits a withdrawal, and returns the block in which it took effect. It is safe to
 /// repeat.
 pub async fn withdraw(session: &Session, withdrawal: Withdrawal) -> Result<Height, ClientError> {
-    let (id, operation) = (withdrawal.proposal, Operation::Withdraw(withdrawal.into()));
+    let id = withdrawal.proposal;
+    let operation = Operation::Withdraw(withdrawal.into());
     let signed = Signer::new(&session.user, LIFETIME_MILLIS)?.sign_operation(operation, now());
     let signed =
         signed.map_err(|refusal| ClientError::NotWithdrawn { id, reason: refusal.to_string() })?;

@@ -36,7 +36,9 @@ impl Session {
         self.user.signing_key()?;
         let pem = read_private(&self.user.key)
             .map_err(|problem| ConfigError::file(&self.user.key, problem))?;
-        let (mut secret, mut nonce, mut tag) = ([0; 32], [0; 12], [0; 16]);
+        let mut secret = [0; 32];
+        let mut nonce = [0; 12];
+        let mut tag = [0; 16];
         rand_bytes(&mut secret).and_then(|()| rand_bytes(&mut nonce))?;
         let sealed =
             encrypt_aead(Cipher::aes_256_gcm(), &secret, Some(&nonce), &[], &pem, &mut tag)?;

@@ -116,7 +116,8 @@ impl Checkpoint {
         let is_exceeded =
             |most: &usize| left.transactions.values().any(|earlier| earlier.records.len() > *most);
         let fewer = header.records_each().filter(is_exceeded);
-        let (file, records) = (file.to_owned(), count(records));
+        let file = file.to_owned();
+        let records = count(records);
         let of = JournalFile {
             journal,
             path,
@@ -375,9 +376,11 @@ mod tests {
     ) -> Result<Checkpoint, ClientError> {
         let digests: Vec<Hash> =
             records.iter().map(|record| digest(&Content::from_json(record))).collect();
-        let (records, options) = (digests.len() as u64, options.to_owned());
+        let records = digests.len() as u64;
+        let options = options.to_owned();
         let header = Header { contents: Hash::ZERO, options, records, finished: None };
-        let (networks, author) = (networks.to_vec(), author.parse().unwrap());
+        let networks = networks.to_vec();
+        let author = author.parse().unwrap();
         Checkpoint::open(
             Submission { file, header, records: digests, networks, author, openings: None },
             Notices::default(),
@@ -424,7 +427,8 @@ mod tests {
 
         let larger = after_a_rejection(&file("larger"), &prices(&[1, 2, 3]), "trade 50 ", author);
         assert!(larger.is_as_it_was(), "the same bytes are sent again");
-        let (path, records) = (file("fewer"), prices(&[1, 2, 3]));
+        let path = file("fewer");
+        let records = prices(&[1, 2, 3]);
         let mut first = open(&path, &records, "trade 3 ", author).unwrap();
         let journal = first.journal.as_mut().unwrap();
         journal.add(0, &signed(0, records.iter().map(Content::from_json).collect())).unwrap();
@@ -478,8 +482,8 @@ mod tests {
     #[test]
     fn submission_of_which_nothing_is_left_is_begun_anew() {
         let directory = tempfile::tempdir().unwrap();
-        let (file, prices) =
-            (directory.path().join("anew"), [1, 2, 3].map(|price| json!({"price": price})));
+        let file = directory.path().join("anew");
+        let prices = [1, 2, 3].map(|price| json!({"price": price}));
         let mut other = after_a_rejection(&file, &prices, "deal 1 ", "trader@Org01");
         other.left.transactions.clear();
         assert!(!other.is_as_it_was());
@@ -587,7 +591,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let prices = [1, 2, 3].map(|price| json!({"price": price}));
         let networks = [1, 2, 3].map(|number| Hash::from_bytes([number; 32]));
-        let (alone, shared) = (directory.path().join("alone"), directory.path().join("shared"));
+        let alone = directory.path().join("alone");
+        let shared = directory.path().join("shared");
         // Another chain has the usual journal of this one.
         drop(after_a_rejection(&shared, &prices, "trade 1 ", "trader@Org01"));
         for file in [alone, shared] {

@@ -316,7 +316,8 @@ fn read(file: &File, networks: &[Hash], openings: &Openings) -> io::Result<(Back
     let mut left = Backlog::default();
     let mut end = items.next()?.map_or(0, |(_, item)| item.len() as u64);
     while let (Some((_, number)), Some((at, item))) = (items.next()?, items.next()?) {
-        let (length, end_of_item) = (item.len(), at + item.len() as u64);
+        let length = item.len();
+        let end_of_item = at + item.len() as u64;
         if item == WITHDRAWN {
             let withdrawn = codec::decode(&number, number.len()).map_err(io::Error::other)?;
             left.transactions.remove(&withdrawn);
@@ -445,8 +446,8 @@ pub mod tests {
 
     pub fn signed_for(network: Hash, nonce: u64, contents: Vec<Content>) -> Envelope {
         let records = contents.len();
-        let (created, expires) =
-            (Timestamp::from_millis(1000), Timestamp::from_millis(2000 + nonce));
+        let created = Timestamp::from_millis(1000);
+        let expires = Timestamp::from_millis(2000 + nonce);
         let author = "trader@Org01".parse().unwrap();
         let operation = Operation::Record { record_type: None, contents, documents: vec![] };
         let body = Body { network, author, created, expires, nonce, operation };

@@ -29,7 +29,8 @@ pub fn count(digests: impl IntoIterator<Item = Hash>) -> Counts {
 impl Backlog {
     /// Compares the transactions with the file. Committed ones take their records first.
     pub fn misfits(&self, file: &Counts) -> Mismatches {
-        let (mut free, mut found) = (file.clone(), Mismatches::default());
+        let mut free = file.clone();
+        let mut found = Mismatches::default();
         let mut transactions: Vec<_> = self.transactions.iter().collect();
         transactions.sort_by_key(|(_, earlier)| earlier.fate);
         for (at, earlier) in transactions {
@@ -82,7 +83,9 @@ mod tests {
             let mut left = Backlog::default();
             for (at, (records, fate)) in (0..).zip(sent) {
                 let records = records.iter().copied().map(record).collect();
-                let (id, network, expires) = (Hash::ZERO, Hash::ZERO, Timestamp::default());
+                let id = Hash::ZERO;
+                let network = Hash::ZERO;
+                let expires = Timestamp::default();
                 left.transactions
                     .insert(at, Entry { id, network, expires, records, fate: *fate, length: 0 });
             }

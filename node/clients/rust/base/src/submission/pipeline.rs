@@ -164,7 +164,8 @@ pub async fn submit_all(
         events.with_patience(TIMEOUT).spawn()
     });
     let mut pipeline = Pipeline::new(nodes, options, progress);
-    let (mut tick, mut interruption) = (interval(TICK), pin!(interruption));
+    let mut tick = interval(TICK);
+    let mut interruption = pin!(interruption);
     let mut source_open = true;
     while (source_open || !pipeline.waiting.is_empty()) && !pipeline.is_ended() {
         pipeline.send_ready();
@@ -245,7 +246,8 @@ impl<'a> Pipeline<'a> {
 
     fn send_ready(&mut self) {
         while self.posts.len() < MAX_POSTS && Instant::now() >= self.not_before {
-            let (mut ids, mut sequence) = (Vec::new(), Vec::new());
+            let mut ids = Vec::new();
+            let mut sequence = Vec::new();
             while let Some(waiting) = self.ready.front().map(|id| self.waiting.get(id)) {
                 // It was committed while it waited to be sent again.
                 let Some(Slot { prepared, .. }) = waiting else {

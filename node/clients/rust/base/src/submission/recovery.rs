@@ -281,7 +281,8 @@ mod tests {
 
     fn status(created: u64, active: bool, heights: [Option<u64>; 3]) -> Status {
         let mut status = fixture::status(&[PeerState::Connected; 3]);
-        (status.created, status.consensus.active) = (Timestamp::from_millis(created), active);
+        status.created = Timestamp::from_millis(created);
+        status.consensus.active = active;
         status
             .peers
             .iter_mut()
@@ -293,7 +294,8 @@ mod tests {
     #[test]
     fn only_a_node_that_has_reached_the_last_recovery_knows_what_is_not_committed() {
         let at_five = |heights: &[u64]| {
-            let (before, after) = (Hash::ZERO, Hash::ZERO);
+            let before = Hash::ZERO;
+            let after = Hash::ZERO;
             let recovery = |height: &u64| Recovery {
                 height: Height::new(*height),
                 before,

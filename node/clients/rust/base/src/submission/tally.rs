@@ -53,7 +53,8 @@ mod tests {
     fn tally_leaves_out_zeros_except_the_first_three() {
         let mut tally = Tally { signed: 6, accepted: 4, committed: 3, ..Tally::default() };
         assert_eq!(tally.to_string(), "3 committed, 0 rejected, 0 dumped");
-        (tally.undecided, tally.unsent) = (1, 2);
+        tally.undecided = 1;
+        tally.unsent = 2;
         let expected = "3 committed, 0 rejected, 0 dumped, 1 undecided (they may yet be \
                         committed), 2 not sent";
         assert_eq!(tally.to_string(), expected);

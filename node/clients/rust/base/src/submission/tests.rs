@@ -81,7 +81,9 @@ async fn post(node: NodeState, body: Bytes) -> HttpResponse {
         });
         return HttpResponse::TooManyRequests().insert_header(("retry-after", "0")).json(problem);
     }
-    let (mut answers, mut ids, mut rest) = (Vec::new(), Vec::new(), &body[..]);
+    let mut answers = Vec::new();
+    let mut ids = Vec::new();
+    let mut rest = &body[..];
     while !rest.is_empty() {
         let (item, after) = rest.split_at(codec::first_item(rest).unwrap());
         rest = after;
@@ -261,7 +263,8 @@ fn submission_goes_to_the_users_gateway() {
 fn submission_counts_each_result() {
     let soon = time::now().plus_millis(300);
     let mut all: Vec<Envelope> = (0..10).map(|nonce| prepared(nonce, an_hour_on())).collect();
-    let (bad, stuck) = (all[3].id, prepared(77, soon));
+    let bad = all[3].id;
+    let stuck = prepared(77, soon);
     all.push(stuck.clone());
     let node = Node {
         bad: BTreeSet::from([bad]),

@@ -65,7 +65,9 @@ pub fn look_through_with(
     wanted: &Requirements,
     of: Option<&RecordType>,
 ) -> Result<Survey, RecordError> {
-    let (mut seen, mut faults, mut hasher) = (Survey::default(), Faults::default(), Sha256::new());
+    let mut seen = Survey::default();
+    let mut faults = Faults::default();
+    let mut hasher = Sha256::new();
     for record in records {
         let Record { place, mut value } = match record {
             Ok(record) => record,

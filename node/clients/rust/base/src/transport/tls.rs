@@ -82,7 +82,8 @@ impl Tls {
     pub fn new(user: &UserSettings, ca: Option<&Path>) -> Result<Self, ClientError> {
         let trust = match ca {
             None => {
-                let (authority, registry) = (user.authority.clone(), user.genesis.registry());
+                let authority = user.authority.clone();
+                let registry = user.genesis.registry();
                 Trust::Genesis(Arc::new(Members {
                     authority,
                     registry,
@@ -124,7 +125,8 @@ impl Tls {
             builder.verify_param_mut().set_ip(address.into())?;
         }
         verdict.believe(self.evident.iter().cloned());
-        let (members, known) = (self.trust.members(), self.known.clone());
+        let members = self.trust.members();
+        let known = self.known.clone();
         builder.set_verify_callback(SslVerifyMode::PEER, move |verified, context| {
             if !verified && address.is_some() && context.error().as_raw() == HOSTNAME_MISMATCH {
                 context.set_error(X509VerifyResult::OK);

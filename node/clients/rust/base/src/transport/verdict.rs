@@ -104,7 +104,8 @@ impl Verdict {
         known: &Authority,
     ) -> Option<(String, Remedy)> {
         let leaf = context.current_cert().filter(|_| context.error_depth() == 0)?;
-        let (named, issuer) = (authority::subject(leaf).ok(), issuer_of(context, known));
+        let named = authority::subject(leaf).ok();
+        let issuer = issuer_of(context, known);
         let claim = named.as_ref().and_then(|named| claim_of(&named.organisation, context, known));
         let mut judged = self.lock();
         if judged.only.as_ref().is_some_and(|only| !judged.is_among(claim.as_ref(), only)) {
@@ -129,7 +130,8 @@ impl Verdict {
 /// What a trusted certificate claims by naming an organisation, if a trusted CA issued it.
 fn claim_of(named: &Name, context: &X509StoreContextRef, known: &Authority) -> Option<Claim> {
     // Of two CAs with one subject, the chain may have the wrong one.
-    let (chain, top) = (Chain::new(context.chain()?)?, context.chain()?.iter().skip(1).last());
+    let chain = Chain::new(context.chain()?)?;
+    let top = context.chain()?.iter().skip(1).last();
     let mut cas = known.of(named).map(|(_, ca)| ca).chain(top);
     Claim::new(named, cas.find(|ca| chain.descends_from(ca))?)
 }

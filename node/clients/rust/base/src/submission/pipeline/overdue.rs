@@ -96,7 +96,8 @@ impl Pipeline<'_> {
         for id in self.expired_before(now().minus_millis(UNDECIDED_MILLIS)) {
             let Some(waiting) = self.give_up(&id) else { continue };
             let fate = if waiting.sent { "undecided" } else { "not sent" };
-            let (expired, missing) = (rfc3339(waiting.prepared.expires), &self.last_missing);
+            let expired = rfc3339(waiting.prepared.expires);
+            let missing = &self.last_missing;
             self.progress.note(&format!(
                 "{fate} {id}: it expired at {expired}, and no block came since{missing}"
             ));

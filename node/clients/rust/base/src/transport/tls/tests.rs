@@ -29,7 +29,8 @@ fn expired(issuer: &Issuer, who: &str) -> Credential {
 
 /// Connects to a server with this certificate. `host` is the host in the URL.
 fn visit(tls: &Tls, host: &str, server: &Credential) -> Result<(), RejectedCertificate> {
-    let (url, verdict) = (format!("https://{host}:3401").parse().unwrap(), Verdict::default());
+    let url = format!("https://{host}:3401").parse().unwrap();
+    let verdict = Verdict::default();
     let connector = tls.connector(&url, verdict.clone()).unwrap();
     let (near, far) = UnixStream::pair().unwrap();
     let acceptor = acceptor_of(server).build();
@@ -172,10 +173,9 @@ fn is_holder(world: &World, given: &[&Issuer], server: &Credential, holder: &str
 fn is_holder_with(world: &World, ca: Option<&Path>, server: &Credential, holder: &str) -> bool {
     actix_rt::System::new().block_on(async {
         let url = [serve(server, "{}")];
-        let (session, holders) = (
-            || Session::open(world.directory.path(), ca, &url, Notices::default()).unwrap(),
-            [holder.parse().unwrap()],
-        );
+        let session =
+            || Session::open(world.directory.path(), ca, &url, Notices::default()).unwrap();
+        let holders = [holder.parse().unwrap()];
         let mut asked = session();
         asked.nodes[0].raw_status().await.expect("it is trusted for all else");
         let is_kept = asked.only_of(&holders).await.is_ok();
@@ -192,7 +192,8 @@ fn node_is_a_holder_only_under_the_ca_of_its_own_organisation() {
     let world = World::new();
     let [next, joined] =
         ["Org01", "Org05"].map(|name| Issuer::new(&name.parse().unwrap()).unwrap());
-    let (one, two) = (&world.one, &world.two);
+    let one = &world.one;
+    let two = &world.two;
     let cases = [
         ("the CA of the genesis", one, "node1@Org01", "Org01", true),
         ("that of another holder", two, "node2@Org02", "Org02", true),
@@ -214,7 +215,8 @@ fn node_is_a_holder_only_under_the_ca_of_its_own_organisation() {
 
 #[test]
 fn later_ca_needs_no_proof_only_if_it_issued_the_users_certificate() {
-    let (world, later) = (World::new(), Issuer::new(&"Org01".parse().unwrap()).unwrap());
+    let world = World::new();
+    let later = Issuer::new(&"Org01".parse().unwrap()).unwrap();
     let write = |name: &str, content: Vec<u8>| {
         fs::write(world.directory.path().join(name), content).unwrap()
     };
@@ -240,7 +242,8 @@ fn contents_are_believed_only_from_the_own_node_that_gave_the_answer() {
         "transactions": [{"transaction": {"content": {"price": "secret"}}}], "from": 1, "to": 1, "partial": false,
         "looked_at": 1
     }"#;
-    let (world, later) = (World::new(), Issuer::new(&"Org01".parse().unwrap()).unwrap());
+    let world = World::new();
+    let later = Issuer::new(&"Org01".parse().unwrap()).unwrap();
     let ca = world.directory.path().join("ca.pem");
     fs::write(
         &ca,
@@ -285,7 +288,8 @@ fn refused_certificate_is_explained_in_each_error() {
         let at: NodeUrl = url.parse().unwrap();
         actix_rt::spawn(server.run());
         let verdict = Verdict::default();
-        let (to, seen) = (at.clone(), verdict.clone());
+        let to = at.clone();
+        let seen = verdict.clone();
         let make = move || tls.connector(&to, seen).map(http_client);
         let node = NodeClient::new(at, make).with_verdict(verdict);
         for _ in 0..2 {

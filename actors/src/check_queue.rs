@@ -241,9 +241,10 @@ impl CheckQueue {
             payer: Some(owner.payer()),
             is_aside: false,
         };
-        let checked = match lone {
-            true => verified(vec![self.near.send(request.clone())]).left_future(),
-            false => self.line_up(owner, transactions, gateway).right_future(),
+        let checked = if lone {
+            verified(vec![self.near.send(request.clone())]).left_future()
+        } else {
+            self.line_up(owner, transactions, gateway).right_future()
         };
         let near = self.near.clone();
         checked.then(|checked| with_deferred(checked, request, near))

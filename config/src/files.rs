@@ -60,9 +60,12 @@ pub(crate) fn is_private(path: &Path, file: &Metadata) -> bool {
 /// Reads a private key. Refuses a file that others than its owner can read, except as in
 /// [`is_shared_by_root`] and [`is_in_group_directory`].
 pub fn read_private(path: &Path) -> Result<Vec<u8>, Problem> {
-    let file = path.metadata().map_err(|error| match is_key_itself(path) {
-        true => Problem::KeyItself,
-        false => Problem::UnreadablePath { path: path.to_owned(), error },
+    let file = path.metadata().map_err(|error| {
+        if is_key_itself(path) {
+            Problem::KeyItself
+        } else {
+            Problem::UnreadablePath { path: path.to_owned(), error }
+        }
     })?;
     if !is_private(path, &file) {
         return Err(Problem::Exposed { path: path.to_owned(), mode: file.mode() & 0o7777 });

@@ -142,9 +142,10 @@ impl Both {
         function: &str,
         arguments: &str,
     ) -> Result<String, String> {
-        let native = match may_write {
-            true => self.native.invoke(by, function, arguments),
-            false => self.native.query(by, function, arguments),
+        let native = if may_write {
+            self.native.invoke(by, function, arguments)
+        } else {
+            self.native.query(by, function, arguments)
         };
         let height = self.native.height();
         let context = Context {

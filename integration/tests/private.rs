@@ -29,10 +29,11 @@ const SECRET: &str = "39.81, for the broker alone";
 /// Whether any file below a directory contains these bytes.
 pub fn is_somewhere(directory: &Path, bytes: &[u8]) -> bool {
     let entries = fs::read_dir(directory).expect("a directory").flatten().map(|entry| entry.path());
-    entries.into_iter().any(|path| match path.is_dir() {
-        true => is_somewhere(&path, bytes),
-        // A running node may have removed it meanwhile.
-        false => {
+    entries.into_iter().any(|path| {
+        if path.is_dir() {
+            is_somewhere(&path, bytes)
+        } else {
+            // A running node may have removed it meanwhile.
             fs::read(path).unwrap_or_default().windows(bytes.len()).any(|window| window == bytes)
         }
     })

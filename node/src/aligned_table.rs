@@ -32,10 +32,7 @@ pub async fn print(
     let columns: Vec<(usize, bool)> = (0..headings.len()).map(column).collect();
     let print = |row: &Vec<Value>| {
         let cells = row.iter().map(shown).zip(&columns).map(|(cell, &(width, has_numbers))| {
-            match has_numbers {
-                true => format!("{cell:>width$}"),
-                false => format!("{cell:width$}"),
-            }
+            if has_numbers { format!("{cell:>width$}") } else { format!("{cell:width$}") }
         });
         writeln!(say::out(), "{}", cells.collect::<Vec<_>>().join("  ").trim_end())
     };

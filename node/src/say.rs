@@ -37,9 +37,10 @@ pub fn document(bytes: &[u8]) -> io::Result<()> {
 
 /// The same for a device or a pipe that the user has named.
 pub fn document_to(mut to: impl Write + IsTerminal, bytes: &[u8]) -> io::Result<()> {
-    match to.is_terminal() {
-        true => EscapingWriter { to: &mut to, keeps_lines: true }.write_all(bytes)?,
-        false => to.write_all(bytes)?,
+    if to.is_terminal() {
+        EscapingWriter { to: &mut to, keeps_lines: true }.write_all(bytes)?;
+    } else {
+        to.write_all(bytes)?;
     }
     to.flush()
 }

@@ -300,9 +300,10 @@ impl Collection {
             return Ok(());
         }
         let former = registry.active_node(peer).and_then(|node| node.former_key);
-        match former.is_some_and(|former| made_by(former.public_key)) {
-            true => Err(BadEndorsement::FormerKey),
-            false => Err(BadEndorsement::Signature),
+        if former.is_some_and(|former| made_by(former.public_key)) {
+            Err(BadEndorsement::FormerKey)
+        } else {
+            Err(BadEndorsement::Signature)
         }
     }
 
@@ -443,16 +444,13 @@ impl Collection {
         let wanted = peers_wanted(&self.transaction, registry);
         let wanted = wanted.iter().flat_map(|organisation| peers_of(registry, organisation));
         let not_asked = wanted.filter(|peer| !self.asked.contains_key(peer) && !can_be_asked(peer));
-        let why = |peer: &Identity| match registry
-            .nodes
-            .get(peer)
-            .is_some_and(|node| node.address.is_empty())
-        {
-            true => {
+        let why = |peer: &Identity| {
+            if registry.nodes.get(peer).is_some_and(|node| node.address.is_empty()) {
                 "it is not connected: it only dials out, so this node needs an address that it can \
                  reach"
+            } else {
+                "it is not connected"
             }
-            false => "it is not connected",
         };
         let not_asked = not_asked
             .map(|peer| PeerRefusal { reason: Reason::new("not-connected", why(&peer)), peer });

@@ -105,11 +105,10 @@ async fn module(
 ) -> Result<HttpResponse, Problem> {
     const WASM: &str = "application/wasm";
     let vary = (header::VARY, "accept-encoding");
-    Ok(match takes_gzip(&request) {
-        true => {
-            file(&request, WASM, force(gzip).await?, &[vary, (header::CONTENT_ENCODING, "gzip")])
-        }
-        false => file(&request, WASM, plain.into(), &[vary]),
+    Ok(if takes_gzip(&request) {
+        file(&request, WASM, force(gzip).await?, &[vary, (header::CONTENT_ENCODING, "gzip")])
+    } else {
+        file(&request, WASM, plain.into(), &[vary])
     })
 }
 

@@ -53,13 +53,13 @@ impl Gateway {
             .await?;
         let transactions: Vec<_> =
             admissions.iter().flatten().filter_map(Admission::unendorsed).cloned().collect();
-        let mut collected = match transactions.is_empty() {
-            true => Vec::new(),
-            false => self
-                .endorsement
+        let mut collected = if transactions.is_empty() {
+            Vec::new()
+        } else {
+            self.endorsement
                 .send(Collect { caller, transactions, within })
                 .await
-                .map_err(ServiceError::Endorsement)?,
+                .map_err(ServiceError::Endorsement)?
         }
         .into_iter();
         let outcome = |admission: Result<Admission, Refusal>| match admission? {

@@ -341,9 +341,10 @@ impl Custody {
             });
             let ended = join_all(each.collect::<Vec<_>>()).into_actor(actor);
             Box::pin(ended.then(move |ended, actor, _| -> ResponseActFuture<Self, bool> {
-                match ended.contains(&Ok(FetchOutcome::NoRoom)) {
-                    true => Box::pin(fut::ready(false)),
-                    false => actor.fetch_all(id, from, left),
+                if ended.contains(&Ok(FetchOutcome::NoRoom)) {
+                    Box::pin(fut::ready(false))
+                } else {
+                    actor.fetch_all(id, from, left)
                 }
             }))
         }))

@@ -219,9 +219,10 @@ impl Worker {
         let mut bytes = 0;
         for id in ids {
             let Some(committed) = self.committed(id)? else { continue };
-            let content = match self.may_have(&notes, organisation, id, &committed)? {
-                true => self.vault.get(&ContentId { record: *id, root: committed.private.root })?,
-                false => None,
+            let content = if self.may_have(&notes, organisation, id, &committed)? {
+                self.vault.get(&ContentId { record: *id, root: committed.private.root })?
+            } else {
+                None
             };
             let Some(content) = content else { continue };
             bytes += content.size();

@@ -119,13 +119,13 @@ impl Outbox {
         if self.stamping {
             return None;
         }
-        let content = match self.answers.is_empty() {
-            true if self.was_private => self.plain(&wanted).or_else(|| self.private(&wanted, read)),
-            true => self.private(&wanted, read).or_else(|| self.plain(&wanted)),
-            false => {
-                let count = self.answers.len().min(MAX_PROPOSED);
-                Some(EndorsementContent::Answers(self.answers.drain(..count).collect()))
-            }
+        let content = if !self.answers.is_empty() {
+            let count = self.answers.len().min(MAX_PROPOSED);
+            Some(EndorsementContent::Answers(self.answers.drain(..count).collect()))
+        } else if self.was_private {
+            self.plain(&wanted).or_else(|| self.private(&wanted, read))
+        } else {
+            self.private(&wanted, read).or_else(|| self.plain(&wanted))
         };
         self.stamping = content.is_some();
         content

@@ -515,13 +515,14 @@ impl Handler<DialResult> for Listener {
                 if is_alone && why.is_silent() {
                     self.settings.tls.set_turned_away(true);
                 }
-                let (reason, hint) = match why.is_silent() {
-                    true => (
+                let (reason, hint) = if why.is_silent() {
+                    (
                         "turned-away",
                         "; its log says why, for example that this node is suspended, removed or \
                          not yet admitted",
-                    ),
-                    false => (why.kind(), ""),
+                    )
+                } else {
+                    (why.kind(), "")
                 };
                 if let Some(lasting) = other.may_log_trouble(reason) {
                     log::warn!(
@@ -535,9 +536,10 @@ impl Handler<DialResult> for Listener {
                 }
                 // The attempt has already taken all its time. A pause would only delay the next
                 // one.
-                match why.is_unanswered() {
-                    true => self.dial(&peer, Duration::ZERO, ctx),
-                    false => self.dial_again(&peer, ctx),
+                if why.is_unanswered() {
+                    self.dial(&peer, Duration::ZERO, ctx)
+                } else {
+                    self.dial_again(&peer, ctx)
                 }
             }
         }

@@ -125,12 +125,10 @@ impl PeerEntry {
 
     /// `is_reachable` says whether this node has an address.
     pub fn view(&self, identity: &Identity, is_reachable: bool) -> Peer {
-        let undialled = match is_reachable {
-            true => "it only dials out, and has not reached this node; its status says why",
-            false => {
-                "both nodes only dial out; to exchange private records or votes, one needs an \
-                 address"
-            }
+        let undialled = if is_reachable {
+            "it only dials out, and has not reached this node; its status says why"
+        } else {
+            "both nodes only dial out; to exchange private records or votes, one needs an address"
         };
         let undialled =
             (self.session.is_none() && self.node.address.is_empty()).then(|| undialled.to_owned());

@@ -66,9 +66,10 @@ impl Expiries {
         let unseen = fetched || self.fetched;
         let ahead_millis = created.millis().saturating_sub(now.millis());
         for (id, expires) in expired {
-            let cause = match ahead_millis >= AHEAD_MILLIS && expires >= now {
-                true => Cause::Clock { ahead_millis, proposer: self.moved_by.clone() },
-                false => self.cause(expires, unseen),
+            let cause = if ahead_millis >= AHEAD_MILLIS && expires >= now {
+                Cause::Clock { ahead_millis, proposer: self.moved_by.clone() }
+            } else {
+                self.cause(expires, unseen)
             };
             self.insert(id, expires, cause);
         }

@@ -176,11 +176,12 @@ impl Mempool {
             actor.refuse_committed_since(began, &mut checked);
             let shares = actor.links.members.cpu_shares();
             let payer = owner.payer();
-            let prepaid = |one: SharedTransaction| match one.module_bytes() > 0
-                && actor.pool.get(&one.id).is_none()
-            {
-                true => shares.prepay_module(&payer, &one).map(|()| one),
-                false => Ok(one),
+            let prepaid = |one: SharedTransaction| {
+                if one.module_bytes() > 0 && actor.pool.get(&one.id).is_none() {
+                    shares.prepay_module(&payer, &one).map(|()| one)
+                } else {
+                    Ok(one)
+                }
             };
             checked.into_iter().map(|one| one.and_then(prepaid)).collect()
         }))

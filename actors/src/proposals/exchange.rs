@@ -243,11 +243,10 @@ impl Proposals {
         });
         // Also if nothing is left of what was asked for: the other node waits.
         let sent = found.into_actor(self).then(move |copies, actor, _| {
-            let message = match actor.knows(&peer, SINCE) {
-                true => ProposalMessage::Copies(copies),
-                false => {
-                    ProposalMessage::Got(copies.into_iter().map(|copy| copy.transaction).collect())
-                }
+            let message = if actor.knows(&peer, SINCE) {
+                ProposalMessage::Copies(copies)
+            } else {
+                ProposalMessage::Got(copies.into_iter().map(|copy| copy.transaction).collect())
             };
             actor.sent(&peer, message).into_actor(actor).map(move |(), actor, _| {
                 actor.connected.entry(peer).and_modify(|exchange| exchange.is_giving = false);
@@ -344,9 +343,10 @@ impl Proposals {
         };
         ctx.spawn(is_whole.into_actor(self).map(move |is_whole, actor, ctx| {
             actor.connected.entry(peer.clone()).and_modify(|exchange| exchange.is_fetching = false);
-            match is_whole {
-                true => actor.want(&peer, [id], ctx),
-                false => actor.retry(&peer, vec![id], ctx),
+            if is_whole {
+                actor.want(&peer, [id], ctx);
+            } else {
+                actor.retry(&peer, vec![id], ctx);
             }
             actor.fetch(&peer, ctx);
         }));

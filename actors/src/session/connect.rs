@@ -47,10 +47,7 @@ pub async fn connect(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
 
 async fn attempt(address: SocketAddr, first: bool) -> io::Result<TcpStream> {
     let connecting = TcpStream::connect(address);
-    match first {
-        true => connecting.await,
-        false => timeout(ATTEMPT, connecting).await?,
-    }
+    if first { connecting.await } else { timeout(ATTEMPT, connecting).await? }
 }
 
 #[cfg(test)]

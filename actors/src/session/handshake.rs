@@ -170,10 +170,12 @@ impl Handshaker {
                     // now.
                     None => {}
                 },
-                () = sleep_until(deadline) => return Err(match shaking.is_empty() {
-                    true => DisconnectReason::Unreachable(io::ErrorKind::TimedOut.into()),
-                    false => DisconnectReason::HandshakeTimeout,
-                }),
+                () = sleep_until(deadline) => {
+                    if shaking.is_empty() {
+                        return Err(DisconnectReason::Unreachable(io::ErrorKind::TimedOut.into()));
+                    }
+                    return Err(DisconnectReason::HandshakeTimeout);
+                }
             }
         }
     }
@@ -211,9 +213,10 @@ impl Handshaker {
 
     fn identify(&self, tls: &Current, ssl: &SslRef) -> Result<Identity, TlsRefusal> {
         let identity = tls.authority.identify(ssl)?;
-        match self.members.accepts(&identity) {
-            true => Ok(identity),
-            false => Err(TlsRefusal::NotANode(identity)),
+        if self.members.accepts(&identity) {
+            Ok(identity)
+        } else {
+            Err(TlsRefusal::NotANode(identity))
         }
     }
 

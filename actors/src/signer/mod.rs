@@ -281,15 +281,16 @@ impl Signer {
         if let Content::Consensus(_) = content {
             self.sync();
         }
-        let frame = match content.is_signed() && self.keys.peers_know(RulesVersion::SECOND) {
-            true => Ok(codec::encode(&Message::unsigned(
+        let frame = if content.is_signed() && self.keys.peers_know(RulesVersion::SECOND) {
+            Ok(codec::encode(&Message::unsigned(
                 self.me.clone(),
                 recipient.clone(),
                 clock::now(),
                 &content,
             ))
-            .into()),
-            false => self.frame(self.draft(recipient.clone(), &content)),
+            .into())
+        } else {
+            self.frame(self.draft(recipient.clone(), &content))
         };
         if let Ok(frame) = frame {
             self.send(OutgoingFrame { recipient, class, frame });
@@ -302,9 +303,10 @@ impl Signer {
     fn follow_ledger(&mut self, mut members: Members, ctx: &mut Context<Self>) {
         let has = self.keys.look();
         let changed = async move {
-            let changed = match has {
-                true => members.changed(false).await,
-                false => timeout(LOOK_EVERY, members.changed(false)).await.unwrap_or(Some(())),
+            let changed = if has {
+                members.changed(false).await
+            } else {
+                timeout(LOOK_EVERY, members.changed(false)).await.unwrap_or(Some(()))
             };
             changed.map(|()| members)
         };

@@ -220,14 +220,15 @@ impl Course {
         let now = clock::now();
         let refused = |bytes: Vec<u8>, reason| (bytes, Fate::Refused(reason));
         match frame {
-            Frame::Replay => match self.model.sent.is_empty() {
-                true => refused(vec![0xff], "malformed"),
-                false => {
+            Frame::Replay => {
+                if self.model.sent.is_empty() {
+                    refused(vec![0xff], "malformed")
+                } else {
                     let (bytes, heard) =
                         self.model.sent[self.random.below(self.model.sent.len())].clone();
                     (bytes, Fate::Heard(Box::new(heard)))
                 }
-            },
+            }
             Frame::Garbage => {
                 let length = 1 + self.random.below(3_000);
                 let mut bytes: Vec<u8> =

@@ -128,16 +128,13 @@ impl fmt::Display for Disk {
         };
         let free = size(self.free_bytes);
         let total = size(self.total_bytes);
-        match self.short {
-            true => write!(
+        if self.short {
+            write!(
                 f,
                 "only {free} of {total} are free; make room, or the node stops when it is full"
-            ),
-            false => write!(
-                f,
-                "{free} of {total} are free, the node's data takes {}",
-                size(self.data_bytes)
-            ),
+            )
+        } else {
+            write!(f, "{free} of {total} are free, the node's data takes {}", size(self.data_bytes))
         }
     }
 }

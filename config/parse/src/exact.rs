@@ -131,10 +131,10 @@ pub fn check_number(number: &str) -> Result<(), ExactError> {
     // Readers get the float as JSON writes it, so this must be the same number. Rust's own
     // formatting will not do: of two shortest texts that are equally near, it writes the upper one,
     // and JSON the even one.
-    match Number::from_f64(float).is_some_and(|kept| decimal(number) == decimal(&kept.to_string()))
-    {
-        true => Ok(()),
-        false => Err(ExactError::Float(shown())),
+    if Number::from_f64(float).is_some_and(|kept| decimal(number) == decimal(&kept.to_string())) {
+        Ok(())
+    } else {
+        Err(ExactError::Float(shown()))
     }
 }
 

@@ -37,9 +37,10 @@ pub fn reset(packet: &[u8]) -> Option<Vec<u8>> {
     };
     let data = segment.len().saturating_sub(usize::from(segment[12] >> 4) * 4) as u32;
     let taken = data + u32::from(flags & SYN != 0) + u32::from(flags & FIN != 0);
-    let (sequence, acknowledged, flags) = match flags & ACK != 0 {
-        true => (number(8), 0, RST),
-        false => (0, number(4).wrapping_add(taken), RST | ACK),
+    let (sequence, acknowledged, flags) = if flags & ACK != 0 {
+        (number(8), 0, RST)
+    } else {
+        (0, number(4).wrapping_add(taken), RST | ACK)
     };
 
     let mut reset = vec![0; IP_BYTES + TCP_BYTES];

@@ -223,13 +223,14 @@ fn types(schema: &Value) -> BTreeSet<String> {
         Value::String(one) => [one.clone()].into(),
         several => list(several).iter().map(text).collect(),
     };
-    match named.is_empty() {
-        true => list(&schema["enum"])
+    if named.is_empty() {
+        list(&schema["enum"])
             .iter()
             .chain(schema.get("const"))
             .map(|value| of_value(value).to_owned())
-            .collect(),
-        false => named,
+            .collect()
+    } else {
+        named
     }
 }
 

@@ -84,11 +84,10 @@ impl Archive {
             take(&chunk[..read])?;
         }
         let is_at_end = file.into_inner().read(&mut chunk).map_err(ArchiveError::io(&path))? == 0;
-        match is_at_end && hasher.finish() == *document.sha256.as_bytes() {
-            true => Ok(true),
-            false => {
-                Err(ArchiveError::damaged(&path, "it is not the document that was signed").into())
-            }
+        if is_at_end && hasher.finish() == *document.sha256.as_bytes() {
+            Ok(true)
+        } else {
+            Err(ArchiveError::damaged(&path, "it is not the document that was signed").into())
         }
     }
 }

@@ -196,9 +196,10 @@ impl Items {
     }
 
     fn end(&self) -> Result<(), ArchiveError> {
-        match self.at == self.bytes.len() {
-            true => Ok(()),
-            false => Err(ArchiveError::damaged(&self.path, "it has extra data after its blocks")),
+        if self.at == self.bytes.len() {
+            Ok(())
+        } else {
+            Err(ArchiveError::damaged(&self.path, "it has extra data after its blocks"))
         }
     }
 }

@@ -56,9 +56,10 @@ impl Archive {
     /// Checks that it has the chain of this genesis, or the beginning of that.
     pub fn check_network(&self, genesis: &Genesis) -> Result<(), ArchiveError> {
         let network = self.lineage.network();
-        match Lineage::of(genesis).has_been(&network) {
-            true => Ok(()),
-            false => Err(ArchiveError::OtherNetwork { directory: self.directory.clone(), network }),
+        if Lineage::of(genesis).has_been(&network) {
+            Ok(())
+        } else {
+            Err(ArchiveError::OtherNetwork { directory: self.directory.clone(), network })
         }
     }
 

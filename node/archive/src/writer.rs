@@ -62,9 +62,10 @@ impl Writer {
         let mut writer = Self { archive, position, entries: Vec::new(), bytes: 0, saved: 0 };
         for entry in blocks {
             let (certified, results) = entry?;
-            match certified.block.header.height == end {
-                true => writer.position = writer.position_of(&certified.block.header),
-                false => writer.push(&certified, &results)?,
+            if certified.block.header.height == end {
+                writer.position = writer.position_of(&certified.block.header);
+            } else {
+                writer.push(&certified, &results)?;
             }
         }
         writer.saved = writer.entries.len();

@@ -424,9 +424,10 @@ fn check(block: &Block, next: Height, last: Option<Hash>) -> Result<(), ExportEr
     if last.is_some_and(|last| last != block.previous) {
         return Err(ExportError::NotLinked(next));
     }
-    match block.content.iter().all(|transaction| transaction.result.is_object()) {
-        true => Ok(()),
-        false => Err(ExportError::NoResult(next)),
+    if block.content.iter().all(|transaction| transaction.result.is_object()) {
+        Ok(())
+    } else {
+        Err(ExportError::NoResult(next))
     }
 }
 

@@ -69,12 +69,11 @@ pub async fn verify(
                            verify as the tables' owner";
             session.notices.warn(format_args!("{warning}"));
         }
-        match private {
-            true => check.contents(session).await?,
-            false => {
-                check.verdict.unchecked =
-                    database.value("select count(*) from ledger_private").await?.unwrap_or(0)
-            }
+        if private {
+            check.contents(session).await?;
+        } else {
+            check.verdict.unchecked =
+                database.value("select count(*) from ledger_private").await?.unwrap_or(0)
         }
         match (database.has(PRIVATE_POSTINGS.name).await?, private) {
             (false, _) => {}

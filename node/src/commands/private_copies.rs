@@ -70,9 +70,10 @@ impl Missing {
         let mut has_write_offs = false;
         loop {
             for item in &page.items {
-                match self.json {
-                    true => writeln!(say::out(), "{}", serde_json::json!(item))?,
-                    false => writeln!(say::out(), "{}", line(item))?,
+                if self.json {
+                    writeln!(say::out(), "{}", serde_json::json!(item))?;
+                } else {
+                    writeln!(say::out(), "{}", line(item))?;
                 }
             }
             count += page.items.iter().filter(|item| !item.written_off).count();

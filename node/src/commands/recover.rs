@@ -331,14 +331,12 @@ fn tell_changed(from: &Path, reader: &Reader, predecessor: &Predecessor) -> Resu
     for ((id, anew), before) in
         anew.iter().zip(&before).filter(|((_, anew), before)| differ(anew, before))
     {
-        let advice = match anew.is_ok() {
+        let advice = if anew.is_ok() {
             // Perhaps it only used other fuel: contracts pay for removed keys, which are not
             // carried over.
-            true => "tell its author to check its effect there, and not to submit it again",
-            false => {
-                "records of the old chain are not available there; tell its author to submit it \
-                 again"
-            }
+            "tell its author to check its effect there, and not to submit it again"
+        } else {
+            "records of the old chain are not available there; tell its author to submit it again"
         };
         let said = |outcome: &ExecutionResult| match outcome.clone().readable() {
             ExecutionResult::Failed { reason } => format!("failed ({reason})"),

@@ -237,17 +237,14 @@ impl Member {
         // A new user has no certificate yet. A temporary one stands in for it, because the new one
         // needs only the user's own name.
         let is_first = !is_node && !files.certificate.exists();
-        let old = match is_first {
-            true => {
-                certificates::Authority::new(&files.identity.organisation)
-                    .and_then(|stand_in| {
-                        stand_in.issue(&files.identity, &certificates::Purpose::User)
-                    })
-                    .map_err(RenewError::from)?
-                    .chain
-            }
-            false => Chain::from_pem(&read(&files.certificate)?)
-                .ok_or_else(|| RenewError::NoCertificate(files.certificate.clone()))?,
+        let old = if is_first {
+            certificates::Authority::new(&files.identity.organisation)
+                .and_then(|stand_in| stand_in.issue(&files.identity, &certificates::Purpose::User))
+                .map_err(RenewError::from)?
+                .chain
+        } else {
+            Chain::from_pem(&read(&files.certificate)?)
+                .ok_or_else(|| RenewError::NoCertificate(files.certificate.clone()))?
         };
         let genesis = if is_node { authority_of(path) } else { user::authority_of(path) }.ok();
         Ok(Self { path: path.into(), files, is_node, is_first, old, genesis })

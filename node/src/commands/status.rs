@@ -186,9 +186,8 @@ fn rules_line(
         Some(from) => format!("agreed on from height {from}"),
         None => format!("to agree on: minidlt rules adopt {known}"),
     };
-    let some = |what: &str, who: &[Identity]| match who.is_empty() {
-        true => String::new(),
-        false => format!("; {what} {}", names(who)),
+    let some = |what: &str, who: &[Identity]| {
+        if who.is_empty() { String::new() } else { format!("; {what} {}", names(who)) }
     };
     let waits = some("it waits for", waits_for);
     let behind = some("it leaves behind", left_behind);

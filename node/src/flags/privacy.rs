@@ -45,9 +45,10 @@ impl Holders {
 
 impl Privacy {
     pub fn query(&self, session: &Session) -> OneRecordQuery {
-        match self.public_only {
-            true => OneRecordQuery { private: Some(false), ..OneRecordQuery::default() },
-            false => self.holders.query(session),
+        if self.public_only {
+            OneRecordQuery { private: Some(false), ..OneRecordQuery::default() }
+        } else {
+            self.holders.query(session)
         }
     }
 

@@ -21,9 +21,10 @@ pub fn verify(archive: &Archive) -> Result<(), Failure> {
     let mut count = 0;
     for_each(archive, |id, content| {
         for document in &content.attachments {
-            match archive.document(document, |_| Ok::<_, ArchiveError>(()))? {
-                true => count += 1,
-                false => warn_of_lost(id, document),
+            if archive.document(document, |_| Ok::<_, ArchiveError>(()))? {
+                count += 1;
+            } else {
+                warn_of_lost(id, document);
             }
         }
         Ok(())

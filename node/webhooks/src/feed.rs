@@ -105,9 +105,10 @@ impl<'a> Feed<'a> {
             if self.batch.is_empty() || Instant::now() >= self.due {
                 self.flush().await;
             }
-            let next = match self.batch.is_empty() {
-                true => Ok(follower.next().await),
-                false => timeout_at(self.due, follower.next()).await,
+            let next = if self.batch.is_empty() {
+                Ok(follower.next().await)
+            } else {
+                timeout_at(self.due, follower.next()).await
             };
             match next {
                 Err(_due) => {}
@@ -177,9 +178,10 @@ impl<'a> Feed<'a> {
                 self.types.clear();
             }
             let mut receipt = None;
-            let revisions = match result.is_ok() && done.is_none_or(|(_, at, _)| at <= position) {
-                true => self.private.revisions(transaction, body, created).await,
-                false => Revisions::default(),
+            let revisions = if result.is_ok() && done.is_none_or(|(_, at, _)| at <= position) {
+                self.private.revisions(transaction, body, created).await
+            } else {
+                Revisions::default()
             };
             for (fact, index) in Fact::all(
                 (*transaction, body),

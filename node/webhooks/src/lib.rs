@@ -109,14 +109,15 @@ impl Sender {
 
     async fn deliver(&self, receiver: &Receiver) -> DeliveryError {
         let proposals = async {
-            match receiver
+            if receiver
                 .settings
                 .events
                 .iter()
                 .any(|one| one.covers(event::PROPOSAL) || one.covers(event::ENDED))
             {
-                true => proposals::announce(receiver, &self.session, &self.positions).await,
-                false => pending().await,
+                proposals::announce(receiver, &self.session, &self.positions).await
+            } else {
+                pending().await
             }
         };
         let Err(error) = tokio::select! {

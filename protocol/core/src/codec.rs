@@ -106,9 +106,10 @@ fn shape(error: impl fmt::Display) -> CodecError {
 pub fn clip(reason: &str) -> String {
     let mut clipped = String::new();
     for character in reason.chars() {
-        match character.is_control() {
-            true => clipped.extend(character.escape_default()),
-            false => clipped.push(character),
+        if character.is_control() {
+            clipped.extend(character.escape_default());
+        } else {
+            clipped.push(character);
         }
         if clipped.len() >= MAX_REASON_BYTES {
             break;
@@ -371,9 +372,10 @@ impl<'a> Scanner<'a> {
     fn text(&mut self, length: u64, start: usize) -> Result<(), CodecError> {
         let bytes = self.take_long(length)?;
         // Most texts are short and ASCII, which is found out faster.
-        match bytes.is_ascii() || str::from_utf8(bytes).is_ok() {
-            true => Ok(()),
-            false => Err(CodecError::Refused { what: "text that is not UTF-8", at: start }),
+        if bytes.is_ascii() || str::from_utf8(bytes).is_ok() {
+            Ok(())
+        } else {
+            Err(CodecError::Refused { what: "text that is not UTF-8", at: start })
         }
     }
 

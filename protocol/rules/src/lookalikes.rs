@@ -74,13 +74,15 @@ pub fn plain(part: &str) -> String {
 
 fn normalised(part: &str) -> String {
     let [odd, usual] = HOMOGLYPHS;
-    let latin = |letter: char| match letter.is_ascii() {
-        true => letter,
-        false => odd
-            .chars()
-            .zip(usual.chars())
-            .find(|(odd, _)| *odd == letter)
-            .map_or(letter, |(_, usual)| usual),
+    let latin = |letter: char| {
+        if letter.is_ascii() {
+            letter
+        } else {
+            odd.chars()
+                .zip(usual.chars())
+                .find(|(odd, _)| *odd == letter)
+                .map_or(letter, |(_, usual)| usual)
+        }
     };
     // Joiners and variation selectors are invisible, too, but some scripts need them.
     let shown = part.chars().filter(|letter| {

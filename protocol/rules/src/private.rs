@@ -494,10 +494,12 @@ fn check_holders(holders: &[Name]) -> Result<(), String> {
 
 /// Checks that an organisation can hold private records.
 fn check_holder(holder: &Name, registry: &Registry) -> Result<(), PrivateRefused> {
-    let why = match registry.is_active(holder) {
-        false => "is no organisation in good standing",
-        true if registry.holders(holder, NodeRole::Peer.into()) == 0 => "has no peer",
-        true => return Ok(()),
+    let why = if !registry.is_active(holder) {
+        "is no organisation in good standing"
+    } else if registry.holders(holder, NodeRole::Peer.into()) == 0 {
+        "has no peer"
+    } else {
+        return Ok(());
     };
     Err(PrivateRefused::Holder(holder.clone(), why))
 }

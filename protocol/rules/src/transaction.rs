@@ -540,9 +540,12 @@ impl Transaction {
 
     /// The keys of the signers' entries in the registry, in the order of the signatures.
     pub fn signers_entries(&self, registry: &Registry) -> Vec<EntryKey> {
-        let entry = |signer: &Identity| match registry.nodes.contains_key(signer) {
-            true => EntryKey::Node(signer.clone()),
-            false => EntryKey::User(signer.clone()),
+        let entry = |signer: &Identity| {
+            if registry.nodes.contains_key(signer) {
+                EntryKey::Node(signer.clone())
+            } else {
+                EntryKey::User(signer.clone())
+            }
         };
         self.signed_by().map(entry).collect()
     }

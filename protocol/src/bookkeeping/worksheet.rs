@@ -161,15 +161,14 @@ impl Worksheet {
     fn check(&self, record: &StatedRecord, book: &Book, keeper: &Name) -> Result<(), String> {
         let is_asset = self.has_assets_of(record, book);
         if record.asset.is_some() != is_asset {
-            return Err(match is_asset {
-                true => {
-                    "it became an asset; give its name as `asset`, in the form KEY@OWNER or as its \
-                     common key"
-                        .into()
-                }
-                false => "only a new record of the book's type of assets has `asset`, in the \
-                          keeper's accounts"
-                    .into(),
+            return Err(if is_asset {
+                "it became an asset; give its name as `asset`, in the form KEY@OWNER or as its \
+                 common key"
+                    .into()
+            } else {
+                "only a new record of the book's type of assets has `asset`, in the keeper's \
+                 accounts"
+                    .into()
             });
         }
         for transfer @ Transfer { asset, from, to, amount, reserved, .. } in &record.moves {

@@ -207,9 +207,10 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
                 formulas.iter().filter(|formula| compute.is_open(&formula.field, &given, &before)),
             );
         }
-        let outcome = match self.request.asked.matching {
-            true => self.sheet.match_with(row, id, current, &open)?,
-            false => self.sheet.compare_with(row, id, current, &open)?,
+        let outcome = if self.request.asked.matching {
+            self.sheet.match_with(row, id, current, &open)?
+        } else {
+            self.sheet.compare_with(row, id, current, &open)?
         };
         Ok(Judgement { outcome, private: private.flatten() })
     }

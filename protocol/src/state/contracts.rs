@@ -97,9 +97,10 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         if uses(&self.registry) {
             return;
         }
-        match uses(self.before) {
-            true => drop(self.writes.insert(module_key(hash), None)),
-            false => drop(self.writes.remove(&module_key(hash))),
+        if uses(self.before) {
+            drop(self.writes.insert(module_key(hash), None));
+        } else {
+            drop(self.writes.remove(&module_key(hash)));
         }
     }
 

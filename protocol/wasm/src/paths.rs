@@ -135,10 +135,7 @@ impl Paths {
     fn leave(&mut self, is_reachable: bool) -> Option<JoinPoint> {
         let Open { is_loop, may_skip, operands, mut paths } = self.open.pop()?;
         self.loops -= u32::from(is_loop);
-        paths += match is_loop {
-            true => 1,
-            false => u64::from(is_reachable) + u64::from(may_skip),
-        };
+        paths += if is_loop { 1 } else { u64::from(is_reachable) + u64::from(may_skip) };
         let inner = self.locals.split_off(self.locals.len().saturating_sub(2 * self.words));
         let outer = self.locals.len().saturating_sub(inner.len());
         self.locals.iter_mut().skip(outer).zip(&inner).for_each(|(outer, inner)| *outer |= inner);

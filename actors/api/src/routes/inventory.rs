@@ -36,9 +36,10 @@ pub async fn missing(
     By(caller): By,
     Query(query): Query<InventoryQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let only: Option<Name> = match is_own_admin(&state, &caller.identity) {
-        true => None,
-        false => Some(state.private.access(&caller.identity)?.view().organisation.clone()),
+    let only: Option<Name> = if is_own_admin(&state, &caller.identity) {
+        None
+    } else {
+        Some(state.private.access(&caller.identity)?.view().organisation.clone())
     };
     let after = cursor(&query)?;
     let node = state.clone();

@@ -169,9 +169,10 @@ pub fn apply_type(conditions: &mut [Condition], name: Option<&Name>, registry: &
 }
 
 fn check_count(conditions: &[Condition]) -> Result<(), Problem> {
-    match conditions.len() > CONDITIONS {
-        true => Err(Problem::bad_request(format!("where: at most {CONDITIONS} conditions"))),
-        false => Ok(()),
+    if conditions.len() > CONDITIONS {
+        Err(Problem::bad_request(format!("where: at most {CONDITIONS} conditions")))
+    } else {
+        Ok(())
     }
 }
 

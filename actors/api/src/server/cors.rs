@@ -74,9 +74,10 @@ pub fn check_type(request: &ServiceRequest) -> Result<(), Problem> {
     let is_from_browser =
         ["sec-fetch-site", "origin"].iter().any(|name| request.headers().contains_key(*name));
     let kind = request.content_type().to_ascii_lowercase();
-    match !is_from_browser || kind.is_empty() || TYPES.contains(&kind.as_str()) {
-        true => Ok(()),
-        false => Err(Problem::unsupported_media_type(&kind, &TYPES.join(", "))),
+    if !is_from_browser || kind.is_empty() || TYPES.contains(&kind.as_str()) {
+        Ok(())
+    } else {
+        Err(Problem::unsupported_media_type(&kind, &TYPES.join(", ")))
     }
 }
 

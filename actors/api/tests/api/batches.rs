@@ -100,12 +100,13 @@ async fn post(
         &Body { operation, ..node.network.body(TRADER, 9) },
         &key_of(TRADER),
     );
-    let bytes = match contents.is_empty() {
-        true => codec::encode(&signed),
-        false => codec::encode(&WithContent {
+    let bytes = if contents.is_empty() {
+        codec::encode(&signed)
+    } else {
+        codec::encode(&WithContent {
             transaction: (&signed).into(),
             content: PrivateContents(contents),
-        }),
+        })
     };
     node.call(TRADER, Method::POST, path, "application/cbor", bytes).await
 }

@@ -115,17 +115,16 @@ impl Compiler {
             .iter()
             .filter_map(|(name, contract)| Some((name, contract.kept_module()?.hash)));
         let source = |(contract, hash): (&Name, Hash)| {
-            let module = match self.engine.has(&hash) {
-                true => None,
-                false => {
-                    state::value(ledger, version, &module_key(&hash)).unwrap_or_else(|error| {
-                        log::warn!(
-                            contract:%, error:%;
-                            "contract {contract} is not compiled ahead: {error}"
-                        );
-                        None
-                    })
-                }
+            let module = if self.engine.has(&hash) {
+                None
+            } else {
+                state::value(ledger, version, &module_key(&hash)).unwrap_or_else(|error| {
+                    log::warn!(
+                        contract:%, error:%;
+                        "contract {contract} is not compiled ahead: {error}"
+                    );
+                    None
+                })
             };
             Source { contract: contract.clone(), hash, module }
         };

@@ -278,9 +278,10 @@ pub fn is_in_use(directory: &Path) -> bool {
 /// Checks that there is a ledger, and that RocksDB will find its manifest.
 pub(super) fn check_begins(directory: &Path) -> Result<(), OpenError> {
     check_current(directory)?;
-    match directory.join(CURRENT_FILE).exists() {
-        true => Ok(()),
-        false => Err(OpenError::Missing(directory.to_owned())),
+    if directory.join(CURRENT_FILE).exists() {
+        Ok(())
+    } else {
+        Err(OpenError::Missing(directory.to_owned()))
     }
 }
 

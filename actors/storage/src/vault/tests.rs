@@ -43,9 +43,10 @@ fn open_with(directory: &TempDir, limits: Limits) -> Vault {
 /// Whether any file below a directory contains these bytes.
 fn is_somewhere(directory: &Path, bytes: &[u8]) -> bool {
     fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).any(|path| {
-        match path.is_dir() {
-            true => is_somewhere(&path, bytes),
-            false => fs::read(path).unwrap().windows(bytes.len()).any(|window| window == bytes),
+        if path.is_dir() {
+            is_somewhere(&path, bytes)
+        } else {
+            fs::read(path).unwrap().windows(bytes.len()).any(|window| window == bytes)
         }
     })
 }

@@ -236,11 +236,12 @@ fn checkpoint_of_another_chain_is_refused() {
     let (_directory, scratch) = checkpoint();
     for as_blocks in [false, true] {
         let check = |ledger: &Ledger| {
-            run(&scratch, None, |options| match as_blocks {
-                true => {
+            run(&scratch, None, |options| {
+                if as_blocks {
                     verify_blocks(&BlockList::of(&ledger.reader), &ledger.network.genesis, options)
+                } else {
+                    verify_with(&ledger.reader, options)
                 }
-                false => verify_with(&ledger.reader, options),
             })
         };
         check(&ours).0.unwrap();

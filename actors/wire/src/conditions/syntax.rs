@@ -46,9 +46,10 @@ impl FromStr for Condition {
 }
 
 pub fn field_name(field: &str) -> Result<String, ConditionError> {
-    match field.is_empty() || field.len() > MAX_FIELD_BYTES || field.chars().any(char::is_control) {
-        true => Err(wrong(field, format_args!("a field has 1 to {MAX_FIELD_BYTES} bytes"))),
-        false => Ok(field.to_owned()),
+    if field.is_empty() || field.len() > MAX_FIELD_BYTES || field.chars().any(char::is_control) {
+        Err(wrong(field, format_args!("a field has 1 to {MAX_FIELD_BYTES} bytes")))
+    } else {
+        Ok(field.to_owned())
     }
 }
 

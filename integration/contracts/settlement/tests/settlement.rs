@@ -40,9 +40,8 @@ fn field(line: &str, at: usize) -> &str {
 fn trade(line: &str) -> String {
     let names = ["date", "ISIN", "price", "volume", "seller", "buyer"];
     let quoted = |name: &str| !matches!(name, "price" | "volume");
-    let fields = names.iter().zip(line.split(',')).map(|(name, value)| match quoted(name) {
-        true => format!(r#""{name}":"{value}""#),
-        false => format!(r#""{name}":{value}"#),
+    let fields = names.iter().zip(line.split(',')).map(|(name, value)| {
+        if quoted(name) { format!(r#""{name}":"{value}""#) } else { format!(r#""{name}":{value}"#) }
     });
     format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
 }

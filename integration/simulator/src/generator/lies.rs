@@ -206,9 +206,10 @@ impl Generator {
             record.flows(record.current()).keys().any(|route| route.from.is_some())
         };
         let record = self.record(model, |record| is_kept(record) && pays(record))?;
-        let fields = match record.current().content.0.contains_key("lines") {
-            true => Fields::default().with("lines", json!([{"amount": 500}])),
-            false => Fields::default().with("amount", self.one_of([90, 500])),
+        let fields = if record.current().content.0.contains_key("lines") {
+            Fields::default().with("lines", json!([{"amount": 500}]))
+        } else {
+            Fields::default().with("amount", self.one_of([90, 500]))
         };
         let author = self.pick(record.holders())?;
         Some(self.undecided(

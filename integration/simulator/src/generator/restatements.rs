@@ -55,9 +55,10 @@ impl Generator {
     pub(super) fn false_restatement(&mut self, _: &World, model: &Model) -> Option<Action> {
         let must_reserve = self.chance(85);
         let is_purged = self.chance(30);
-        let is_wanted = |record: &Record| match is_purged {
-            true => record.is_purged,
-            false => {
+        let is_wanted = |record: &Record| {
+            if is_purged {
+                record.is_purged
+            } else {
                 !must_reserve || record.last_change().values().any(|change| change.reserved > 0)
             }
         };

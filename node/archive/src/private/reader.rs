@@ -188,12 +188,11 @@ impl<'a> PrivateReader<'a> {
             hasher.update(&piece);
             take(&piece)?;
         }
-        match hasher.finish() == *attachment.sha256.as_bytes() {
-            true => Ok(true),
-            false => {
-                Err(ArchiveError::damaged(&path, "it is not the attachment that its record names")
-                    .into())
-            }
+        if hasher.finish() == *attachment.sha256.as_bytes() {
+            Ok(true)
+        } else {
+            Err(ArchiveError::damaged(&path, "it is not the attachment that its record names")
+                .into())
         }
     }
 }

@@ -160,9 +160,10 @@ pub async fn prepare<H: Host, T>(
             && !one.edit.documents.is_empty()
             && types.get(&one.edit.record_type).is_none_or(|rules| !rules.is_all_private());
         let mut checked =
-            match (one.may_be_private(types) && !only_attaches) || one.is_incomplete(types) {
-                true => one.compare(host, types, accept_keys, edits).await,
-                false => Ok(Change::new(row, one.edit.clone(), ComparedRow::default())),
+            if (one.may_be_private(types) && !only_attaches) || one.is_incomplete(types) {
+                one.compare(host, types, accept_keys, edits).await
+            } else {
+                Ok(Change::new(row, one.edit.clone(), ComparedRow::default()))
             };
         if let (Err(Error::Refused(refusal)), 2..) = (&mut checked, edits.len()) {
             refusal.detail = format!("record {row}: {}", refusal.detail);

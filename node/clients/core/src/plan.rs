@@ -127,9 +127,10 @@ impl Plan {
     /// Whether the survey found these recipients for a row.
     pub(crate) fn has_audience(&self, row: usize, audience: &Audience) -> bool {
         let has_row = |rows: &Vec<usize>| rows.binary_search(&row).is_ok();
-        match audience.holders.is_empty() {
-            true => !self.audiences.0.values().any(has_row),
-            false => self.audiences.0.get(audience).is_some_and(has_row),
+        if audience.holders.is_empty() {
+            !self.audiences.0.values().any(has_row)
+        } else {
+            self.audiences.0.get(audience).is_some_and(has_row)
         }
     }
 

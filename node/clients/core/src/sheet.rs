@@ -266,10 +266,12 @@ impl InputRow {
 impl Sheet {
     /// Most rows of a transaction, if the user wants at most so many.
     pub fn rows_per_transaction(&self, wanted: usize) -> usize {
-        match self.is_batched() {
-            true => wanted.min(MAX_BATCH_RECORDS),
-            false if self.options.holders.is_some() => 1,
-            false => wanted,
+        if self.is_batched() {
+            wanted.min(MAX_BATCH_RECORDS)
+        } else if self.options.holders.is_some() {
+            1
+        } else {
+            wanted
         }
     }
 
@@ -456,9 +458,10 @@ impl Sheet {
             return None;
         }
         // In a match step, the new state does not come from the row.
-        let mut changes = match takes_step(verdict.matching) {
-            true => Vec::from_iter(self.changes_besides_state(verdict)),
-            false => Vec::from_iter(&verdict.changes),
+        let mut changes = if takes_step(verdict.matching) {
+            Vec::from_iter(self.changes_besides_state(verdict))
+        } else {
+            Vec::from_iter(&verdict.changes)
         };
         changes.retain(|change| verdict.computed().iter().all(|value| value.field != change.field));
         if changes.is_empty() {

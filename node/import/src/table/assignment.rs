@@ -112,9 +112,10 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
     let is_list = field.shape.types == [Type::List];
     let shape = if is_list { &field.item } else { &field.shape };
     let mut dates = Dates::default();
-    match is_list {
-        true => items(text, shape).for_each(|item| dates.see(item, 0)),
-        false => dates.see(text.trim(), 0),
+    if is_list {
+        items(text, shape).for_each(|item| dates.see(item, 0));
+    } else {
+        dates.see(text.trim(), 0);
     }
     // A table is told of flags for these, which an assignment has not.
     let expected = match shape.moment {

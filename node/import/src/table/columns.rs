@@ -276,9 +276,10 @@ impl Evidence {
     /// with the other sign does.
     pub fn speaks_for(&self, decimal: Decimal, holds_numbers: bool) -> Option<(&Example, bool)> {
         let reading = self.reading(decimal);
-        let is_contradicted = match holds_numbers {
-            true => self.reading(decimal.other()).sign.is_some(),
-            false => reading.other.is_some(),
+        let is_contradicted = if holds_numbers {
+            self.reading(decimal.other()).sign.is_some()
+        } else {
+            reading.other.is_some()
         };
         let clear = reading.sign.as_ref().filter(|_| holds_numbers).map(|seen| (seen, true));
         let fraction = || reading.fraction.as_ref().map(|fraction| (fraction, reading.is_clear));

@@ -202,9 +202,10 @@ impl Column {
 
     fn number(&self, text: &str) -> Result<Value, &'static str> {
         let text = self.without_unit(text);
-        let number = match self.is_said {
-            true => number::known(text, self.decimal),
-            false => number::plain(text.trim(), self.decimal.unwrap_or(Decimal::Point)),
+        let number = if self.is_said {
+            number::known(text, self.decimal)
+        } else {
+            number::plain(text.trim(), self.decimal.unwrap_or(Decimal::Point))
         };
         number.map(Value::Number).ok_or_else(|| {
             match (text.parse::<f64>().is_ok(), is_number(text)) {
@@ -235,10 +236,14 @@ impl Column {
             _ if self.is_exported && !self.is_said => None,
             _ => number::decimal_text(&text, self.decimal),
         };
-        plain.map(Value::from).ok_or_else(|| match is_number(&text) {
-            true => "a decimal number such as 1250.00; use --decimal to set the decimal separator",
-            false if has_unit(&text) => self.advice_on_unit(),
-            false => "a decimal number such as 1250.00",
+        plain.map(Value::from).ok_or_else(|| {
+            if is_number(&text) {
+                "a decimal number such as 1250.00; use --decimal to set the decimal separator"
+            } else if has_unit(&text) {
+                self.advice_on_unit()
+            } else {
+                "a decimal number such as 1250.00"
+            }
         })
     }
 

@@ -102,11 +102,10 @@ pub fn proposed_names(names: &[String], evidence: &[Evidence]) -> String {
 fn is_one_of(cell: &Cell, below: &Evidence) -> bool {
     let text = cell.text();
     let is_amount = number::sign_of(text.trim()).is_some() && number::seems(text.trim());
-    match cell.is_date() {
-        true => below.has_mostly_dates(),
-        false => {
-            (!is_name(cell) && below.has_only_numbers()) || (is_amount && below.has_only_amounts())
-        }
+    if cell.is_date() {
+        below.has_mostly_dates()
+    } else {
+        (!is_name(cell) && below.has_only_numbers()) || (is_amount && below.has_only_amounts())
     }
 }
 

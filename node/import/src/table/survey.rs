@@ -229,9 +229,10 @@ impl<'a> Survey<'a> {
     ) -> Result<(), RecordError> {
         let footing = self.footing(end);
         if self.options.rows.is_none() && self.matching.mark.is_none() {
-            let checked = match self.options.names.is_empty() {
-                true => check_heading(top, &self.evidence),
-                false => check_first_record(top, &self.names, &self.evidence),
+            let checked = if self.options.names.is_empty() {
+                check_heading(top, &self.evidence)
+            } else {
+                check_first_record(top, &self.names, &self.evidence)
             };
             let note = checked.map_err(|what| self.at_line(top.line, what))?;
             self.notes.extend(note);

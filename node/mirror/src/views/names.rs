@@ -42,12 +42,13 @@ pub fn of_column(field: &str, columns: &[Column]) -> Choice {
 pub fn of_view(record_type: &Name, number: usize, room: usize) -> Choice {
     let choice = plain(record_type.as_str(), number, MOST_BYTES - room);
     // With an ending, `ledger` would be one of ours, too.
-    match OWN_BEGINNINGS.iter().any(|own| format!("{}_", choice.0).starts_with(own)) {
-        true => (
+    if OWN_BEGINNINGS.iter().any(|own| format!("{}_", choice.0).starts_with(own)) {
+        (
             plain(&format!("type_{record_type}"), number, MOST_BYTES - room).0,
             Some("such names are reserved"),
-        ),
-        false => choice,
+        )
+    } else {
+        choice
     }
 }
 

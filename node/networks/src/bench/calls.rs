@@ -77,13 +77,12 @@ impl Contract {
             serde_json::from_str(&read_text(&path, MAX_FILE_BYTES)?).map_err(|error| {
                 ClientError::Content { path: path.clone(), what: error.to_string() }
             })?;
-        match file.each.is_empty()
+        if file.each.is_empty()
             || file.each.iter().chain(&file.before).any(|call| call.by.is_empty())
         {
-            true => {
-                Err(ClientError::Content { path, what: "'each' and 'by' name at least one".into() })
-            }
-            false => Ok(Self { name, module, file }),
+            Err(ClientError::Content { path, what: "'each' and 'by' name at least one".into() })
+        } else {
+            Ok(Self { name, module, file })
         }
     }
 

@@ -415,9 +415,10 @@ impl Series {
     }
 
     fn key(&self, number: usize) -> String {
-        match self.keyed.random_keys {
-            true => format!("T{}-{:016x}", self.id, scattered(number)),
-            false => format!("T{}-{number:08}", self.id),
+        if self.keyed.random_keys {
+            format!("T{}-{:016x}", self.id, scattered(number))
+        } else {
+            format!("T{}-{number:08}", self.id)
         }
     }
 }

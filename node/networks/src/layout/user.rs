@@ -39,9 +39,10 @@ pub fn lay_out_user(
         Some(key) => key,
         None => {
             // An admin whose key is in a token has no such file.
-            let kind = match admin.key.exists() {
-                true => admin.signing_key()?.0.public_key().kind(),
-                false => KeyKind::default(),
+            let kind = if admin.key.exists() {
+                admin.signing_key()?.0.public_key().kind()
+            } else {
+                KeyKind::default()
             };
             let key = generate_key_of(kind)?;
             staging.private(&file.key.to_string_lossy(), &key.pem)?;

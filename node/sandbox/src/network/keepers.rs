@@ -47,13 +47,14 @@ impl Network {
         let contents = node.vault.view(keeper);
         let has_passed = |id: &_| node.passed.has(id, &self.chain.registry);
         let checks = KeeperChecks::new(&basis, &contents, &has_passed);
-        let round = node.bookkeeping(&self.chain, |books| match node.is_honest {
-            true => {
+        let round = node.bookkeeping(&self.chain, |books| {
+            if node.is_honest {
                 let mut groups = WaitingGroups::default();
                 groups.update(waiting.iter().copied(), books, self.now)?;
                 books.decide_checked(&node.identity, waiting, &groups, self.now, &checks)
+            } else {
+                books.decide(&node.identity, waiting, self.now)
             }
-            false => books.decide(&node.identity, waiting, self.now),
         });
         Ok(round?.draft)
     }

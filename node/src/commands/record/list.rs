@@ -186,14 +186,15 @@ impl List {
                 )
                 .into());
             }
-            let fields =
-                match format.is_some() || self.lines.is_some() || !self.conditions.is_empty() {
-                    true => fields_with_lines(
-                        &existing_type(&node, &record_type).await?,
-                        self.lines.as_deref(),
-                    )?,
-                    false => Fields::default(),
-                };
+            let fields = if format.is_some() || self.lines.is_some() || !self.conditions.is_empty()
+            {
+                fields_with_lines(
+                    &existing_type(&node, &record_type).await?,
+                    self.lines.as_deref(),
+                )?
+            } else {
+                Fields::default()
+            };
             self.conditions
                 .iter()
                 .filter_map(|condition| doubt(condition, &fields.names()))

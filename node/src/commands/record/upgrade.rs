@@ -81,9 +81,10 @@ impl Upgrade {
             return Ok(printed?);
         }
         let has = |kind: &str| report.errors.iter().any(|error| error.reason.kind() == kind);
-        let advice = match has(ProblemKind::RecordDoesNotFit.name()) {
-            true => "give the fields that the new version needs with --set FIELD=VALUE",
-            false => advice(has(CONSENT_REQUIRED)),
+        let advice = if has(ProblemKind::RecordDoesNotFit.name()) {
+            "give the fields that the new version needs with --set FIELD=VALUE"
+        } else {
+            advice(has(CONSENT_REQUIRED))
         };
         let what =
             format!("{} cannot be upgraded; {advice}", counted(report.errors.len(), "record"));

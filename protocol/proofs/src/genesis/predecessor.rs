@@ -236,9 +236,12 @@ impl Predecessor {
             validators || key == NETWORK_KEY || key == PREDECESSOR_KEY
         };
         initial_state.retain(|key, _| !own(key));
-        let under = |key: String| match OF_BLOCKS.iter().any(|of| key.starts_with(of)) {
-            true => [PREDECESSOR_KEY, "/", &key].concat(),
-            false => key,
+        let under = |key: String| {
+            if OF_BLOCKS.iter().any(|of| key.starts_with(of)) {
+                [PREDECESSOR_KEY, "/", &key].concat()
+            } else {
+                key
+            }
         };
         initial_state
             .into_iter()

@@ -167,9 +167,10 @@ impl Summary {
     pub fn caveats(&self) -> Vec<String> {
         let Counts { private, destroyed, lacking, without_content, unchecked, .. } = self.counts;
         let are = |count| if count == 1 { "is" } else { "are" };
-        let shown = match self.disclosed.is_empty() || destroyed == private {
-            true => "no field is shown".into(),
-            false => format!("only {} can be seen", quoted(&self.disclosed)),
+        let shown = if self.disclosed.is_empty() || destroyed == private {
+            "no field is shown".into()
+        } else {
+            format!("only {} can be seen", quoted(&self.disclosed))
         };
         let of_private = [
             (private, format!("{} private: {shown}.", are(private))),

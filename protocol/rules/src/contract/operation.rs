@@ -195,21 +195,23 @@ impl ModuleBytes {
 
 impl Serialize for ModuleBytes {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match serializer.is_human_readable() {
-            true => serializer.serialize_str(&STANDARD.encode(&self.0)),
-            false => serializer.serialize_bytes(&self.0),
+        if serializer.is_human_readable() {
+            serializer.serialize_str(&STANDARD.encode(&self.0))
+        } else {
+            serializer.serialize_bytes(&self.0)
         }
     }
 }
 
 impl<'de> Deserialize<'de> for ModuleBytes {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        match deserializer.is_human_readable() {
-            true => STANDARD
+        if deserializer.is_human_readable() {
+            STANDARD
                 .decode(String::deserialize(deserializer)?)
                 .map(Self::from)
-                .map_err(D::Error::custom),
-            false => ByteBuf::deserialize(deserializer).map(Self),
+                .map_err(D::Error::custom)
+        } else {
+            ByteBuf::deserialize(deserializer).map(Self)
         }
     }
 }

@@ -193,11 +193,10 @@ fn check_policy(
     registry: &Registry,
 ) -> Result<(), ContractRefused> {
     let case = PolicyContext { registry, signers, contents: &[] };
-    match policy.is_met(&case) {
-        true => Ok(()),
-        false => {
-            Err(ContractRefused::Policy { of: of(), missing: policy.explain(&case).missing() })
-        }
+    if policy.is_met(&case) {
+        Ok(())
+    } else {
+        Err(ContractRefused::Policy { of: of(), missing: policy.explain(&case).missing() })
     }
 }
 
@@ -263,9 +262,10 @@ fn pending_in<'a>(
 ) -> Result<&'a Contract, ContractRefused> {
     let PendingProposal { name, proposal } = pending;
     let contract = find(name, registry)?;
-    match contract.proposal == Some(*proposal) {
-        true => Ok(contract),
-        false => Err(ContractRefused::NotProposed { name: name.clone(), proposal: *proposal }),
+    if contract.proposal == Some(*proposal) {
+        Ok(contract)
+    } else {
+        Err(ContractRefused::NotProposed { name: name.clone(), proposal: *proposal })
     }
 }
 

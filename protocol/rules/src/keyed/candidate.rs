@@ -180,9 +180,10 @@ impl<'a> Candidate<'a> {
     }
 
     fn due(&self) -> impl Iterator<Item = &'a CompiledCheck> {
-        let reads_change = move |uses: &Uses| match uses.all_fields {
-            true => !self.changed.is_empty(),
-            false => {
+        let reads_change = move |uses: &Uses| {
+            if uses.all_fields {
+                !self.changed.is_empty()
+            } else {
                 uses.fields.iter().any(|field| self.changed.binary_search(&field.as_str()).is_ok())
             }
         };

@@ -346,9 +346,10 @@ impl<T: Revisions> Sheet<'_, T> {
         let mut named = candidate.named(rules);
         let full = candidate.fuel();
         let mut fuel = full;
-        let targets = match named.is_empty() {
-            true => Targets::default(),
-            false => self.table.targets(&named, edit, of, self.registry, &mut fuel)?,
+        let targets = if named.is_empty() {
+            Targets::default()
+        } else {
+            self.table.targets(&named, edit, of, self.registry, &mut fuel)?
         };
         let held = candidate.run(|_| true, &targets, self.now, &mut fuel);
         compared.read += (full - fuel) as usize;

@@ -151,10 +151,14 @@ impl Explanation {
     }
 
     fn collect_missing<'a>(&'a self, leaves: &mut Vec<&'a str>) {
-        match self.parts.is_empty() {
-            _ if self.met => {}
-            true => leaves.push(&self.rule),
-            false => self.parts.iter().for_each(|part| part.collect_missing(leaves)),
+        if self.met {
+            return;
+        }
+        if self.parts.is_empty() {
+            leaves.push(&self.rule);
+        }
+        for part in &self.parts {
+            part.collect_missing(leaves);
         }
     }
 }

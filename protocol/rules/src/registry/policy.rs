@@ -416,17 +416,21 @@ impl Policy {
                 let able =
                     able.filter(|name| registry.possible_holders(name, *majority) > 0).count();
                 let least = all / 2 + 1;
-                match able >= least {
-                    // In the first version of the rules, a network can grow until nobody can change
-                    // anything.
-                    true if least > MAX_ENDORSEMENTS && !registry.rules.is_first() => Err(format!(
-                        "a majority of {all} organisations is {least}, and a transaction can have \
-                         {MAX_ENDORSEMENTS} endorsements"
-                    )),
-                    true => Ok(()),
-                    false => Err(format!(
+                if able >= least {
+                    if least > MAX_ENDORSEMENTS && !registry.rules.is_first() {
+                        // In the first version of the rules, a network can grow until nobody can
+                        // change anything.
+                        Err(format!(
+                            "a majority of {all} organisations is {least}, and a transaction can \
+                             have {MAX_ENDORSEMENTS} endorsements"
+                        ))
+                    } else {
+                        Ok(())
+                    }
+                } else {
+                    Err(format!(
                         "{able} of {all} organisations have a {majority}, which is no majority"
-                    )),
+                    ))
                 }
             }
             // The records that will name organisations do not exist yet.
@@ -439,11 +443,10 @@ impl Policy {
                     .iter()
                     .filter_map(|part| part.lacking(registry, among).err())
                     .collect();
-                match count - lacking.len() >= least {
-                    true => Ok(()),
-                    false => {
-                        Err(format!("{least} of {count} are needed, and {}", lacking.join("; ")))
-                    }
+                if count - lacking.len() >= least {
+                    Ok(())
+                } else {
+                    Err(format!("{least} of {count} are needed, and {}", lacking.join("; ")))
                 }
             }
         }

@@ -127,10 +127,13 @@ impl Privacy {
 
     /// The entries of `holders` that name a member, each with it.
     fn members(&self, content: &Value, registry: &Registry) -> Vec<(&str, Name)> {
-        let member = |entry: &str| match is_pointer(entry) {
-            true => party_at(content, entry, true)
-                .filter(|name| registry.organisations.contains_key(name)),
-            false => entry.parse().ok().filter(|name| registry.is_active(name)),
+        let member = |entry: &str| {
+            if is_pointer(entry) {
+                party_at(content, entry, true)
+                    .filter(|name| registry.organisations.contains_key(name))
+            } else {
+                entry.parse().ok().filter(|name| registry.is_active(name))
+            }
         };
         self.holders.iter().filter_map(|entry| Some((entry.as_str(), member(entry)?))).collect()
     }

@@ -242,9 +242,10 @@ impl<'a> Builder<'a> {
         open.reverse();
         while let Some(thread) = open.pop() {
             self.budget.spend(thread.cost())?;
-            let is_new = match thread.conditions.is_empty() {
-                true => !std::mem::replace(&mut self.is_reached[thread.at.as_usize()], true),
-                false => conditional.insert(thread.clone()),
+            let is_new = if thread.conditions.is_empty() {
+                !std::mem::replace(&mut self.is_reached[thread.at.as_usize()], true)
+            } else {
+                conditional.insert(thread.clone())
             };
             if !is_new {
                 continue;

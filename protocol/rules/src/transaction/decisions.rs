@@ -90,11 +90,12 @@ impl Transaction {
     pub(super) fn permit_kept(&self, registry: &Registry) -> Result<(), Refusal> {
         let Some(keeper) = self.keeper(registry) else { return Ok(()) };
         let mut types = self.effect.kind().record_types().into_iter();
-        match types.all(|name| registry.keeper_of(name) == Some(keeper))
+        if types.all(|name| registry.keeper_of(name) == Some(keeper))
             && self.effect.edits().is_none()
         {
-            true => Ok(()),
-            false => Err(PrivateRefused::from(EditRefusal::MixedKeepers(keeper.clone())).into()),
+            Ok(())
+        } else {
+            Err(PrivateRefused::from(EditRefusal::MixedKeepers(keeper.clone())).into())
         }
     }
 
@@ -109,9 +110,10 @@ impl Transaction {
             .books
             .values()
             .any(|book| book.keeper.as_ref() == Some(&self.author.organisation));
-        match registry.rules >= Book::SINCE && is_peer && keeps {
-            true => Ok(()),
-            false => Err(malformed("only a peer of a book's keeper can decide")),
+        if registry.rules >= Book::SINCE && is_peer && keeps {
+            Ok(())
+        } else {
+            Err(malformed("only a peer of a book's keeper can decide"))
         }
     }
 

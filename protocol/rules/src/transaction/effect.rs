@@ -105,9 +105,10 @@ impl Effect {
             }
             Operation::Contract(change) => {
                 let limit = MAX_TRANSACTION_BYTES + change.module().map_or(0, |_| MAX_MODULE_BYTES);
-                match size > limit {
-                    true => Err(Refusal::Oversized { size, limit }),
-                    false => Ok(Self::Contract(change)),
+                if size > limit {
+                    Err(Refusal::Oversized { size, limit })
+                } else {
+                    Ok(Self::Contract(change))
                 }
             }
             Operation::Invoke(_) if size > MAX_TRANSACTION_BYTES => {

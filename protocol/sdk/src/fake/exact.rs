@@ -55,12 +55,13 @@ fn check(value: &Json) -> Result<(), String> {
 fn check_number(number: &str) -> Result<(), String> {
     let shown = || number.chars().take(SHOWN_CHARS).collect::<String>();
     if !number.contains(['.', 'e', 'E']) {
-        return match number.parse::<i64>().is_ok() || number.parse::<u64>().is_ok() {
-            true => Ok(()),
-            false => Err(format!(
+        return if number.parse::<i64>().is_ok() || number.parse::<u64>().is_ok() {
+            Ok(())
+        } else {
+            Err(format!(
                 "the integer {} does not fit 64 bits and would be rounded; write it as a string",
                 shown()
-            )),
+            ))
         };
     }
     // The ledger writes the shortest text that stands for the same float, so this must have the
@@ -89,8 +90,7 @@ mod tests {
     /// The expected texts are those of the ledger, in `protocol/tests/vectors.json`.
     #[test]
     fn numbers_are_those_that_the_ledger_gives() {
-        let written =
-            "[0.0,-0,0.10,1.0,15e-1,1e2,123456789.125,1E15,1e16,1e17,1e21,0.0001,0.00001,\
+        let written = "[0.0,-0,0.10,1.0,15e-1,1e2,123456789.125,1E15,1e16,1e17,1e21,0.0001,0.00001,\
                        1e-6,1e-7,5e-324,1.7976931348623157e308,0.30000000000000004,\
                        9007199254740992.0,18446744073709551615,39.10]";
         let kept_as = "[0.0,-0.0,0.1,1.0,1.5,100.0,123456789.125,1000000000000000.0,1e+16,1e+17,\

@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::limits::{
-    MAX_EVENTS, MAX_EVENT_BYTES, MAX_KEY_BYTES, MAX_NAME_CHARS, MAX_OUTPUT_BYTES, MAX_RANGE,
+    MAX_EVENT_BYTES, MAX_EVENTS, MAX_KEY_BYTES, MAX_NAME_CHARS, MAX_OUTPUT_BYTES, MAX_RANGE,
     MAX_REASON_BYTES, MAX_RECORD_KEY_BYTES, MAX_RECORD_LOOKS, MAX_VALUE_BYTES, MAX_WRITES,
     MAX_WRITTEN_BYTES,
 };
@@ -85,9 +85,10 @@ fn with<T>(act: impl FnOnce(&mut Call) -> Result<T, String>) -> T {
 pub(super) fn clip(reason: &str) -> String {
     let mut clipped = String::new();
     for character in reason.chars() {
-        match character.is_control() {
-            true => clipped.extend(character.escape_default()),
-            false => clipped.push(character),
+        if character.is_control() {
+            clipped.extend(character.escape_default());
+        } else {
+            clipped.push(character);
         }
         if clipped.len() >= MAX_REASON_BYTES {
             break;
@@ -104,11 +105,7 @@ fn give(bytes: &[u8], room: &mut [u8]) -> Result<i32, String> {
 }
 
 fn at_most(bytes: &[u8], limit: usize, what: &str) -> Result<(), String> {
-    if bytes.len() > limit {
-        Err(format!("{what} of more than {limit} bytes"))
-    } else {
-        Ok(())
-    }
+    if bytes.len() > limit { Err(format!("{what} of more than {limit} bytes")) } else { Ok(()) }
 }
 
 fn text(bytes: &[u8], limit: usize, what: &str) -> Result<String, String> {
@@ -118,11 +115,10 @@ fn text(bytes: &[u8], limit: usize, what: &str) -> Result<String, String> {
 
 fn check_key(key: &[u8]) -> Result<(), String> {
     at_most(key, MAX_KEY_BYTES, "a key")?;
-    match !key.is_empty() && key.iter().all(u8::is_ascii_graphic) {
-        true => Ok(()),
-        false => {
-            Err(format!("a key that it gave is not 1 to {MAX_KEY_BYTES} visible ASCII characters"))
-        }
+    if !key.is_empty() && key.iter().all(u8::is_ascii_graphic) {
+        Ok(())
+    } else {
+        Err(format!("a key that it gave is not 1 to {MAX_KEY_BYTES} visible ASCII characters"))
     }
 }
 
@@ -137,17 +133,19 @@ fn is_name(text: &str) -> bool {
 pub(super) fn check_entry(key: &[u8], value: &[u8]) -> Result<(), String> {
     check_key(key)?;
     at_most(value, MAX_VALUE_BYTES, "a value")?;
-    match value.is_empty() {
-        true => Err("an empty value, which could not be proven; delete the key instead".into()),
-        false => Ok(()),
+    if value.is_empty() {
+        Err("an empty value, which could not be proven; delete the key instead".into())
+    } else {
+        Ok(())
     }
 }
 
 impl Call {
     fn check_writing(&self) -> Result<(), String> {
-        match self.may_write {
-            true => Ok(()),
-            false => Err("a query writes nothing and emits no events".into()),
+        if self.may_write {
+            Ok(())
+        } else {
+            Err("a query writes nothing and emits no events".into())
         }
     }
 
@@ -197,10 +195,7 @@ pub fn put(key: &[u8], value: &[u8]) {
 pub fn delete(key: &[u8]) {
     with(|call| {
         check_key(key)?;
-        match call.state.contains_key(key) {
-            true => call.write(key, None),
-            false => call.check_writing(),
-        }
+        if call.state.contains_key(key) { call.write(key, None) } else { call.check_writing() }
     })
 }
 
@@ -312,9 +307,10 @@ pub fn emit(name: &[u8], data: &[u8]) {
         }
         let data = text(data, MAX_EVENT_BYTES, "an event's data")?;
         call.events.push(Event { name, data });
-        match call.events.len() > MAX_EVENTS {
-            true => Err(format!("more than {MAX_EVENTS} events")),
-            false => Ok(()),
+        if call.events.len() > MAX_EVENTS {
+            Err(format!("more than {MAX_EVENTS} events"))
+        } else {
+            Ok(())
         }
     })
 }

@@ -3,10 +3,10 @@
 use alloc::{borrow::Cow, collections::BTreeMap, format, string::String, vec::Vec};
 
 use super::{
+    FromJson, Reader, ToJson,
     number::{scaled, text_of_units},
     read::within,
     write::{write_fields, write_list, write_string},
-    FromJson, Reader, ToJson,
 };
 use crate::failure::Result;
 
@@ -112,11 +112,7 @@ const fn is_before(one: &[u8], other: &[u8]) -> bool {
 
 /// The position after `r#`, if the name begins with it.
 const fn begin_of(name: &[u8]) -> usize {
-    if name.len() > 2 && name[1] == b'#' {
-        2
-    } else {
-        0
-    }
+    if name.len() > 2 && name[1] == b'#' { 2 } else { 0 }
 }
 
 /// The name of a field in JSON.
@@ -127,10 +123,7 @@ pub fn field_name(name: &str) -> &str {
 
 impl FromJson for () {
     fn read_json(reader: &mut Reader<'_>) -> Result<Self> {
-        match reader.null() {
-            true => Ok(()),
-            false => Err(reader.expected("null")),
-        }
+        if reader.null() { Ok(()) } else { Err(reader.expected("null")) }
     }
 }
 
@@ -178,10 +171,7 @@ impl<T: ToJson + ?Sized> ToJson for &T {
 
 impl<T: FromJson> FromJson for Option<T> {
     fn read_json(reader: &mut Reader<'_>) -> Result<Self> {
-        match reader.null() {
-            true => Ok(None),
-            false => T::read_json(reader).map(Some),
-        }
+        if reader.null() { Ok(None) } else { T::read_json(reader).map(Some) }
     }
 
     fn missing() -> Option<Self> {
@@ -282,7 +272,7 @@ mod tests {
     use crate::{
         amount::Amount,
         json,
-        json::{text_of, Json},
+        json::{Json, text_of},
     };
 
     object! {

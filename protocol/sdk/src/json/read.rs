@@ -7,7 +7,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{number, write::escaped, Json, Number, Object};
+use super::{Json, Number, Object, number, write::escaped};
 use crate::{
     failure::{Failure, Result},
     scan::find,
@@ -117,10 +117,12 @@ impl<'a> Reader<'a> {
 
     /// Reads `true` or `false`.
     pub fn truth(&mut self) -> Result<bool> {
-        match self.word("true") {
-            true => Ok(true),
-            false if self.word("false") => Ok(false),
-            false => Err(self.expected("a truth value")),
+        if self.word("true") {
+            Ok(true)
+        } else if self.word("false") {
+            Ok(false)
+        } else {
+            Err(self.expected("a truth value"))
         }
     }
 
@@ -256,10 +258,7 @@ impl<'a> Reader<'a> {
             return Err(self.wrong("a name"));
         }
         let name = self.text()?;
-        match self.skip(b':') {
-            true => Ok(Some(name)),
-            false => Err(self.wrong("':'")),
-        }
+        if self.skip(b':') { Ok(Some(name)) } else { Err(self.wrong("':'")) }
     }
 
     #[inline(never)]
@@ -269,10 +268,7 @@ impl<'a> Reader<'a> {
             self.depth -= 1;
             return Ok(false);
         }
-        match is_first || self.skip(b',') {
-            true => Ok(true),
-            false => Err(self.wrong(expected)),
-        }
+        if is_first || self.skip(b',') { Ok(true) } else { Err(self.wrong(expected)) }
     }
 
     /// Skips the value of an unknown field. `first` keeps the name of the first one.

@@ -89,13 +89,14 @@ fn page(
 /// Parses the contract and the key in a path.
 fn key_in((name, key): (String, String)) -> Result<(Name, String), Problem> {
     let name = part("contract", &name)?;
-    match is_key(key.as_bytes()) {
-        true => Ok((name, key)),
-        false => Err(wrong(
+    if is_key(key.as_bytes()) {
+        Ok((name, key))
+    } else {
+        Err(wrong(
             "key",
             &key,
             format_args!("1 to {MAX_KEY_BYTES} visible ASCII characters are expected"),
-        )),
+        ))
     }
 }
 

@@ -380,9 +380,10 @@ impl Stream {
     async fn send_next(&mut self, head: Height) -> Result<(), End> {
         let state = self.state.clone();
         let is_old = is_old(&self.state, self.next);
-        let turn = match is_old || !self.shares_frame() {
-            true => Some(state.replays.turn(self.turns.clone()).await.ok_or(End::Stopping)?),
-            false => None,
+        let turn = if is_old || !self.shares_frame() {
+            Some(state.replays.turn(self.turns.clone()).await.ok_or(End::Stopping)?)
+        } else {
+            None
         };
         let next = match &self.subject {
             Subject::Blocks(view) => {
@@ -486,10 +487,7 @@ impl Stream {
 
     /// Shows the reader that the stream is alive: tells the progress or sends a ping.
     async fn say_something(&mut self) -> Result<(), End> {
-        match self.say_how_far().await? {
-            true => Ok(()),
-            false => self.ping().await,
-        }
+        if self.say_how_far().await? { Ok(()) } else { self.ping().await }
     }
 
     /// Tells how far the stream has come, unless the reader already knows. Returns whether it did.

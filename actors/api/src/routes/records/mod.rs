@@ -42,9 +42,12 @@ pub fn type_named<'a>(
     name: &Name,
     registry: &'a Registry,
 ) -> Result<(&'a RecordType, &'a KeyRules), Problem> {
-    keyed_type(name, registry).map_err(|refused| match registry.record_types.contains_key(name) {
-        true => Problem::refused(&Refusal::from(refused)),
-        false => no_type(name),
+    keyed_type(name, registry).map_err(|refused| {
+        if registry.record_types.contains_key(name) {
+            Problem::refused(&Refusal::from(refused))
+        } else {
+            no_type(name)
+        }
     })
 }
 

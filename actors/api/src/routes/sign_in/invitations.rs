@@ -280,11 +280,12 @@ pub async fn accept(visit: SignInRequest, payload: web::Payload) -> Result<HttpR
     });
     let (account, session) = at_provider.unzip();
     let additions = Additions::new(sign_in, &user, None, account, login)?;
-    let session = match needs_provider {
-        true => session.ok_or_else(|| refused("sign in with the company's account first"))?,
-        false => Session::of(
+    let session = if needs_provider {
+        session.ok_or_else(|| refused("sign in with the company's account first"))?
+    } else {
+        Session::of(
             additions.passkey().ok_or_else(|| Problem::bad_request("passkey: it is missing"))?,
-        ),
+        )
     };
     let account = session.account.clone();
     let used = used(sign_in);

@@ -25,11 +25,10 @@ use crate::{
 const LOGIN_FIELD_BYTES: usize = 1_400;
 
 pub fn check_size(member: &str, text: Option<&str>) -> Result<(), Problem> {
-    match text.is_some_and(|text| text.len() > LOGIN_FIELD_BYTES) {
-        true => Err(Problem::bad_request(format!(
-            "{member}: it has more than {LOGIN_FIELD_BYTES} bytes"
-        ))),
-        false => Ok(()),
+    if text.is_some_and(|text| text.len() > LOGIN_FIELD_BYTES) {
+        Err(Problem::bad_request(format!("{member}: it has more than {LOGIN_FIELD_BYTES} bytes")))
+    } else {
+        Ok(())
     }
 }
 

@@ -375,8 +375,9 @@ fn decode(text: &str) -> Option<Vec<u8>> {
 /// A refusal as a page if a person will see it, and else as it is.
 pub fn shown(request: &HttpRequest, sign_in: &SignIn, problem: &Problem) -> HttpResponse {
     let accepted = request.headers().get(header::ACCEPT).and_then(|value| value.to_str().ok());
-    match accepted.is_some_and(|accepted| accepted.contains("text/html")) {
-        true => help::refusal(problem, &sign_in.settings.url),
-        false => problem.error_response(),
+    if accepted.is_some_and(|accepted| accepted.contains("text/html")) {
+        help::refusal(problem, &sign_in.settings.url)
+    } else {
+        problem.error_response()
     }
 }

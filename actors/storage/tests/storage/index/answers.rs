@@ -260,10 +260,10 @@ fn expected_with(
         };
         let meets = |content: &Content| meets(conditions, &content.to_json().unwrap());
         let matching: Vec<usize> = (0..contents.len()).filter(|at| meets(&contents[*at])).collect();
-        match conditions.is_empty() {
-            true => answer.push((*place, vec![])),
-            false if !matching.is_empty() => answer.push((*place, matching)),
-            false => {}
+        if conditions.is_empty() {
+            answer.push((*place, vec![]));
+        } else if !matching.is_empty() {
+            answer.push((*place, matching));
         }
     }
     if asked.order == Order::NewestFirst {

@@ -91,12 +91,10 @@ pub(super) fn check_review(keeper: &Auditor<'_>, id: &str) -> Option<Violation> 
         let sides = Vec::from_iter(keeper.extracts().filter(|side| side.number == extract.number));
         // Two wrong sides are corrected in turn, so only originals are binding.
         let has_originals = sides.iter().all(|side| is_new(side) || side.replacement.is_none());
-        match extract.is_release {
-            true => extract.replacement.is_none(),
-            false => {
-                keeper.refutes_replacement(extract)
-                    || (has_originals && keeper.is_unbalanced(&sides))
-            }
+        if extract.is_release {
+            extract.replacement.is_none()
+        } else {
+            keeper.refutes_replacement(extract) || (has_originals && keeper.is_unbalanced(&sides))
         }
     };
     let names_outsider = |extract: &Extract| {

@@ -104,9 +104,12 @@ impl Accountant<'_> {
         let extracts = || self.extracts().filter(has_record);
         let last =
             extracts().filter(|extract| !extract.is_release).last().map(|extract| extract.number);
-        let is_wanted = |extract: &&Extract| match extract.is_release {
-            true => self.restatement.mistake != Some(Mistake::WithoutRelease),
-            false => extract.replacement.is_some() || Some(extract.number) == last,
+        let is_wanted = |extract: &&Extract| {
+            if extract.is_release {
+                self.restatement.mistake != Some(Mistake::WithoutRelease)
+            } else {
+                extract.replacement.is_some() || Some(extract.number) == last
+            }
         };
         extracts().filter(is_wanted).try_for_each(|extract| self.add(sheet, extract))
     }

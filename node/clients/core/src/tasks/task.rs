@@ -380,9 +380,10 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
                 skip_proposed((job, &job.sheet), (&job.author, true), &mut waiting, Value::clone)
                     .await?
             {
-                match one["ended"].is_null() {
-                    true => note("proposals", (rows[0], rows.len()), one["id"].clone()),
-                    false => declined.set(declined.get() + rows.len()),
+                if one["ended"].is_null() {
+                    note("proposals", (rows[0], rows.len()), one["id"].clone());
+                } else {
+                    declined.set(declined.get() + rows.len());
                 }
             }
         }

@@ -9,9 +9,10 @@ pub fn holder(journal: &Path) -> String {
         return "another run; wait until it ends".into();
     };
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
-    match is_stopped(&stat) {
-        true => format!("process {process}, which is stopped; continue it with fg"),
-        false => format!("process {process}; wait until it ends"),
+    if is_stopped(&stat) {
+        format!("process {process}, which is stopped; continue it with fg")
+    } else {
+        format!("process {process}; wait until it ends")
     }
 }
 

@@ -112,10 +112,7 @@ pub fn written_duration(duration: &str) -> Option<String> {
     let (minutes, rest) = rest.split_once('M')?;
     let seconds = rest.strip_suffix('S')?;
     let seconds = seconds.split_once('.').map_or(seconds, |(whole, fraction)| {
-        match fraction.bytes().all(|b| b == b'0') {
-            true => whole,
-            false => seconds,
-        }
+        if fraction.bytes().all(|b| b == b'0') { whole } else { seconds }
     });
     Some(format!("{sign}{hours}:{minutes}:{seconds}"))
 }

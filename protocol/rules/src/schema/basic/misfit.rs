@@ -80,9 +80,10 @@ fn collect<'e, 's, 'v>(
     error: &'e ValidationError<'s, 'v>,
     found: &mut Vec<&'e ValidationError<'s, 'v>>,
 ) {
-    match error.causes.is_empty() || is_choice(&error.kind) {
-        true => found.push(error),
-        false => error.causes.iter().for_each(|cause| collect(cause, found)),
+    if error.causes.is_empty() || is_choice(&error.kind) {
+        found.push(error);
+    } else {
+        error.causes.iter().for_each(|cause| collect(cause, found));
     }
 }
 
@@ -107,14 +108,16 @@ fn words(
     while let Some(cause) = leaf.causes.first() {
         leaf = cause;
     }
-    let at = match found.instance_location.tokens.is_empty() {
-        true => "/".to_owned(),
-        false => clip(&found.instance_location.to_string()),
+    let at = if found.instance_location.tokens.is_empty() {
+        "/".to_owned()
+    } else {
+        clip(&found.instance_location.to_string())
     };
     let error = reason(found);
-    let message = match std::ptr::eq(found, leaf) {
-        true => clip(&error.message),
-        false => format!("{}: {}", clip(&error.message), clip(&reason(leaf).message)),
+    let message = if std::ptr::eq(found, leaf) {
+        clip(&error.message)
+    } else {
+        format!("{}: {}", clip(&error.message), clip(&reason(leaf).message))
     };
     (at, ErrorDetail { message, ..error })
 }

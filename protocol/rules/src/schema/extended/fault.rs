@@ -172,9 +172,10 @@ impl Fault<'_> {
         match &self.cause {
             Cause::Assertion(_, assertion) => assertion.reason(self.value),
             Cause::Choice(keyword, alternatives) => {
-                let words = |fault: &Self| match ptr::eq(fault.value, self.value) {
-                    true => fault.reason(parts, record),
-                    false => {
+                let words = |fault: &Self| {
+                    if ptr::eq(fault.value, self.value) {
+                        fault.reason(parts, record)
+                    } else {
                         let Violation { at, error, .. } = fault.violation(parts, record);
                         format!("at {at}: {}", error.message)
                     }

@@ -166,10 +166,7 @@ impl Follower {
             Some(height) if height > tip => self.source.events = None,
             Some(_) => {}
         }
-        match is_stuck {
-            true => Err(FollowError::Uncertified(tip)),
-            false => Ok(()),
-        }
+        if is_stuck { Err(FollowError::Uncertified(tip)) } else { Ok(()) }
     }
 
     /// Does the next thing on the way to `goal`, or waits for a block after it.
@@ -294,9 +291,10 @@ fn page_from(
         let count = page.len() as u64;
         let bytes = page.iter().map(|block| codec::encode(block).len());
         let height = Height::new(from.get() + count);
-        match height > has || count >= PAGE_BLOCKS || bytes.sum::<usize>() >= PAGE_BYTES {
-            true => Ok(page),
-            false => Err(FollowError::Withheld { url: node.url().to_string(), height }),
+        if height > has || count >= PAGE_BLOCKS || bytes.sum::<usize>() >= PAGE_BYTES {
+            Ok(page)
+        } else {
+            Err(FollowError::Withheld { url: node.url().to_string(), height })
         }
     })
 }

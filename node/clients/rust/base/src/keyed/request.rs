@@ -175,9 +175,10 @@ pub async fn first_refused(
         let asked = Rows { rows, private, skip_references: private, ..Rows::default() };
         // A missing value would hide the other reasons.
         #[cfg(feature = "unstable-types")]
-        let asked = match catalog.computes(record_type) {
-            true => Rows { compute: Some(Compute::Unchanged), skip_references: false, ..asked },
-            false => asked,
+        let asked = if catalog.computes(record_type) {
+            Rows { compute: Some(Compute::Unchanged), skip_references: false, ..asked }
+        } else {
+            asked
         };
         for verdict in node.compare_all(record_type, asked).await? {
             if let Some(why) = verdict.refusal.filter(|why| why.kind == kind.name()) {

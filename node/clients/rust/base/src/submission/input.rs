@@ -90,9 +90,10 @@ pub fn open(path: &Path, format: Option<Format>) -> Result<Input, ClientError> {
         return Err(ClientError::Usage(format!("{name}: {what}")));
     };
     let failed = |reason| RecordError::Io { file: name.clone(), reason };
-    let source = match is_standard {
-        true => io::stdin().as_fd().try_clone_to_owned().map(File::from),
-        false => File::open(path),
+    let source = if is_standard {
+        io::stdin().as_fd().try_clone_to_owned().map(File::from)
+    } else {
+        File::open(path)
     };
     let source = source.map_err(failed)?;
     let kind = source.metadata().map_err(failed)?;
@@ -201,9 +202,10 @@ struct StableFile {
 impl Read for StableFile {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let length = self.file.read(into)?;
-        match state(&self.file)? == self.as_it_was {
-            true => Ok(length),
-            false => Err(io::Error::other("it was changed while it was read")),
+        if state(&self.file)? == self.as_it_was {
+            Ok(length)
+        } else {
+            Err(io::Error::other("it was changed while it was read"))
         }
     }
 }

@@ -72,13 +72,12 @@ impl LoginExchange {
         let merged = blocking::or_stop(move || {
             // The store logs the error, and the other node sends its buckets again.
             let _unwritten = store.merge(&received);
-            Vec::from_iter(
-                store
-                    .now()
-                    .buckets()
-                    .into_iter()
-                    .map(|bucket| (merkle::leaf_hash(&bucket), bucket)),
-            )
+            store
+                .now()
+                .buckets()
+                .into_iter()
+                .map(|bucket| (merkle::leaf_hash(&bucket), bucket))
+                .collect::<Vec<_>>()
         });
         let sent = merged.into_actor(self).then(|buckets, actor, _| {
             let messages = actor.messages(&buckets);
@@ -94,7 +93,7 @@ impl LoginExchange {
     }
 
     fn messages(&mut self, buckets: &[(Hash, Vec<u8>)]) -> Vec<SignMessage> {
-        let own = Vec::from_iter(buckets.iter().map(|(hash, _)| *hash));
+        let own: Vec<_> = buckets.iter().map(|(hash, _)| *hash).collect();
         let mut messages = Vec::new();
         for (peer, Sibling { told, has }) in &mut self.siblings {
             let have =

@@ -313,7 +313,7 @@ impl Authority {
     /// Whether TLS has built the chain to the CA of another organisation than the certificate
     /// names. That one may imitate an intermediate CA, so its failure proves nothing.
     pub fn is_misled(&self, context: &X509StoreContextRef) -> bool {
-        let chain = Vec::from_iter(context.chain().into_iter().flatten());
+        let chain: Vec<_> = context.chain().into_iter().flatten().collect();
         let [leaf, .., top] = chain[..] else { return false };
         let owner = self.every().find(|(_, _, ca)| *ca == top).map(|(owner, ..)| owner);
         owner.zip(organisation_of(leaf)).is_some_and(|(owner, named)| owner != self.host_of(&named))

@@ -40,9 +40,11 @@ pub(crate) fn expand(
     let of_steps = keyed.iter().flat_map(KeyRules::steps).flat_map(|step| &step.fields);
     let may_be_empty =
         |name: &&String| !fields.get(name).is_required || fields.get(name).shape.is_nullable();
-    let mut later_fields = BTreeSet::from_iter(
-        of_steps.filter(may_be_empty).filter(|name| !formulas.contains_key(*name)).cloned(),
-    );
+    let mut later_fields: BTreeSet<_> = of_steps
+        .filter(may_be_empty)
+        .filter(|name| !formulas.contains_key(*name))
+        .cloned()
+        .collect();
     let mut checks = Vec::new();
     for name in in_order(formulas) {
         let inputs = ComputedField::new(name, &formulas[name], None).inputs().unwrap_or_default();
@@ -137,7 +139,7 @@ fn dependencies(formulas: &Formulas) -> Dependencies {
 /// A field has more dependencies than any of its inputs.
 fn in_order(formulas: &Formulas) -> Vec<&String> {
     let dependencies = dependencies(formulas);
-    let mut names = Vec::from_iter(formulas.keys());
+    let mut names: Vec<_> = formulas.keys().collect();
     names.sort_by_key(|name| dependencies[*name].len());
     names
 }
@@ -146,7 +148,7 @@ fn describe_cycle(name: &str, dependencies: &Dependencies) -> String {
     let others = dependencies[name]
         .iter()
         .filter(|other| *other != name && dependencies[*other].contains(name));
-    match Vec::from_iter(others.map(String::as_str)).join(", ").as_str() {
+    match others.map(String::as_str).collect::<Vec<_>>().join(", ").as_str() {
         "" => "it depends on itself; compute it from other fields".into(),
         others => format!("it depends on itself through {others}; remove one of these formulas"),
     }

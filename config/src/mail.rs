@@ -104,7 +104,7 @@ impl RawMail {
 
 fn certificates(path: &Path) -> Result<Vec<Vec<u8>>, Problem> {
     let all = X509::stack_from_pem(&read(path, MAX_FILE_BYTES)?).unwrap_or_default();
-    let all = Vec::from_iter(all.iter().filter_map(|certificate| certificate.to_der().ok()));
+    let all: Vec<_> = all.iter().filter_map(|certificate| certificate.to_der().ok()).collect();
     if all.is_empty() { Err(Problem::NotACertificate { path: path.into() }) } else { Ok(all) }
 }
 

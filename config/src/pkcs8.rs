@@ -114,10 +114,11 @@ pub fn encode(key: &PKeyRef<Private>, passphrase: Option<&Secret>) -> Result<Vec
     );
     let aes = algorithm(b"\x60\x86\x48\x01\x65\x03\x04\x01\x2a", value(Tag::OctetString, &iv));
     let pbes2 = algorithm(b"\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0d", sequence(&[pbkdf2, aes]));
-    let lines = Vec::from_iter(
-        sequence(&[pbes2, value(Tag::OctetString, &encrypted)]).chunks(48).map(encode_block),
-    )
-    .join("\n");
+    let lines = sequence(&[pbes2, value(Tag::OctetString, &encrypted)])
+        .chunks(48)
+        .map(encode_block)
+        .collect::<Vec<_>>()
+        .join("\n");
     Ok(format!(
         "-----BEGIN ENCRYPTED PRIVATE KEY-----\n{lines}\n-----END ENCRYPTED PRIVATE KEY-----\n"
     )

@@ -65,7 +65,7 @@ impl SiteCertificate {
         let keys = read_private(&self.key)
             .and_then(|pem| private_keys(&pem, &self.key))
             .map_err(|problem| (KEY, problem))?;
-        let keys = Vec::from_iter(keys.into_iter().map(|found| found.key));
+        let keys: Vec<_> = keys.into_iter().map(|found| found.key).collect();
         let key = keys.into_iter().find(|key| key.public_eq(&public));
         let why = "its file has no unencrypted key of the first certificate in sign_in.certificate";
         Ok((chain, key.ok_or_else(|| wrong(KEY, why))?))

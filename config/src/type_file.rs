@@ -335,8 +335,8 @@ impl TypeFile {
     pub fn mistakes(&self, path: &Path) -> Vec<ConfigError> {
         let fields = Fields::of(&self.schema.plain.to_json().unwrap_or_default());
         let named = self.named_fields().into_iter();
-        let mut results =
-            Vec::from_iter(named.map(|(list, field)| (list, fields.check_path(&field))));
+        let mut results: Vec<_> =
+            named.map(|(list, field)| (list, fields.check_path(&field))).collect();
         results.push(("schema", fields.check_units()));
         let moves = self.keyed.iter().flat_map(|rules| &rules.moves);
         results.extend(moves.map(|stated| ("moves", check_move(stated, &fields))));

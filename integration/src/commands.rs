@@ -21,7 +21,7 @@ pub fn minidlt(cluster: &Cluster, user: &str, words: &[&str]) -> (i32, String) {
 /// these parts.
 #[track_caller]
 pub fn expect(cluster: &Cluster, user: &str, line: &str, code: i32, parts: &[&str]) -> String {
-    let (ended, said) = minidlt(cluster, user, &Vec::from_iter(line.split(' ')));
+    let (ended, said) = minidlt(cluster, user, &line.split(' ').collect::<Vec<_>>());
     assert!(
         ended == code && parts.iter().all(|part| said.contains(part)),
         "{line}: {ended}, {parts:?}:\n{said}"

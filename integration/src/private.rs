@@ -38,7 +38,7 @@ impl PrivateAuthor {
         contents: &[Value],
         cancel: bool,
     ) -> Option<Vec<PrivateRow>> {
-        let rows = Vec::from_iter(contents.iter().map(|content| json!({"content": content})));
+        let rows: Vec<_> = contents.iter().map(|content| json!({"content": content})).collect();
         let asked =
             json!({"rows": rows, "private": true, "insist": true, "cancel": cancel}).to_string();
         let head = format!(

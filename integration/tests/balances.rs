@@ -134,7 +134,7 @@ impl Market {
             }
             _ => ("number,from,to,quantity", ""),
         };
-        let rows = String::from_iter(rows.split_whitespace().map(|row| format!("{row}{shared}\n")));
+        let rows: String = rows.split_whitespace().map(|row| format!("{row}{shared}\n")).collect();
         fs::write(
             self.0.directory.path().join(format!("{user}.csv")),
             format!("{heading}\n{rows}"),
@@ -167,7 +167,12 @@ impl Market {
         let pair = |item: &Value| {
             pointers.map(|pointer| item.pointer(pointer).expect(pointer).to_string()).join(":")
         };
-        Vec::from_iter(page[member].as_array().expect(member).iter().map(pair))
+        page[member]
+            .as_array()
+            .expect(member)
+            .iter()
+            .map(pair)
+            .collect::<Vec<_>>()
             .join(" ")
             .replace('"', "")
     }
@@ -285,8 +290,8 @@ fn a_run_settles_chains_and_circles(market: &Market) {
     let rows = "B-1,Baltic,Northwind,100,2,200 B-2,Harbour,Baltic,100,1,100 X-1,Harbour,Northwind,9000000,0.00001,90
         C-1,Harbour,Northwind,700000,1,700000 C-2,Northwind,Baltic,700000,1,700000 C-3,Baltic,Harbour,700000,1,700000";
     for user in [HARBOUR, NORTHWIND, BALTIC] {
-        let own =
-            Vec::from_iter(rows.split_whitespace().filter(|row| row.to_lowercase().contains(user)));
+        let own: Vec<_> =
+            rows.split_whitespace().filter(|row| row.to_lowercase().contains(user)).collect();
         market.load(user, "trade", &own.join(" "), 0, &[]);
     }
     for _ in 0..2 {

@@ -82,7 +82,7 @@ fn bench_moves_a_private_book_and_probes_beside_the_load() {
     alone(|| {
         let flags = "--nodes 2 --duration 2s --moves --accounts 9 --private \
                      --records-per-transaction 3 --probe";
-        let figures = bench(&Vec::from_iter(flags.split(' ')));
+        let figures = bench(&flags.split(' ').collect::<Vec<_>>());
         assert!(
             figures["signatures_per_transaction"] == 3.0
                 && figures["read_count"].as_u64() > Some(0),

@@ -108,8 +108,8 @@ fn wipe_keeper(cluster: &mut Cluster) {
 /// Returns the list of what the keeper lacks.
 fn write_off_all(cluster: &Cluster) -> String {
     let missing = expect(cluster, KEEPER, "private missing", 1, &["secret"]);
-    let ids =
-        Vec::from_iter(missing.lines().filter_map(|line| Some(line.split_once("  block ")?.0)));
+    let ids: Vec<_> =
+        missing.lines().filter_map(|line| Some(line.split_once("  block ")?.0)).collect();
     expect(cluster, KEEPER, &format!("private write-off {}", ids.join(" ")), 0, &[]);
     missing
 }

@@ -640,8 +640,10 @@ fn suspicious_keys_are_created_only_on_purpose(chain: &Chain) {
         &["NFC", "a spreadsheet has rounded", "2 records with a suspicious key"],
     );
     let keys = (0..1_000).map(|number| format!("F-{number},rye,1,2026-08-03\n"));
-    let apart =
-        format!("{LOTS}007,rye,1,2026-08-03\n{}7,rye,1,2026-08-03\n", String::from_iter(keys));
+    let apart = format!(
+        "{LOTS}007,rye,1,2026-08-03\n{}7,rye,1,2026-08-03\n",
+        keys.into_iter().collect::<String>()
+    );
     chain.load(&apart, "--check", 2, &["has a key that looks the same", "--accept-keys"]);
     chain.load(&odd, "--accept-keys", 0, &["2 new"]);
     chain.load(&odd.replace(",1,", ",2,"), "--amend", 0, &["2 amended"]);

@@ -41,17 +41,18 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 }
 
 fn check(cluster: &Cluster, name: &str, load: FrontEnd, case: &Value) {
-    let mut rows = Vec::from_iter(items(&case["rows"]).cloned());
+    let mut rows: Vec<_> = items(&case["rows"]).cloned().collect();
     rows.splice(
         1..1,
         (0..case["padding"].as_u64().unwrap_or(0))
             .map(|at| json!({"id": format!("pad-{at}"), "to": "Org01"})),
     );
-    let columns = Vec::from_iter(items(&case["options"]["fields"]).filter_map(Value::as_str));
+    let columns: Vec<_> = items(&case["options"]["fields"]).filter_map(Value::as_str).collect();
     let cells = |row: &Value| {
-        Vec::from_iter(
-            columns.iter().map(|name| row.get(name).map(Value::to_string).unwrap_or_default()),
-        )
+        columns
+            .iter()
+            .map(|name| row.get(name).map(Value::to_string).unwrap_or_default())
+            .collect::<Vec<_>>()
     };
     let (file, text) = match columns[..] {
         [] => ("rows.jsonl", rows.iter().map(|row| format!("{row}\n")).collect()),
@@ -77,8 +78,8 @@ fn check(cluster: &Cluster, name: &str, load: FrontEnd, case: &Value) {
     }
     let get = |path: String| cluster.get(0, &format!("/v1/{path}"));
     let ids = said.lines().filter_map(|line| line.strip_prefix("transaction "));
-    let committed =
-        Vec::from_iter(ids.map(|id| get(format!("transactions/{id}"))["transaction"].take()));
+    let committed: Vec<_> =
+        ids.map(|id| get(format!("transactions/{id}"))["transaction"].take()).collect();
     assert_eq!(keys(committed.iter()), case["transactions"], "{context}");
     let listed = get("proposals".into());
     let waiting =

@@ -375,7 +375,7 @@ fn manual_food_chain_is_summed_and_recalled_in_sql_psql_and_pandas() {
 fn run_balances(mark: &str, (folder, nodes): (&str, usize), afterwards: &str, expected: &[&str]) {
     let directory = tempfile::tempdir().expect("a directory");
     let pid_file = |node| PidFile(directory.path().join(format!("{folder}/node{node}/node.pid")));
-    let _nodes = Vec::from_iter((0..nodes).map(pid_file));
+    let _nodes: Vec<_> = (0..nodes).map(pid_file).collect();
     let detach = format!("--detach --base-port {}", free_base_port(nodes));
     let script = marked("node/docs/use/balances.md", mark, &[]).replace("--detach", &detach);
     let printed = type_at(directory.path(), &format!("exec 2>&1\n{script}{afterwards}"));

@@ -52,7 +52,7 @@ fn write(cluster: &Cluster, name: &str, text: impl ToString) {
 }
 
 fn load(cluster: &Cluster, user: &str, parties: &str, count: usize) {
-    let rows = String::from_iter((0..count).map(|number| format!("I-{number},{parties}\n")));
+    let rows: String = (0..count).map(|number| format!("I-{number},{parties}\n")).collect();
     write(cluster, "rows.csv", format!("number,seller,buyer\n{rows}"));
     expect(cluster, user, "submit rows.csv --type invoice --wait", 0, &[&format!("{count} new")]);
 }

@@ -56,7 +56,7 @@ impl Market {
     }
 
     fn agree(&self, line: &str) {
-        agree(&self.cluster, 0, &Vec::from_iter(line.split(' ')), BANK, &[SHOP]);
+        agree(&self.cluster, 0, &line.split(' ').collect::<Vec<_>>(), BANK, &[SHOP]);
     }
 
     fn define(&self, name: &str, mut definition: Value) {

@@ -169,8 +169,8 @@ fn book_line(NamedEntry { name, entry }: &NamedEntry<Book>) -> String {
         None if authority.is_some() && assets.is_none() => "by its authority".into(),
         _ => names(issue.iter().map(|policy| json!(policy))),
     };
-    let mut more =
-        String::from_iter(authority.iter().map(|policy| format!("  authority {}", json!(policy))));
+    let mut more: String =
+        authority.iter().map(|policy| format!("  authority {}", json!(policy))).collect();
     more.extend(dated.then_some("  dated"));
     more.extend(closed_through.map(|day| format!("  closed through {day}")));
     let assets = assets.as_ref().map(|of| format!("  assets {of}")).unwrap_or_default();

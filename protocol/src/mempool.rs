@@ -178,7 +178,7 @@ impl Mempool {
     pub fn drop_stale_decisions(&mut self, now: Timestamp) {
         let stale =
             self.decisions.values().filter(|one| !self.is_current(one) || one.deadline() < now);
-        Vec::from_iter(stale.map(|one| one.id)).iter().for_each(|id| drop(self.remove(id)));
+        stale.map(|one| one.id).collect::<Vec<_>>().iter().for_each(|id| drop(self.remove(id)));
     }
 
     fn is_current(&self, transaction: &Transaction) -> bool {
@@ -206,7 +206,7 @@ impl Mempool {
             load.plus(BlockUsage::of(one, registry))
         });
         let is_valid =
-            by.check_decided(&Vec::from_iter(all.iter().map(|one| &****one)), registry).is_ok();
+            by.check_decided(&all.iter().map(|one| &****one).collect::<Vec<_>>(), registry).is_ok();
         (is_valid && load.fits()).then_some(all)
     }
 

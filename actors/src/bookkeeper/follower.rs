@@ -131,7 +131,7 @@ impl Follower {
     fn follow_all(&mut self, books: &Bookkeeping<'_>, searched: Height) -> Result<bool, Failure> {
         let mut has_more = false;
         for keeper in
-            BTreeSet::from_iter(books.registry.books.values().flat_map(|book| &book.keeper))
+            books.registry.books.values().flat_map(|book| &book.keeper).collect::<BTreeSet<_>>()
         {
             match books.course(keeper, self.keepers.contains(keeper))? {
                 Course::Ignore => {}
@@ -325,9 +325,9 @@ impl Follower {
             by: keeper.clone(),
             content,
         });
-        self.vault.keep_fetched(&Vec::from_iter(extracts))?;
+        self.vault.keep_fetched(&extracts.into_iter().collect::<Vec<_>>())?;
         let authors = committed.accepted.iter().map(|transaction| &transaction.author.organisation);
-        self.charge(books, BTreeSet::from_iter(authors.chain([keeper])))
+        self.charge(books, authors.chain([keeper]).collect::<BTreeSet<_>>())
     }
 
     fn charge<'n>(

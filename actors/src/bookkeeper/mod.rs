@@ -197,10 +197,10 @@ impl Bookkeeper {
         let me = self.me.clone();
         let round = blocking::or_stop(move || -> Result<Round, StateError> {
             // The Mempool learns of a block after the Bookkeeper may have.
-            let committed = reader.contain(&Vec::from_iter(waiting.iter().map(|one| one.id)));
+            let committed = reader.contain(&waiting.iter().map(|one| one.id).collect::<Vec<_>>());
             let committed = committed.unwrap_or_else(|error| fatal::stop(error));
             let open = waiting.iter().zip(committed).filter(|(_, is_committed)| !is_committed);
-            let open = Vec::from_iter(open.map(|(transaction, _)| &***transaction));
+            let open: Vec<_> = open.map(|(transaction, _)| &***transaction).collect();
             let state = reader.state();
             let contents = vault.contents(&me.organisation, &state);
             let has_passed = |id: &Hash| vault.passed_checks().has(id, &registry);
@@ -213,7 +213,7 @@ impl Bookkeeper {
             Ok(Round { draft, lacking }) => {
                 self.lacking = lacking.into_iter().collect();
                 let Some(draft) = draft else { return Ok(()) };
-                let decided = BTreeSet::from_iter(&draft.decision.transactions);
+                let decided: BTreeSet<_> = draft.decision.transactions.iter().collect();
                 let served = authors(candidates.iter().filter(|one| decided.contains(&one.id)));
                 self.send(draft, follows, served, now).await
             }
@@ -257,7 +257,7 @@ impl Bookkeeper {
     fn is_under_way(&mut self, waiting: &[SharedTransaction]) -> bool {
         let Some(own) = self.under_way.take() else { return false };
         let keeper = KeeperEntry::read(&*self.links.reader.state(), &self.me.organisation);
-        let ids = BTreeSet::from_iter(waiting.iter().map(|one| &one.id));
+        let ids: BTreeSet<_> = waiting.iter().map(|one| &one.id).collect();
         let now = Instant::now();
         if keeper.unwrap_or_else(|error| fatal::stop(error)).last != own.follows {
             if self.links.reader.contains(&own.id).unwrap_or_else(|error| fatal::stop(error)) {
@@ -290,12 +290,14 @@ impl Bookkeeper {
         let id = id_of(&self.links.reader.network(), &signed.body);
         self.links.vault.passed_checks().add(id, &self.links.reader.registry());
         let records = decision.records(id, own).zip(extracts);
-        let new = Vec::from_iter(records.map(|((record, private), content)| New {
-            id: ContentId { record, root: private.root },
-            by: own.clone(),
-            expires,
-            content,
-        }));
+        let new: Vec<_> = records
+            .map(|((record, private), content)| New {
+                id: ContentId { record, root: private.root },
+                by: own.clone(),
+                expires,
+                content,
+            })
+            .collect();
         let vault = self.links.vault.clone();
         let failure = if blocking::or_stop(move || vault.keep_extracts(&new))
             .await

@@ -24,9 +24,8 @@ pub struct Turns {
 impl Turns {
     /// Those of the waiting organisations that the next decision serves.
     pub fn next(&mut self, waiting: &BTreeSet<Name>, now: Instant) -> BTreeSet<Name> {
-        let others = BTreeSet::from_iter(
-            waiting.iter().filter(|one| !self.suspects.contains_key(*one)).cloned(),
-        );
+        let others: BTreeSet<_> =
+            waiting.iter().filter(|one| !self.suspects.contains_key(*one)).cloned().collect();
         let suspect = self
             .suspects
             .iter()
@@ -66,7 +65,7 @@ mod tests {
     #[test]
     fn organisation_that_voids_decisions_comes_last() {
         let names = |text: &str| {
-            BTreeSet::from_iter(text.split(' ').map(|name| name.parse::<Name>().unwrap()))
+            text.split(' ').map(|name| name.parse::<Name>().unwrap()).collect::<BTreeSet<_>>()
         };
         let mut turns = Turns::default();
         let all = names("Bad Good Other");
@@ -74,7 +73,7 @@ mod tests {
         let mut served = Vec::new();
         for _ in 0..6 {
             let next = turns.next(&all, now);
-            served.push(Vec::from_iter(next.iter().map(Name::as_str)).join(" "));
+            served.push(next.iter().map(Name::as_str).collect::<Vec<_>>().join(" "));
             if next.is_superset(&names("Bad")) {
                 turns.voided(next, now)
             } else {

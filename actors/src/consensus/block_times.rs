@@ -52,7 +52,7 @@ impl BlockTimes {
 
     /// The time below which one in `parts` blocks stays.
     fn quantile(&self, parts: usize, time: fn(&BlockTime) -> Duration) -> Option<Duration> {
-        let mut times = Vec::from_iter(self.0.iter().map(time));
+        let mut times: Vec<_> = self.0.iter().map(time).collect();
         times.sort_unstable();
         times.get(times.len() / parts).copied()
     }

@@ -50,8 +50,8 @@ impl Delays {
         now: Instant,
     ) -> Vec<Identity> {
         let debts = self.0.iter().filter(|(one, _)| candidates(one));
-        let mut debts =
-            Vec::from_iter(debts.map(|(one, paid)| (paid.saturating_duration_since(now), one)));
+        let mut debts: Vec<_> =
+            debts.map(|(one, paid)| (paid.saturating_duration_since(now), one)).collect();
         debts.sort_unstable_by(|one, other| other.cmp(one));
         let limit = debts.get(most).map_or(FREE_DEBT, |(debt, _)| FREE_DEBT.max(2 * *debt));
         debts
@@ -85,8 +85,8 @@ mod tests {
                 skipped += 1;
             } else {
                 let took = Duration::from_millis(millis(turn));
-                now = now + took;
-                spent[turn % 4] = spent[turn % 4] + took;
+                now += took;
+                spent[turn % 4] += took;
                 delays.add(&names[turn % 4], took, USUAL, now);
             }
             turn += 1;

@@ -203,24 +203,27 @@ impl Replicator {
         Request { peer, needs, timeout, .. }: &Request,
     ) -> Option<Answer> {
         let began = Instant::now();
-        let ids = Vec::from_iter(needs.iter().map(|need| need.id.record));
+        let ids: Vec<_> = needs.iter().map(|need| need.id.record).collect();
         let ask = AskForContents { peer: peer.clone(), ids: ids.clone(), timeout: *timeout };
         let contents = self.transport.contents.send(ask).await.ok()??;
         let took = began.elapsed();
         // Only what was requested counts, and only once, so padding buys a source no time.
-        let sizes =
-            BTreeMap::from_iter(contents.iter().map(|(id, content)| (*id, content.size() as u64)));
+        let sizes: BTreeMap<_, _> =
+            contents.iter().map(|(id, content)| (*id, content.size() as u64)).collect();
         let bytes = ids.iter().filter_map(|id| sizes.get(id)).sum();
         let after_last = ids.iter().rev().take_while(|id| !sizes.contains_key(id)).count();
         let cut_off = if bytes >= FULL_ANSWER_BYTES { after_last } else { 0 };
-        let attachments = Vec::from_iter(contents.iter().flat_map(|(record, content)| {
-            let leaves = if content.attachments.is_empty() {
-                vec![]
-            } else {
-                content.attached().unwrap_or_default()
-            };
-            leaves.into_iter().map(|(leaf, _)| ContentId { record: *record, root: leaf })
-        }));
+        let attachments: Vec<_> = contents
+            .iter()
+            .flat_map(|(record, content)| {
+                let leaves = if content.attachments.is_empty() {
+                    vec![]
+                } else {
+                    content.attached().unwrap_or_default()
+                };
+                leaves.into_iter().map(|(leaf, _)| ContentId { record: *record, root: leaf })
+            })
+            .collect();
         if !self.transport.keep.send(KeepContents { peer: peer.clone(), contents }).await.ok()? {
             return None;
         }

@@ -149,7 +149,7 @@ impl Schedule {
             .queues
             .iter()
             .filter(|((_, payload), queue)| *payload == Payload::Attachment && queue.is_busy);
-        let sending = BTreeSet::from_iter(busy.map(|((peer, _), _)| peer.organisation.clone()));
+        let sending: BTreeSet<_> = busy.map(|((peer, _), _)| peer.organisation.clone()).collect();
         let ((peer, payload), queue) =
             self.queues.iter_mut().find(|((peer, payload), queue)| {
                 let has_place =
@@ -263,10 +263,13 @@ mod tests {
     #[test]
     fn backlog_is_spread_and_nothing_is_requested_twice() {
         assert_eq!(
-            Vec::from_iter(run(&mut lacking(1_024, &["One", "Other"])).into_values()),
+            run(&mut lacking(1_024, &["One", "Other"])).into_values().collect::<Vec<_>>(),
             [512, 512]
         );
-        assert_eq!(Vec::from_iter(run(&mut lacking(200, &["Own", "Other"])).into_keys()), ["Own"]);
+        assert_eq!(
+            run(&mut lacking(200, &["Own", "Other"])).into_keys().collect::<Vec<_>>(),
+            ["Own"]
+        );
     }
 
     #[test]
@@ -284,7 +287,7 @@ mod tests {
     #[test]
     fn pass_gives_up_only_after_each_source() {
         assert_eq!(
-            Vec::from_iter(run(&mut lacking(700, &["Empty", "Wiped"])).into_values()),
+            run(&mut lacking(700, &["Empty", "Wiped"])).into_values().collect::<Vec<_>>(),
             [700, 700]
         );
     }

@@ -26,8 +26,8 @@ impl Handler<FetchUndecided> for Custody {
         for transaction in transactions.iter().take(MAX_PROPOSED) {
             // Each of these promised to keep the contents.
             let connected = self.connected.borrow();
-            let mut nodes =
-                Vec::from_iter(transaction.signed_by().filter(|signer| connected.contains(signer)));
+            let mut nodes: Vec<_> =
+                transaction.signed_by().filter(|signer| connected.contains(signer)).collect();
             // These were sent them, if they were there.
             let absent = transaction.absent_hosts(&registry);
             nodes.extend(connected.iter().filter(|peer| absent.contains(&peer.organisation)));

@@ -147,9 +147,8 @@ impl Worker {
                     .position(|one| *one == peer.organisation);
                 found.or(is_public.then_some(usize::MAX))
             };
-            let mut nodes = Vec::from_iter(
-                connected.iter().filter(|peer| has_room && rank(peer).is_some()).cloned(),
-            );
+            let mut nodes: Vec<_> =
+                connected.iter().filter(|peer| has_room && rank(peer).is_some()).cloned().collect();
             nodes.sort_by_key(rank);
             let payload =
                 if id.root == private.root { Payload::Contents } else { Payload::Attachment };

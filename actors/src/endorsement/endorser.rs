@@ -168,7 +168,7 @@ impl Endorsement {
         let signed = async move {
             let mut answers = Vec::new();
             let mut too_long = Vec::new();
-            let mut batches = VecDeque::from_iter(willing.chunks(SIGNED_AT_ONCE));
+            let mut batches: VecDeque<_> = willing.chunks(SIGNED_AT_ONCE).collect();
             while let Some(some) = batches.pop_front() {
                 let _turn = signing.acquire().await;
                 let signatures =

@@ -35,7 +35,7 @@ impl Listener {
             other.failed(&why);
             Some((peer.clone(), other.take()?, why))
         });
-        for (peer, session, why) in Vec::from_iter(revoked) {
+        for (peer, session, why) in revoked.into_iter().collect::<Vec<_>>() {
             self.close(&peer, session, why, ctx);
             self.dial_again(&peer, ctx);
         }

@@ -120,7 +120,7 @@ impl Proposals {
         ctx: &mut Context<Self>,
     ) {
         let inbox = self.links.inbox.clone();
-        let complete = Vec::from_iter(self.complete.iter().copied());
+        let complete: Vec<_> = self.complete.iter().copied().collect();
         let news = async move {
             let changed = tokio::select! {
                 changed = changes.changed() => changed,

@@ -78,7 +78,7 @@ mod tests {
         const SYN_SENT: &str = "02";
         let port = format!(":{port:04X}");
         let sockets = fs::read_to_string("/proc/net/tcp").unwrap();
-        let attempt = |line: &str| match Vec::from_iter(line.split_whitespace())[..] {
+        let attempt = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
             [_, local, remote, SYN_SENT, ..] if remote.ends_with(&port) => Some(local.to_owned()),
             _ => None,
         };

@@ -415,8 +415,8 @@ impl Handler<SignEndorsements> for Signer {
         SignEndorsements(transactions): SignEndorsements,
         _: &mut Self::Context,
     ) -> Self::Result {
-        let statements =
-            Vec::from_iter(transactions.iter().map(|transaction| transaction.statement()));
+        let statements: Vec<_> =
+            transactions.iter().map(|transaction| transaction.statement()).collect();
         MessageResult(
             self.keys
                 .using(self.keys.of_transactions(), |key| key.try_sign_all(&statements))

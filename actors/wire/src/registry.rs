@@ -221,7 +221,7 @@ impl VersionedType {
         let with_options =
             listed.keyed.as_mut().filter(|rules| rules.moves.iter().any(Move::needs_fifth_rules));
         let moves = with_options.map(|rules| mem::take(&mut rules.moves)).unwrap_or_default();
-        let computed = Vec::from_iter(registry.computed_fields(&listed.name));
+        let computed: Vec<_> = registry.computed_fields(&listed.name).into_iter().collect();
         Self { versions: TypeVersions::of(&listed.name, registry), listed, moves, computed }
     }
 }

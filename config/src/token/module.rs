@@ -123,7 +123,7 @@ impl Module {
         let mut shares = sessions.iter_mut().zip(shares);
         thread::scope(|scope| {
             let first = shares.next();
-            let others = Vec::from_iter(shares.map(|share| scope.spawn(move || sign(share))));
+            let others: Vec<_> = shares.map(|share| scope.spawn(move || sign(share))).collect();
             let others =
                 others.into_iter().map(|thread| thread.join().unwrap_or(Err(TokenError::Silent)));
             Ok(first.map(sign).into_iter().chain(others).collect::<Result<Vec<_>, _>>()?.concat())
@@ -245,8 +245,8 @@ impl Module {
             (token.token_initialized() && has.iter().all(|(name, value)| uri.allows(name, value)))
                 .then_some((slot, token))
         };
-        let found =
-            Vec::from_iter(self.library.get_slots_with_token()?.into_iter().filter_map(matching));
+        let found: Vec<_> =
+            self.library.get_slots_with_token()?.into_iter().filter_map(matching).collect();
         if found.is_empty() { Err(TokenError::Absent) } else { only(found, "tokens") }
     }
 

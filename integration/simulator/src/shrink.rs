@@ -58,7 +58,8 @@ impl Shrinker<'_> {
 
     fn simplify(&mut self, pointer: &str) {
         if let Some(members) = self.json.pointer(pointer).and_then(Value::as_object) {
-            for name in Vec::from_iter(members.keys().filter(|name| *name != REFUSALS).cloned()) {
+            for name in members.keys().filter(|name| *name != REFUSALS).cloned().collect::<Vec<_>>()
+            {
                 self.attempt(pointer, |object| object.as_object_mut()?.remove(&name).map(drop));
                 self.simplify(&format!("{pointer}/{name}"));
             }

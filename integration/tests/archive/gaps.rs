@@ -26,8 +26,8 @@ const VERIFY: &str = "verify backup --private-key archive.key";
 const RESTORE: &str = "restore network/node0 --from backup --private-key archive.key";
 
 fn files(directory: &Path) -> Vec<PathBuf> {
-    let mut paths =
-        Vec::from_iter(fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()));
+    let mut paths: Vec<_> =
+        fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
     paths
 }

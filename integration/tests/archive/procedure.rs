@@ -115,7 +115,7 @@ pub fn give_logins(cluster: &Cluster, ids: &[&str]) {
             "sealed_key": null, "device": id, "created": 1,
         })
     };
-    let logins = json!({"logins": Vec::from_iter(ids.iter().map(login)), "invitations": {}});
+    let logins = json!({"logins": ids.iter().map(login).collect::<Vec<_>>(), "invitations": {}});
     fs::write(cluster.node(0).join("data/logins.json"), logins.to_string()).unwrap();
     cluster
         .configure(0, &format!("sign_in: {{address: '127.0.0.1:{}'}}\n", cluster.api_port(0) + 6));

@@ -52,7 +52,9 @@ pub(super) fn clearing(rules: u32, debts: &[&str]) -> Example {
 
 /// The signers and the edit for `ID FROM TO AMOUNT`.
 fn debt(words: &str, status: &str) -> (String, String) {
-    let [id, from, to, amount] = Vec::from_iter(words.split(' '))[..] else { panic!("{words}") };
+    let [id, from, to, amount] = words.split(' ').collect::<Vec<_>>()[..] else {
+        panic!("{words}")
+    };
     let edit =
         format!("debt {{id: {id}, from: {from}, to: {to}, amount: {amount}, status: {status}}}");
     (format!("{from} {to}"), edit)

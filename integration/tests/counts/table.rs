@@ -30,7 +30,7 @@ struct Row {
 impl Table {
     pub fn parse(text: &str) -> Self {
         let row = |line: &str| {
-            let cells = Vec::from_iter(line.split('|').map(str::trim));
+            let cells: Vec<_> = line.split('|').map(str::trim).collect();
             Row {
                 label: cells[0].into(),
                 cells: array::from_fn(|at| cells[at + 1].parse().expect("a number")),

@@ -55,7 +55,7 @@ fn points(changes: &[Change], everyday: usize) -> Vec<(usize, Fault)> {
             .filter(move |fault| fault.suits(change))
             .map(move |fault| (at, fault))
     });
-    let mut points = Vec::from_iter(all);
+    let mut points: Vec<_> = all.into_iter().collect();
     let mut random = Random::seeded();
     while points.len() > most(everyday) {
         points.swap_remove(random.below(points.len()));

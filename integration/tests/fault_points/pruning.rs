@@ -100,7 +100,7 @@ fn single_node_answers_the_same_after_any_disk_fault_while_it_prunes() {
     let points = of_pruning(&changes).expect("it has pruned").flat_map(faults);
     let points =
         points.filter(|(at, fault)| fault.suits(&changes[*at])).map(|(at, fault)| (at + 1, fault));
-    let mut points = Vec::from_iter(points);
+    let mut points: Vec<_> = points.into_iter().collect();
     let mut random = Random::seeded();
     let mut tally = Tally::default();
     // The first is a kill at the pruner's write.

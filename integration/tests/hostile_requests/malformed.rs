@@ -250,8 +250,8 @@ impl Attack {
         {
             let more = flood(number);
             is_taken = wire.send(&more);
-            sent = sent + more.len();
-            number = number + 1;
+            sent += more.len();
+            number += 1;
         }
         // A node need not look at what comes on a connection that is closed already.
         let _whatever = wire.within(Duration::from_millis(50)).status();

@@ -41,7 +41,13 @@ fn neither_the_signer_of_a_purge_nor_a_replaced_admin_reads_what_the_host_keeps(
     offline(cluster, "keygen --out new.key");
     let replace = "organisation replace-recovery-key --key new.key";
     expect(cluster, "admin", replace, 2, &["not hosted"]);
-    agree(cluster, 0, &Vec::from_iter(replace.split(' ')), FARM, &["admin-Org02", "admin-Org03"]);
+    agree(
+        cluster,
+        0,
+        &replace.split(' ').collect::<Vec<_>>(),
+        FARM,
+        &["admin-Org02", "admin-Org03"],
+    );
     let mut watch = program(&[]);
     watch.args(["watch", "--from", "1", "--as"]).arg(cluster.user(FARM));
     let mut watch = Foreground::start(watch);

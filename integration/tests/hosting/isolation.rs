@@ -62,13 +62,12 @@ fn requests(description: &Value, ids: &[String], height: u64) -> Vec<(String, St
         for (method, operation) in
             methods.as_object().expect("methods").iter().filter(|(name, _)| *name != "parameters")
         {
-            let names = Vec::from_iter(
-                operation["parameters"]
-                    .as_array()
-                    .into_iter()
-                    .flatten()
-                    .filter_map(|one| one["name"].as_str()),
-            );
+            let names: Vec<_> = operation["parameters"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter_map(|one| one["name"].as_str())
+                .collect();
             let mut subsets = vec![String::new()];
             for query in queries
                 .iter()
@@ -105,7 +104,7 @@ fn revealing<'a>(
     let reveals = |(_, head, body): &&(String, String, String)| {
         // curl is slower, and also reads streamed and binary answers.
         let (_, answer) = client.request(head, body.as_bytes(), PATIENCE).unwrap_or_else(|_| {
-            let words = Vec::from_iter(head.split(' '));
+            let words: Vec<_> = head.split(' ').collect();
             cluster.request(0, user, words[1], &["--request", words[0], "--json", body])
         });
         [SECRET, "TUFSS0VE", "1BUktFR", "NQVJLRU"].iter().any(|form| answer.contains(form))
@@ -139,10 +138,12 @@ fn no_route_shows_a_member_what_another_on_its_host_holds() {
 
     let known = json!(cluster.chain(2)).to_string();
     let named = known.split("id\":\"").skip(1).filter_map(|rest| rest.get(..64));
-    let ids = BTreeSet::from_iter(
-        named.chain(proposal.split_whitespace().filter(|word| word.len() == 64)).map(str::to_owned),
-    );
-    let requests = requests(&cluster.get(0, "/v1/openapi.json"), &Vec::from_iter(ids), height);
+    let ids: BTreeSet<_> = named
+        .chain(proposal.split_whitespace().filter(|word| word.len() == 64))
+        .map(str::to_owned)
+        .collect();
+    let requests =
+        requests(&cluster.get(0, "/v1/openapi.json"), &ids.into_iter().collect::<Vec<_>>(), height);
     assert_eq!(revealing(cluster, DAIRY, requests.iter()), [].into());
     let reads = || {
         requests

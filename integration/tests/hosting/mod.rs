@@ -96,7 +96,7 @@ fn submit(cluster: &Cluster, user: &str, record: Value, flags: &str) -> String {
 pub fn eventually(cluster: &Cluster, user: &str, line: &str, part: &str) -> String {
     let mut said = String::new();
     until(&format!("{line} says {part}"), || {
-        let (code, now) = minidlt(cluster, user, &Vec::from_iter(line.split(' ')));
+        let (code, now) = minidlt(cluster, user, &line.split(' ').collect::<Vec<_>>());
         if now != said {
             println!("{now}");
         }

@@ -60,7 +60,7 @@ impl Seller {
 
     #[track_caller]
     fn run(&self, line: &str, code: i32, part: &str) -> String {
-        expect(&mut self.0.command(SELLER, &Vec::from_iter(line.split(' '))), code, part)
+        expect(&mut self.0.command(SELLER, &line.split(' ').collect::<Vec<_>>()), code, part)
     }
 
     /// Rows are `id,buyer,note`, with spaces between them.

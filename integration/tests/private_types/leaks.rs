@@ -34,7 +34,8 @@ struct Invoice {
 impl Invoice {
     /// Adds the revision that was just committed.
     fn revise(&mut self, market: &Market, note: String, parties: [usize; 2]) {
-        let recipients = BTreeSet::from_iter([[SELLER, READER], self.parties, parties].concat());
+        let recipients: BTreeSet<_> =
+            [[SELLER, READER], self.parties, parties].concat().into_iter().collect();
         self.revisions.push(Revision { id: market.private_id(&self.key), note, recipients });
         self.parties = parties;
     }
@@ -138,9 +139,11 @@ impl Model {
 
     /// The same, where former holders keep their revisions, and so does the reader.
     fn purge_without_former_holders(&mut self, at: usize) {
-        let before = Vec::from_iter(
-            self.invoices[at].revisions.iter().map(|revision| revision.recipients.clone()),
-        );
+        let before: Vec<_> = self.invoices[at]
+            .revisions
+            .iter()
+            .map(|revision| revision.recipients.clone())
+            .collect();
         self.purge_while_a_node_is_down(at);
         let Invoice { parties, revisions, .. } = &mut self.invoices[at];
         for (revision, mut keeping) in revisions.iter_mut().zip(before) {
@@ -154,17 +157,15 @@ impl Model {
     fn choose(&mut self) -> usize {
         let left =
             (0..self.invoices.len()).filter(|at| !self.invoices[*at].seen_by(SELLER).is_empty());
-        let left = Vec::from_iter(left);
+        let left: Vec<_> = left.into_iter().collect();
         *self.random.choose(&left)
     }
 
     fn check_records(&self, who: usize) {
-        let latest = Vec::from_iter(
-            self.invoices.iter().filter_map(|one| Some((one, one.seen_by(who).pop()?))),
-        );
-        let expected = Vec::from_iter(
-            latest.iter().map(|(invoice, last)| format!("{}:{}", invoice.key, last.note)),
-        );
+        let latest: Vec<_> =
+            self.invoices.iter().filter_map(|one| Some((one, one.seen_by(who).pop()?))).collect();
+        let expected: Vec<_> =
+            latest.iter().map(|(invoice, last)| format!("{}:{}", invoice.key, last.note)).collect();
         for (record, (invoice, last)) in
             self.market.lists(who, &expected.join(" ")).iter().zip(latest)
         {

@@ -104,7 +104,7 @@ impl Market {
         let lines = rows.split_whitespace().map(|row| format!("Org01,{row}\n"));
         self.write(
             "invoices.csv",
-            format!("seller,number,buyer,note\n{}", String::from_iter(lines)),
+            format!("seller,number,buyer,note\n{}", lines.into_iter().collect::<String>()),
         );
     }
 
@@ -123,8 +123,8 @@ impl Market {
     }
 
     fn agree(&self, line: &str, endorsers: &[usize]) {
-        let endorsers = Vec::from_iter(endorsers.iter().map(|who| USERS[*who]));
-        agree(&self.0, SELLER, &Vec::from_iter(line.split(' ')), USERS[SELLER], &endorsers);
+        let endorsers: Vec<_> = endorsers.iter().map(|who| USERS[*who]).collect();
+        agree(&self.0, SELLER, &line.split(' ').collect::<Vec<_>>(), USERS[SELLER], &endorsers);
         self.0.wait_agreed();
     }
 
@@ -158,9 +158,10 @@ impl Market {
             status == 200 && page["lacking"].as_u64().unwrap_or(0) == 0
         });
         let records = page["records"].as_array().expect("records");
-        let found = Vec::from_iter(
-            records.iter().map(|one| format!("{}:{}", one["key"], one["content"]["note"])),
-        );
+        let found: Vec<_> = records
+            .iter()
+            .map(|one| format!("{}:{}", one["key"], one["content"]["note"]))
+            .collect();
         assert_eq!(found.join(" ").replace('"', ""), expected, "node {who}");
         records.clone()
     }

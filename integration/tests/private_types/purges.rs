@@ -25,7 +25,7 @@ fn has(market: &Market, who: usize, ids: &[String], count: usize) {
     let mirror = String::from_utf8_lossy(&["sqlite", "sqlite-wal"].map(read).concat()).into_owned();
     for text in [mirror, market.get(who, "/v1/records/invoice/A/history").1.to_string()] {
         assert_eq!(
-            Vec::from_iter(NOTES.into_iter().filter(|note| text.contains(note))),
+            NOTES.into_iter().filter(|note| text.contains(note)).collect::<Vec<_>>(),
             NOTES[..count]
         );
     }

@@ -59,8 +59,8 @@ fn no_amount_is_spent_twice_while_nodes_are_killed() {
             number: round,
             lines: (target / 500).clamp(4, 40),
         };
-        let transactions =
-            [0, 1, 2, 3].map(|racer| Vec::from_iter((0..9).map(|at| plan.transaction(racer, at))));
+        let transactions = [0, 1, 2, 3]
+            .map(|racer| (0..9).map(|at| plan.transaction(racer, at)).collect::<Vec<_>>());
         thread::scope(|scope| {
             for (racer, transactions) in racers.iter_mut().zip(&transactions) {
                 scope.spawn(|| racer.play(transactions));
@@ -149,7 +149,7 @@ fn consent(content: &Value) -> Value {
         lines(content).flat_map(|line| [&line["from"], &line["to"]]).filter_map(Value::as_str);
     json!({
         "terms": 0,
-        "parties": BTreeSet::from_iter(accounts.filter_map(|account| account.split('/').next())),
+        "parties": accounts.filter_map(|account| account.split('/').next()).collect::<BTreeSet<_>>(),
     })
 }
 
@@ -182,13 +182,13 @@ impl Round<'_> {
         let is_large = matches!(at, 0 | 1 | 8);
         if is_large {
             let (available, from, asset) = self.payers().pop().expect("an account");
-            let others = Vec::from_iter(ACCOUNTS.into_iter().filter(|to| *to != from));
+            let others: Vec<_> = ACCOUNTS.into_iter().filter(|to| *to != from).collect();
             let to = self.random.choose(&others);
             let most = amount(available * 3 / 5);
             contents[2]["transfers"][0] =
                 json!({"asset": asset, "from": from, "to": to, "amount": most});
         }
-        let mut edits = Vec::from_iter(contents.iter().map(|content| create(by[0], content)));
+        let mut edits: Vec<_> = contents.iter().map(|content| create(by[0], content)).collect();
         edits.extend(self.edit().filter(|_| !is_large));
         Move { by, edits }
     }
@@ -200,9 +200,8 @@ impl Round<'_> {
             .balances(self.model.height)
             .into_iter()
             .filter(|((account, _), _)| !account.is_empty());
-        let mut all = Vec::from_iter(
-            all.map(|((account, asset), [total, held])| (total - held, account, asset)),
-        );
+        let mut all: Vec<_> =
+            all.map(|((account, asset), [total, held])| (total - held, account, asset)).collect();
         all.sort_unstable();
         all
     }
@@ -221,7 +220,7 @@ impl Round<'_> {
         };
         let issue = line("from");
         let consumption = line("to");
-        let transfers = Vec::from_iter((0..count).map(|_| line("")));
+        let transfers: Vec<_> = (0..count).map(|_| line("")).collect();
         json!({
             "number": number,
             "status": status,

@@ -103,8 +103,8 @@ fn recover(cluster: &mut Cluster) {
         cluster.start_node(node);
         cluster.wait_ready(node);
     }
-    let mut clients =
-        Vec::from_iter((0..6).map(|node| Client::new(cluster, node, "admin").patient()));
+    let mut clients: Vec<_> =
+        (0..6).map(|node| Client::new(cluster, node, "admin").patient()).collect();
     until("all is decided and followed", || {
         let all: Option<Vec<Value>> =
             clients.iter_mut().map(|node| Some(get(node, "/v1/status")?.1)).collect();
@@ -214,7 +214,7 @@ impl Round<'_> {
         };
         let issue = line("from");
         let consumption = line("to");
-        let transfers = Vec::from_iter((0..count).map(|_| line("")));
+        let transfers: Vec<_> = (0..count).map(|_| line("")).collect();
         json!({
             "number": number, "one": pair[0], "other": pair[1], "status": status,
             "issues": [issue], "consumptions": [consumption], "transfers": transfers,
@@ -238,7 +238,8 @@ impl Round<'_> {
                 "amount": most,
             });
         }
-        let mut edits = Vec::from_iter(contents.map(|content| json!({"content": content})));
+        let mut edits: Vec<_> =
+            contents.map(|content| json!({"content": content})).into_iter().collect();
         edits.extend(self.edit(pair).filter(|_| at >= 2));
         Plan { edits, other }
     }
@@ -277,7 +278,9 @@ fn replay(cluster: &Cluster, model: &mut Model, racers: &[Racer]) {
             let edits = racers.iter().find_map(|racer| racer.sent.get(text(&one["id"])))?;
             Some(json!({"id": one["id"], "result": one["result"], "operation": {"revise": edits}}))
         });
-        model.replay(&json!({"height": block["height"], "content": Vec::from_iter(known)}));
+        model.replay(
+            &json!({"height": block["height"], "content": known.into_iter().collect::<Vec<_>>()}),
+        );
     });
 }
 
@@ -335,17 +338,16 @@ fn no_private_amount_is_spent_twice_while_the_keeper_is_killed_and_wiped() {
         let mut planner =
             Round { model: &model, random: &mut random, lines: (target / 500).clamp(4, 40) };
         let plans = [0, 1, 2].map(|racer| {
-            Vec::from_iter((0..6).map(|at| planner.plan(&format!("{round:05}"), racer, at)))
+            (0..6).map(|at| planner.plan(&format!("{round:05}"), racer, at)).collect::<Vec<_>>()
         });
         let victim = *random.choose(&KEEPERS);
         let before = cluster.metric(0, "minidlt_endorsements_given_total");
         thread::scope(|scope| {
-            let threads = Vec::from_iter(
-                racers
-                    .iter_mut()
-                    .zip(&plans)
-                    .map(|(racer, plans)| scope.spawn(|| racer.play(plans))),
-            );
+            let threads: Vec<_> = racers
+                .iter_mut()
+                .zip(&plans)
+                .map(|(racer, plans)| scope.spawn(|| racer.play(plans)))
+                .collect();
             // So that the fault meets transactions that are endorsed and not yet decided.
             until("the race has begun", || {
                 cluster.metric(0, "minidlt_endorsements_given_total") > before
@@ -370,7 +372,7 @@ fn no_private_amount_is_spent_twice_while_the_keeper_is_killed_and_wiped() {
         .iter()
         .flat_map(|racer| &racer.heard)
         .for_each(|(id, result)| assert_eq!(model.results.get(id), Some(result)));
-    let outcomes = BTreeSet::from_iter(model.results.values().map(outcome));
+    let outcomes: BTreeSet<_> = model.results.values().map(outcome).collect();
     assert!(
         outcomes.contains("shortfall") && model.records.values().any(|all| all.len() > 1),
         "it was no race: {outcomes:?}"
@@ -389,9 +391,10 @@ fn no_private_amount_is_spent_twice_while_the_keeper_is_killed_and_wiped() {
             let id =
                 |row: &Value| (text(&row["account"]).to_owned(), text(&row["asset"]).to_owned());
             let rows = list(&mut client, "balances", &format!("height={height}"));
-            let found = BTreeMap::from_iter(
-                rows.iter().map(|row| (id(row), [&row["balance"], &row["reserved"]].map(cents))),
-            );
+            let found: BTreeMap<_, _> = rows
+                .iter()
+                .map(|row| (id(row), [&row["balance"], &row["reserved"]].map(cents)))
+                .collect();
             let mut expected = model.balances(height);
             expected.retain(|(account, _), _| account.starts_with(own));
             assert_eq!(found, expected, "{own} at {height}");

@@ -101,9 +101,9 @@ fn commands_give_the_recorded_json() {
                 env::var_os("TEST_RECORD").filter(|place| Path::new(place).ends_with(&commit))
             {
                 let commands = QUERIES.into_iter().chain(STREAMS).chain(REPORTS);
-                let lines = Vec::from_iter(
-                    commands.map(|command| json!([command, answer(&cluster, command)]).to_string()),
-                );
+                let lines: Vec<_> = commands
+                    .map(|command| json!([command, answer(&cluster, command)]).to_string())
+                    .collect();
                 fs::write(Path::new(&place).join(FILE), lines.join("\n") + "\n").expect("written");
             }
             for line in fs::read_to_string(directory().join(&commit).join(FILE))

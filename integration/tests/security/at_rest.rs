@@ -112,8 +112,8 @@ fn data_directory_is_useless_without_the_wrapping_key() {
     // The copy has no text, and none of the keys from before or since.
     secrets.extend(plain_keys());
     let copy = fs::read(network.join("copy.tar")).unwrap();
-    let keys =
-        std::collections::BTreeSet::from_iter(secrets.chunks(32).filter(|key| *key != [0; 32]));
+    let keys: std::collections::BTreeSet<_> =
+        secrets.chunks(32).filter(|key| *key != [0; 32]).collect();
     assert!(keys.len() > 8 && !copy.windows(32).any(|bytes| keys.contains(bytes)));
     sh(&cluster, &format!("grep -aF -e quoted-price -e 'Invoice 17' -e '{PRICE}' copy.tar"), 1, "");
     sh(

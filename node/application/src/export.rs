@@ -56,12 +56,12 @@ pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
 
 /// Each member gets one local node, so that the folder can be tested. No address or key is copied.
 fn members(network: &Name, registry: &Registry) -> Result<Mapping> {
-    let organisations = Vec::from_iter(registry.active_organisations());
+    let organisations: Vec<_> = registry.active_organisations().collect();
     let node = |(position, name)| match position {
         ..MAX_VALIDATORS => json!({"organisation": name}),
         _ => json!({"organisation": name, "roles": ["peer"]}),
     };
-    let nodes = Vec::from_iter(organisations.iter().enumerate().map(node));
+    let nodes: Vec<_> = organisations.iter().enumerate().map(node).collect();
     let mut taken = BTreeSet::new();
     let mut users = Vec::new();
     for user in registry.users.values().filter(|user| user.standing.is_active()) {

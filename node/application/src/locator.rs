@@ -7,7 +7,7 @@ use serde::de::{
 };
 
 pub fn line_of(text: &str, place: &str) -> Option<usize> {
-    let steps = Vec::from_iter(place.split('.'));
+    let steps: Vec<_> = place.split('.').collect();
     (1..=steps.len()).rev().find_map(|depth| {
         let found =
             Locator(&steps[..depth]).deserialize(yaml_serde::Deserializer::from_str(text)).err()?;

@@ -32,7 +32,7 @@ fn found(folder: &Path) -> Result<Registry, String> {
     let mut mistakes = Mistakes::default();
     let network = Application::read(folder, &mut mistakes)
         .and_then(|application| application.found(NOW, &mut mistakes));
-    let lines = String::from_iter(mistakes.iter().map(|mistake| format!("{mistake}\n")));
+    let lines: String = mistakes.iter().map(|mistake| format!("{mistake}\n")).collect();
     let network =
         mistakes.or(network).map_err(|_| lines.replace(&format!("{}/", folder.display()), ""))?;
     Ok((*network.chain.registry).clone())
@@ -133,7 +133,10 @@ fn plan_has_only_what_differs_and_keeps_a_suspension() {
     );
     edit(&own, "charge.yaml", "fixed: [", "fixed: [day, ");
     let change = plan(&own, &registry);
-    assert_eq!(Vec::from_iter(change.keys().map(|key| key.name())), ["charge", "private.purge"]);
+    assert_eq!(
+        change.keys().map(|key| key.name()).collect::<Vec<_>>(),
+        ["charge", "private.purge"]
+    );
     governance::apply(&Change::SetDefinitions(change), &mut registry, NOW).unwrap();
     assert!(registry.record_types.values().all(|found| !found.standing.is_active()));
     assert_eq!(plan(&own, &registry), SetDefinitions::default());
@@ -240,12 +243,11 @@ fn explanation_reaches_every_step_of_the_examples() {
 fn issuer_that_creates_a_record_can_raise_it_alone() {
     let deposit =
         explain::record_type(&"deposit".parse().unwrap(), &example("securities")).unwrap();
-    let alone = Vec::from_iter(
-        deposit.cases[0]
-            .actions
-            .iter()
-            .map(|action| format!("{}: {}", action.name, action.alone.concat())),
-    );
+    let alone: Vec<_> = deposit.cases[0]
+        .actions
+        .iter()
+        .map(|action| format!("{}: {}", action.name, action.alone.concat()))
+        .collect();
     assert_eq!(
         alone,
         ["create: Northwind", "amend: Northwind", "raise the amount: Northwind", "cancel: "]
@@ -291,7 +293,7 @@ fn explanation_finds_the_powers_of_other_creators_and_of_empty_fields() {
         amend while paid: ["/a if /a is its creator"]
         cancel while paid: []
     "#]]
-    .assert_eq(&String::from_iter(lines));
+    .assert_eq(&lines.into_iter().collect::<String>());
 }
 
 #[test]

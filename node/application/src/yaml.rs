@@ -51,10 +51,10 @@ fn flow(value: &Value) -> String {
         Value::Mapping(mapping) => {
             let members =
                 mapping.iter().map(|(key, value)| format!("{}: {}", flow(key), flow(value)));
-            format!("{{{}}}", Vec::from_iter(members).join(", "))
+            format!("{{{}}}", members.into_iter().collect::<Vec<_>>().join(", "))
         }
         Value::Sequence(items) => {
-            format!("[{}]", Vec::from_iter(items.iter().map(flow)).join(", "))
+            format!("[{}]", items.iter().map(flow).collect::<Vec<_>>().join(", "))
         }
         Value::String(text) if is_plain(text) => text.clone(),
         Value::String(text) => quoted(text),
@@ -76,7 +76,7 @@ fn quoted(text: &str) -> String {
         _ => format!("\\U{:08X}", u32::from(next)),
     };
     // The reader of type files would take that for a rule without quotes.
-    let escaped = String::from_iter(text.chars().map(escape)).replace("rule: !", "rule\\x3A !");
+    let escaped = text.chars().map(escape).collect::<String>().replace("rule: !", "rule\\x3A !");
     format!("\"{escaped}\"")
 }
 

@@ -70,9 +70,8 @@ fn read<T>(
     let mut mistakes = Mistakes::default();
     let result =
         Application::read(folder.path(), &mut mistakes).and_then(|read| then(read, &mut mistakes));
-    let lines = String::from_iter(
-        mistakes.iter().map(|mistake| format!("{}: {}\n", mistake.line, mistake.cause)),
-    );
+    let lines: String =
+        mistakes.iter().map(|mistake| format!("{}: {}\n", mistake.line, mistake.cause)).collect();
     mistakes.or(result).map_err(|_| lines)
 }
 

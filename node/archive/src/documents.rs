@@ -151,7 +151,7 @@ impl DocumentWriter {
 
     /// Fetches what is wanted. One that all nodes lack does not hold up the others.
     pub async fn save(&mut self, progress: &mut dyn Progress) -> Result<(), ArchiveError> {
-        let wanted = Vec::from_iter(self.wanted.values().cloned());
+        let wanted: Vec<_> = self.wanted.values().cloned().collect();
         let mut saved = Ok(());
         for ((id, document), done) in wanted.iter().zip(1..) {
             let path = path_of(&self.archive, document);

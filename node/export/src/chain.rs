@@ -323,8 +323,8 @@ impl Export<'_> {
                 None => self.put_records(&mut text, table, &block)?,
                 Some(whole) => self.put_whole(&mut text, table, block, whole)?,
             };
-            rows = rows + more as u64;
-            private = private + more_private as u64;
+            rows += more as u64;
+            private += more_private as u64;
         }
         if self.format == Format::Xlsx {
             workbook::check_rows(part.state.rows + rows)?;

@@ -110,7 +110,7 @@ mod tests {
                     .then(|| stream(file.clone(), "f", format, allows_private));
                 for records in piped.into_iter().chain([layout.records(file)]) {
                     assert_eq!(
-                        Vec::from_iter(records.map(|record| record.is_ok())),
+                        records.map(|record| record.is_ok()).collect::<Vec<_>>(),
                         [true, allows_private],
                         "{text}"
                     );
@@ -149,7 +149,7 @@ mod tests {
             let mut file = Cursor::new(line(names).to_string());
             let (layout, notes) =
                 look(&mut file, "f", Format::JsonLines, &Options::default()).unwrap();
-            assert_eq!(notes, Vec::from_iter(note));
+            assert_eq!(notes, note.into_iter().collect::<Vec<_>>());
             for mut records in
                 [layout.records(file.clone()), stream(file, "f", Format::JsonLines, false)]
             {

@@ -28,8 +28,8 @@ impl Fields {
     /// Tables are written with a row for each item of this list. The empty name means the only list
     /// of objects.
     pub fn with_lines(self, list: &str) -> Result<Self, String> {
-        let all = Vec::from_iter(self.lists().map(|(field, _)| field.name));
-        match Vec::from_iter(all.iter().filter(|name| list.is_empty() || *name == list))[..] {
+        let all: Vec<_> = self.lists().map(|(field, _)| field.name).collect();
+        match all.iter().filter(|name| list.is_empty() || *name == list).collect::<Vec<_>>()[..] {
             [only] => Ok(Self { lines: Some(only.clone()), ..self }),
             _ if all.is_empty() => {
                 Err("--lines: the type has no list of objects; omit the flag".into())

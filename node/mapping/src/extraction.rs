@@ -162,15 +162,14 @@ impl<'a> Extraction<'a> {
     fn party(&mut self, Match { field, nodes, .. }: Match<'a, '_>) -> Result<Option<String>> {
         let identifiers = self.texts(nodes)?;
         let Some(first) = identifiers.first() else { return Ok(None) };
-        let members = BTreeSet::from_iter(
-            identifiers.iter().filter_map(|identifier| self.parties.member(identifier)),
-        );
+        let members: BTreeSet<_> =
+            identifiers.iter().filter_map(|identifier| self.parties.member(identifier)).collect();
         let refusal = |what: String| {
-            let named =
-                Vec::from_iter(identifiers.iter().take(NAMED_IDENTIFIERS).map(|text| quoted(text)));
+            let named: Vec<_> =
+                identifiers.iter().take(NAMED_IDENTIFIERS).map(|text| quoted(text)).collect();
             self.tree.error(nodes[0], format_args!("the {field} {} {what}", named.join(", ")))
         };
-        match Vec::from_iter(members)[..] {
+        match members.into_iter().collect::<Vec<_>>()[..] {
             [member] => {
                 self.members.insert((field, member));
                 Ok(Some(member.into()))

@@ -137,7 +137,7 @@ impl Mapper {
             }
         }
         let expected =
-            Vec::from_iter(self.formats.iter().map(|format| format.title.as_str())).join("; ");
+            self.formats.iter().map(|format| format.title.as_str()).collect::<Vec<_>>().join("; ");
         Err(DocumentError::new(format!(
             "it is {}, and the mapping reads only: {expected}; leave the file out, or use another \
              mapping",

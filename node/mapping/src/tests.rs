@@ -107,9 +107,8 @@ fn credit_note_never_becomes_an_invoice() {
 #[test]
 fn debit_never_becomes_a_credit() {
     let records = statement(STATEMENT).unwrap().records;
-    let entries = Vec::from_iter(
-        records.iter().map(|entry| [&entry.value["position"], &entry.value["amount"]]),
-    );
+    let entries: Vec<_> =
+        records.iter().map(|entry| [&entry.value["position"], &entry.value["amount"]]).collect();
     assert_eq!(json!(entries), json!([[1, "-1130.50"], [2, "4.20"]]));
     assert_eq!(records[0].value["payments"][0]["remittance"], "R-1001 less G-17");
     for indicator in ["", "D"] {

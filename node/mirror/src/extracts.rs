@@ -261,9 +261,9 @@ pub async fn rows(
         .iter()
         .enumerate()
         .filter(|(_, it)| organisation_of(&it.account).as_ref() == Some(organisation));
-    let lines = Vec::from_iter(
-        lines.map(|(at, it)| (at, BalanceId::new(book, &it.account, &it.asset), &it.movement)),
-    );
+    let lines: Vec<_> = lines
+        .map(|(at, it)| (at, BalanceId::new(book, &it.account, &it.asset), &it.movement))
+        .collect();
     if lines.iter().any(|(_, id, it)| {
         it.counterparty.iter().chain([&id.account, &id.asset]).any(|it| it.contains('\0'))
     }) {
@@ -272,7 +272,7 @@ pub async fn rows(
     let height = holding.place.0;
     let ids = lines.iter().map(|(_, id, _)| id).collect();
     let mut balances = Balances::before(database, PRIVATE_POSTINGS, holding.place, ids).await?;
-    let wanted = BTreeSet::from_iter(lines.iter().map(|(.., movement)| movement.transaction));
+    let wanted: BTreeSet<_> = lines.iter().map(|(.., movement)| movement.transaction).collect();
     let found = format!("ledger_transactions t where t.id = w.value ->> 0 and t.height = {height}");
     let mut positions = BTreeMap::<Hash, usize>::new();
     for row in &database

@@ -101,7 +101,7 @@ pub async fn note_write_offs(database: &Database, session: &Session) -> Result<(
         });
         // Without an answer, they still count as missing.
         let Ok(found) = found.await else { continue };
-        for ids in Vec::from_iter(found.items.iter().map(|item| item.id)).chunks(PAGE) {
+        for ids in found.items.iter().map(|item| item.id).collect::<Vec<_>>().chunks(PAGE) {
             database
                 .execute(&format!("update {GAPS} set written_off = true where {}", is_among(ids)))
                 .await?;
@@ -111,7 +111,7 @@ pub async fn note_write_offs(database: &Database, session: &Session) -> Result<(
 }
 
 fn is_among(ids: &[Hash]) -> String {
-    format!("id in ('{}')", Vec::from_iter(ids.iter().map(Hash::to_string)).join("', '"))
+    format!("id in ('{}')", ids.iter().map(Hash::to_string).collect::<Vec<_>>().join("', '"))
 }
 
 /// How many contents are missing, and not written off.

@@ -327,7 +327,7 @@ impl Contents {
         let page = holdings(database, session, self.records.asked, missing).await?;
         let (rows, failure) = rows(session, &page).await;
         database.begin().await?;
-        database.insert(PRIVATE, &Vec::from_iter(rows.values().cloned())).await?;
+        database.insert(PRIVATE, &rows.values().cloned().collect::<Vec<_>>()).await?;
         database.execute("commit").await?;
         failure.map_or(Ok(()), |error| Err(self.records.fail(error)))?;
         let lacks = page.iter().filter(|holding| !rows.contains_key(&holding.id)).count();
@@ -397,9 +397,13 @@ impl Contents {
         gaps::close(database, &copied).await?;
         database.execute("commit").await?;
         if self.movements.advance(&page, lacks).is_some() {
-            let books = Vec::from_iter(BTreeSet::from_iter(
-                self.stalled.iter().map(|(book, _)| book.as_str()),
-            ));
+            let books: Vec<_> = self
+                .stalled
+                .iter()
+                .map(|(book, _)| book.as_str())
+                .collect::<BTreeSet<_>>()
+                .into_iter()
+                .collect();
             session.notices.warn(format_args!(
                 "balances in {} are unknown: none of your nodes has a valid extract of a keeper's \
                  decision; it will be requested again, and minidlt status shows the state of the \

@@ -107,7 +107,7 @@ pub async fn kept(
             kept.insert(vec![row[3].clone()]);
         }
     }
-    Ok(Vec::from_iter(kept))
+    Ok(kept.into_iter().collect::<Vec<_>>())
 }
 
 /// All purges of these records, by tag, type and first holders.

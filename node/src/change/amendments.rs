@@ -22,7 +22,10 @@ pub async fn describe(
     {
         // The signer may be offline, or not allowed to read the record. The transaction still shows
         // its id.
-        return Vec::from_iter(async { purged(&purge.record, &connect().await.ok()?).await }.await);
+        return async { purged(&purge.record, &connect().await.ok()?).await }
+            .await
+            .into_iter()
+            .collect::<Vec<_>>();
     }
     let records = draft.body.operation.private_records().iter().take(draft.contents().len());
     let count =
@@ -34,9 +37,12 @@ pub async fn describe(
         let node = connect().await?;
         let keys = Keys::from(node.keyed_types().await?);
         let edits = private_edits((&draft.body.operation, draft.contents()), &keys, &node).await?;
-        Ok::<_, ClientError>(Vec::from_iter(
-            edits.iter().map(|edit| keys.tell(edit, &draft.body.author.organisation)),
-        ))
+        Ok::<_, ClientError>(
+            edits
+                .iter()
+                .map(|edit| keys.tell(edit, &draft.body.author.organisation))
+                .collect::<Vec<_>>(),
+        )
     };
     let (mut lines, cause) = match compared.await {
         Ok(lines) => (

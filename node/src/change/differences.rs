@@ -16,7 +16,7 @@ const MAX_SCHEMA_LINES: usize = 100;
 /// A line for each part of `then` that differs. `now` is null for a new entry.
 pub fn differences(now: &Value, then: &Value) -> Vec<String> {
     let mut listing = Listing { is_new: now.is_null(), lines: Vec::new() };
-    let mut parts = Vec::from_iter(names(then).filter(|part| !IDENTIFIERS.contains(part)));
+    let mut parts: Vec<_> = names(then).filter(|part| !IDENTIFIERS.contains(part)).collect();
     parts.sort_by_key(|part| (*part != "standing", *part == "schema"));
     for part in parts {
         listing.add_part(part, &now[part], &then[part]);
@@ -49,7 +49,7 @@ impl Listing {
     }
 
     fn add_members(&mut self, what: &str, now: &Value, then: &Value) {
-        for name in BTreeSet::from_iter(names(now).chain(names(then))) {
+        for name in names(now).chain(names(then)).collect::<BTreeSet<_>>() {
             match name {
                 "steps" => {
                     self.add_list("step", &now[name], &then[name], |_, step| Some(step_name(step)))
@@ -104,7 +104,7 @@ impl Listing {
     /// Walks down two schemas as far as both have the same objects.
     fn add_places(&mut self, at: &str, now: Option<&Value>, then: Option<&Value>) {
         if let (Some(Value::Object(old)), Some(Value::Object(new))) = (now, then) {
-            for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
+            for name in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
                 self.add_places(&format!("{at}/{name}"), old.get(name), new.get(name));
             }
             return;
@@ -121,7 +121,7 @@ impl Listing {
 /// The items that another list lacks, with their positions. Copies count: a repeated move pays
 /// twice.
 fn surplus<'a>(list: &'a Value, other: &Value) -> Vec<(usize, &'a Value)> {
-    let mut rest = Vec::from_iter(items(list).iter().enumerate());
+    let mut rest: Vec<_> = items(list).iter().enumerate().collect();
     for common in items(other) {
         if let Some(found) = rest.iter().position(|(_, item)| *item == common) {
             rest.remove(found);

@@ -160,9 +160,11 @@ fn warn_of_compound_holders(set: &SetRecordType) {
     let Some(privacy) = set.keyed.as_ref().and_then(|rules| rules.private.as_ref()) else { return };
     let fields = Fields::of(&set.schema.to_json().unwrap_or_default());
     for pointer in privacy.pointers() {
-        let mut path = Vec::from_iter(
-            pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~")),
-        );
+        let mut path: Vec<_> = pointer
+            .split('/')
+            .skip(1)
+            .map(|step| step.replace("~1", "/").replace("~0", "~"))
+            .collect();
         let name = path.pop().unwrap_or_default();
         let Some(field) = fields.within(&path).into_iter().find(|field| field.name == name) else {
             continue;

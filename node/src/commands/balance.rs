@@ -226,7 +226,8 @@ impl History {
                 whole[name] = json!(balance);
                 row(whole, json!({"record": format!("{name} {figure}")}), balance)
             };
-            let mut rows = VecDeque::from_iter(is_first.then(|| total("opening", page.opening)));
+            let mut rows: VecDeque<_> =
+                is_first.then(|| total("opening", page.opening)).into_iter().collect();
             for line in &page.movements {
                 rows.push_back(row(json!(line), report.movement_cells(line, decimals), line.after));
             }

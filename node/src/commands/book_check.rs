@@ -190,10 +190,12 @@ fn finding_lines(
 ) -> impl Iterator<Item = String> {
     let skipped =
         skipped.iter().map(|SkippedChecks { reason, decisions, transactions, .. }| {
-            let ids = Vec::from_iter(
-                transactions.iter().take(NAMED_TRANSACTIONS).map(ToString::to_string),
-            )
-            .join(", ");
+            let ids = transactions
+                .iter()
+                .take(NAMED_TRANSACTIONS)
+                .map(ToString::to_string)
+                .collect::<Vec<_>>()
+                .join(", ");
             let more =
                 if transactions.len() > NAMED_TRANSACTIONS { " and more, with --json" } else { "" };
             format!(
@@ -215,7 +217,7 @@ pub fn gap_lines(
         blocked.iter().map(move |gap| format!("{gap}; {}", gap.remedy(name, keeper, rules)));
     let unchecked =
         unchecked.iter().map(|UncheckedDecision { decision, height, records, .. }| {
-            let ids = Vec::from_iter(records.iter().map(ToString::to_string)).join(", ");
+            let ids = records.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
             let lack = if ids.is_empty() {
                 "an extract, or is rebuilding its index".into()
             } else {

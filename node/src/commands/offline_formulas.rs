@@ -26,7 +26,7 @@ impl<'a> OfflineFormulas<'a> {
         let Some(calculator) = &self.calculator else { return Ok(self.record_type) };
         let mut record = content.to_json()?;
         calculator.fill(&mut record)?;
-        let unknown = Vec::from_iter(calculator.unknown_fields(&record).into_iter().cloned());
+        let unknown: Vec<_> = calculator.unknown_fields(&record).into_iter().cloned().collect();
         record
             .as_object_mut()
             .into_iter()

@@ -264,7 +264,7 @@ fn content_id(item: &InventoryItem) -> ContentId {
 
 fn line(item: &InventoryItem) -> String {
     let InventoryItem { id, height, .. } = item;
-    let names = |names: &[Name]| Vec::from_iter(names.iter().map(Name::as_str)).join(", ");
+    let names = |names: &[Name]| names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
     let what = match item.kind {
         None => return format!("{id}  block {height}  public document; every node should have it"),
         Some(_) if item.attachment => "attachment",

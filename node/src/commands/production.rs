@@ -104,7 +104,7 @@ impl Production {
                 Validity::of_chain(&chain).ok()?.timestamp(),
             ))
         };
-        let mut all = BTreeMap::from_iter(chains.chain([node.tls.chain()]).filter_map(expiry));
+        let mut all: BTreeMap<_, _> = chains.chain([node.tls.chain()]).filter_map(expiry).collect();
         if let Some(user) = &self.user {
             let (_, status) = block_on(async {
                 Session::open(user, None, &[], say::notices())?.first_answering().await
@@ -213,13 +213,12 @@ fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
     ];
     let is_plain =
         |pem: Vec<u8>| String::from_utf8_lossy(&pem).contains("-----BEGIN") && !is_encrypted(&pem);
-    let plain = Vec::from_iter(
-        files
-            .iter()
-            .filter(|file| fs::read(file).is_ok_and(is_plain))
-            .map(|file| typed(file).to_string()),
-    )
-    .join(" ");
+    let plain = files
+        .iter()
+        .filter(|file| fs::read(file).is_ok_and(is_plain))
+        .map(|file| typed(file).to_string())
+        .collect::<Vec<_>>()
+        .join(" ");
     let is_applied = Vault::check_wrapping(&node.data_dir, &node.wrapping).unwrap_or(false);
     [
         finding(
@@ -262,12 +261,11 @@ fn nearby(node: &Settings) -> Vec<PathBuf> {
         .iter()
         .filter_map(|parent| fs::read_dir(parent).ok())
         .flat_map(|all| all.take(MAX_ENTRIES).flatten());
-    let mut all = Vec::from_iter(
-        children
-            .map(|entry| entry.path())
-            .chain(parents.clone())
-            .filter_map(|path| path.canonicalize().ok()),
-    );
+    let mut all: Vec<_> = children
+        .map(|entry| entry.path())
+        .chain(parents.clone())
+        .filter_map(|path| path.canonicalize().ok())
+        .collect();
     all.sort();
     all.dedup();
     all
@@ -303,7 +301,7 @@ fn expiring_together(
         let within = expiries.iter().filter(|(_, end)| {
             (*first..first.plus_millis(TOGETHER_DAYS * DAY_MILLIS)).contains(end)
         });
-        Vec::from_iter(within.map(|(node, _)| node.to_string()))
+        within.map(|(node, _)| node.to_string()).collect::<Vec<_>>()
     };
     let most = expiries.values().map(from).max_by_key(Vec::len)?;
     finding(

@@ -367,9 +367,9 @@ impl Accept {
                 return Ok(writeln!(say::out(), "nothing to accept; nothing was signed")?);
             };
             let holders = accept.holders.iter().map(|entry| format!("holder {entry}"));
-            let entries = Vec::from_iter(
-                holders.chain(accept.readers.iter().map(|entry| format!("reader {entry}"))),
-            );
+            let entries: Vec<_> = holders
+                .chain(accept.readers.iter().map(|entry| format!("reader {entry}")))
+                .collect();
             writeln!(say::out(), "accepts {}", entries.join(", ")).map_err(Failure::failed)?;
             author.how.carry_out(session, &node, Change::AcceptRecordType(accept).operation()).await
         })

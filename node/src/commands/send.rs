@@ -46,7 +46,7 @@ impl Send {
             let (mut node, _) = session.first_alive().await?;
             // A draft that was written offline may be public although its type is private.
             let types = match &draft.body.operation {
-                Operation::Record { record_type, .. } => Vec::from_iter(record_type),
+                Operation::Record { record_type, .. } => record_type.iter().collect::<Vec<_>>(),
                 other => other.edits().iter().map(|edit| &edit.record_type).collect(),
             };
             if !types.is_empty() {

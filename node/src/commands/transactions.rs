@@ -413,7 +413,8 @@ fn decided(decision: &Value) -> String {
         .into_iter()
         .flatten()
         .filter_map(|extract| extract["book"].as_str());
-    let books = Vec::from_iter(BTreeSet::from_iter(books)).join(", ");
+    let books =
+        books.into_iter().collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>().join(", ");
     let books = if books.is_empty() { books } else { format!("; moves {books}") };
     format!(
         "the next {}: {} accepted, {refused} refused{books}",

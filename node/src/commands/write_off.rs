@@ -39,7 +39,7 @@ impl WriteOff {
     pub async fn run(self) -> Result<(), Failure> {
         let mut session = self.connect.session()?;
         session.own_node().await?;
-        let ids = BTreeSet::from_iter(&self.ids);
+        let ids: BTreeSet<_> = self.ids.iter().collect();
         let mut lists = Vec::new();
         for node in &session.nodes {
             match node.is_own().await {

@@ -34,7 +34,7 @@ impl Holders {
 
     pub fn query(&self, session: &Session) -> OneRecordQuery {
         let holders = Some(self.names(session)).filter(|all| !all.is_empty());
-        let holders = holders.map(|all| Vec::from_iter(all.iter().map(Name::as_str)).join(","));
+        let holders = holders.map(|all| all.iter().map(Name::as_str).collect::<Vec<_>>().join(","));
         OneRecordQuery {
             private: holders.is_none().then_some(true),
             holders,

@@ -39,7 +39,8 @@ impl TableFlags {
         mut next: impl AsyncFnMut() -> Result<Option<Vec<Value>>, Failure>,
     ) -> Result<(), Failure> {
         let Some(format) = self.format() else { return aligned_table::print(headings, next).await };
-        let grid = Grid::new(format, &Vec::from_iter(headings.into_iter().map(|(name, _)| name)));
+        let grid =
+            Grid::new(format, &headings.into_iter().map(|(name, _)| name).collect::<Vec<_>>());
         let Some(out) = &self.out else {
             say::document(&grid.heading()?)?;
             while let Some(row) = next().await? {

@@ -107,7 +107,7 @@ impl<'a> Fact<'a> {
         let private_moves = private().filter(|(_, one)| one.consent.is_some());
         let private_moves =
             private_moves.map(|(id, record)| Some((revisions.get(&id)?, Some((id, record)))));
-        let moving = Vec::from_iter(moves.map(|edit| Some((edit, None))).chain(private_moves));
+        let moving: Vec<_> = moves.map(|edit| Some((edit, None))).chain(private_moves).collect();
         let all = all.chain(
             moving.iter().map(|found| found.map(|(edit, private)| Self::Moves(edit, private))),
         );

@@ -288,7 +288,7 @@ impl<'a> Feed<'a> {
             }
             Fact::Controls(edit, _) => {
                 let transfers = self.transfers(edit, author).await;
-                let controls = Vec::from_iter(transfers.iter().filter_map(ControlChange::of));
+                let controls: Vec<_> = transfers.iter().filter_map(ControlChange::of).collect();
                 data["controls"] = json!(controls);
                 subscriptions.any(|wanted| {
                     controls.iter().any(|control| wanted.wants_control(fact, control))

@@ -51,7 +51,7 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
         }
         was_full = inbox.more;
         let announced = positions.of(&receiver.name).steps;
-        let waiting = BTreeSet::from_iter(inbox.steps.iter().map(|step| step.id));
+        let waiting: BTreeSet<_> = inbox.steps.iter().map(|step| step.id).collect();
         let may_forget = (!inbox.more && gaps.is_complete()) || announced.len() > REMEMBERED;
         if may_forget && !announced.is_subset(&waiting) {
             positions.change(&receiver.name, |bookmark| {

@@ -122,7 +122,7 @@ impl Parser<'_, '_> {
                 if matches!(node.op, Op::Loop(_)) && index > 0 { inner } else { node.level() };
             if argument.level() < level && argument.literal().is_none() {
                 argument.slot = Some(self.slots);
-                self.slots = self.slots + 1;
+                self.slots += 1;
             }
         }
         node.arguments = arguments;

@@ -290,8 +290,8 @@ fn kinds_and_format(parts: &Parts) -> (Kinds, Kinds) {
         });
         let kinds = names.chain(values).fold(0, |all, one| all | one);
         all &= if always && kinds != 0 { kinds } else { ANY };
-        some = some | kinds;
-        format = format | own;
+        some |= kinds;
+        format |= own;
         is_formatted |= always && own != 0;
         has_plain_text |= kinds & TEXT != 0 && own == 0;
     }

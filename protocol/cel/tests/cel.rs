@@ -229,7 +229,10 @@ fn referenced_schema_can_refuse_a_rule_but_does_not_change_it() {
     let [typed, untyped] =
         [Some(&shape), None].map(|known| compile(source, &shape, &refs(known)).unwrap());
     assert_eq!((typed.uses(), typed.fuel(100)), (untyped.uses(), untyped.fuel(100)));
-    assert_eq!(Vec::from_iter(&typed.uses().fields), ["currency", "paid", "total", "units"]);
+    assert_eq!(
+        typed.uses().fields.iter().collect::<Vec<_>>(),
+        ["currency", "paid", "total", "units"]
+    );
     assert!(typed.uses().old && !typed.uses().now && !typed.uses().reads("due"));
     let record = Record { content: content.in_place().unwrap(), shape: &shape };
     let refs =

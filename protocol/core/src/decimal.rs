@@ -62,8 +62,8 @@ impl Decimal {
             return Ok(Self::ZERO);
         }
         while places > 0 && units.is_multiple_of(10) {
-            units = units / 10;
-            places = places - 1;
+            units /= 10;
+            places -= 1;
         }
         if units >= UNITS_END || places > MAX_DECIMAL_DIGITS {
             return Err(Overflow);
@@ -207,8 +207,8 @@ fn next_digit(remainder: &mut u128, divisor: u128) -> u128 {
     for _ in 0..10 {
         *remainder += once;
         if *remainder >= divisor {
-            *remainder = *remainder - divisor;
-            digit = digit + 1;
+            *remainder -= divisor;
+            digit += 1;
         }
     }
     digit

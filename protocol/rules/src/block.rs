@@ -256,7 +256,7 @@ impl Header {
             .map(|one| BlockUsage::of(one, registry))
             .fold(BlockUsage::default(), BlockUsage::plus);
         check_load(load)?;
-        let in_order = check_decisions(&Vec::from_iter(transactions.clone()), registry);
+        let in_order = check_decisions(&transactions.clone().collect::<Vec<_>>(), registry);
         in_order.map_err(|(position, reason)| BlockError::Transaction { position, reason })?;
         let mut seen = HashSet::with_capacity(leaves.len());
         let mut withdrawals = BlockWithdrawals::default();

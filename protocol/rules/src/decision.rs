@@ -65,8 +65,8 @@ pub struct ExtractRoots {
 impl Decision {
     pub(crate) fn check_form(&self) -> Result<(), String> {
         let Self { transactions, refused, extracts, .. } = self;
-        let all = BTreeSet::from_iter(transactions);
-        let failing = BTreeSet::from_iter(refused);
+        let all: BTreeSet<_> = transactions.iter().collect();
+        let failing: BTreeSet<_> = refused.iter().collect();
         let least = usize::from(self.restatement().is_none());
         if !(least..=MAX_DECIDED).contains(&transactions.len()) || all.len() < transactions.len() {
             Err(format!("a decision names 1 to {MAX_DECIDED} different transactions"))
@@ -91,8 +91,9 @@ impl Decision {
         keeper: &'a Name,
     ) -> impl Iterator<Item = (Hash, PrivateRecord)> + 'a {
         self.extracts.iter().zip(0..u16::MAX).map(move |(extract, index)| {
-            let holders =
-                Vec::from_iter(BTreeSet::from([keeper.clone(), extract.organisation.clone()]));
+            let holders: Vec<_> = BTreeSet::from([keeper.clone(), extract.organisation.clone()])
+                .into_iter()
+                .collect();
             let readers = extract.readers.clone();
             (
                 private_id(&id, Some(index)),

@@ -121,7 +121,7 @@ impl Draft {
 
     /// Adds the content of its private record, if that is what the author signed.
     pub fn with_content(self, content: Option<PrivateContent>) -> Result<Self, Refusal> {
-        self.with_contents(Vec::from_iter(content))
+        self.with_contents(content.into_iter().collect::<Vec<_>>())
     }
 
     /// The same for any number of private records, in their order.

@@ -351,8 +351,8 @@ mod tests {
                       majority-too-large:count:least:limit no-majority:count:found:role \
                       too-few-parts:cause:count:least";
         assert_eq!(
-            Vec::from_iter(CAUSES.concat().into_iter().map(read)),
-            Vec::from_iter(pinned.split(' '))
+            CAUSES.concat().into_iter().map(read).collect::<Vec<_>>(),
+            pinned.split(' ').collect::<Vec<_>>()
         );
     }
 

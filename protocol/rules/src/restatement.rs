@@ -58,7 +58,7 @@ impl Restatement<'_> {
 
     pub(crate) fn check_form(&self) -> Result<(), String> {
         let extracts = &self.decision.extracts;
-        let replaced = BTreeSet::from_iter(self.replaced());
+        let replaced: BTreeSet<_> = self.replaced().collect();
         let names_losses = match self.released() {
             Some(_) => extracts.len() == 1 && replaced.is_empty(),
             None => extracts.len() == replaced.len(),

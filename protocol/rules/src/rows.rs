@@ -152,7 +152,7 @@ impl TypeVersions {
         if !registry.is_versioned(name) {
             return None;
         }
-        let all = Vec::from_iter(registry.rules_by_version(name));
+        let all: Vec<_> = registry.rules_by_version(name).collect();
         let replaced =
             all.iter().zip(all.iter().skip(1)).filter(|((_, rules), (_, next))| rules != next);
         let earlier =

@@ -6,7 +6,7 @@ use core::fmt;
 
 use crate::{
     failure::{Failure, Result},
-    json::{FromJson, Reader, ToJson, scaled, text_of_units},
+    json::{scaled, text_of_units, FromJson, Reader, ToJson},
 };
 
 /// An amount with a fixed number of decimals: `Amount<2>` counts cents.
@@ -65,7 +65,11 @@ impl<const DECIMALS: u32> fmt::Display for Amount<DECIMALS> {
 
 impl<const DECIMALS: u32> FromJson for Amount<DECIMALS> {
     fn read_json(reader: &mut Reader<'_>) -> Result<Self> {
-        if reader.is_number() { Self::read(reader.number()?) } else { Self::read(&reader.text()?) }
+        if reader.is_number() {
+            Self::read(reader.number()?)
+        } else {
+            Self::read(&reader.text()?)
+        }
     }
 }
 
@@ -80,7 +84,7 @@ mod tests {
     use alloc::string::ToString;
 
     use super::*;
-    use crate::json::{Json, read};
+    use crate::json::{read, Json};
 
     type Money = Amount<2>;
 

@@ -114,7 +114,7 @@ impl fmt::Display for Breach {
                 write!(
                     f,
                     "lacks the signature of {}",
-                    Vec::from_iter(missing.iter().cloned()).join(", and of ")
+                    missing.iter().cloned().collect::<Vec<_>>().join(", and of ")
                 )
             }
             Self::Rule(refusal) => write!(f, "breaks a rule: {refusal}"),

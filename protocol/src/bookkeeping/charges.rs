@@ -58,7 +58,7 @@ impl<'a> Authors<'a> {
     ) -> Result<(), StateError> {
         let authors =
             self.by_extract.get(&(&roots.book, &roots.organisation)).into_iter().flatten();
-        let mut weights = BTreeMap::from_iter(authors.map(|author| (*author, LINE_BYTES)));
+        let mut weights: BTreeMap<_, _> = authors.map(|author| (*author, LINE_BYTES)).collect();
         for ExtractLine { account, asset, movement } in &extract.lines {
             let author =
                 self.by_transaction.get(&movement.transaction).copied().unwrap_or(self.keeper);
@@ -87,8 +87,8 @@ impl Bookkeeping<'_> {
     /// The bytes of extracts that an organisation has caused, less those that others have caused in
     /// books that it keeps.
     pub fn charge(&self, organisation: &Name) -> Result<i64, StateError> {
-        let keepers =
-            BTreeSet::from_iter(self.registry.books.values().flat_map(|book| &book.keeper));
+        let keepers: BTreeSet<_> =
+            self.registry.books.values().flat_map(|book| &book.keeper).collect();
         keepers
             .into_iter()
             .map(|keeper| Rows::new(self.books).get::<i64>(&charge_key(keeper, organisation)))

@@ -26,14 +26,14 @@ pub(super) fn definition_keys(
 ) -> BTreeSet<String> {
     let Some(name) = &private.record_type else { return BTreeSet::new() };
     let mut keys = vec![EntryKey::Rules, EntryKey::RecordType(name.clone())];
-    let mut organisations = BTreeSet::from_iter(private.holders.iter().cloned());
+    let mut organisations: BTreeSet<_> = private.holders.iter().cloned().collect();
     let mut pointers = BTreeSet::new();
     let current = registry.record_types.get(name).map_or(0, |record_type| record_type.terms);
     for version in
         registry.type_versions(name).filter_map(|terms| registry.type_version(name, terms))
     {
         let Some(rules) = &version.keyed else { continue };
-        let mut policies = Vec::from_iter(version.policies());
+        let mut policies: Vec<_> = version.policies().collect();
         keys.extend(rules.references.values().cloned().map(EntryKey::RecordType));
         for rule in &rules.moves {
             keys.push(EntryKey::Book(rule.book.clone()));

@@ -104,8 +104,8 @@ impl<'a> Bookkeeping<'a> {
         let issues = |moved: &&RecordTransfers| {
             moved.transfers.iter().any(|transfer| transfer.from.is_none())
         };
-        let issuing =
-            Vec::from_iter(entries.iter().map(|entry| &entry.moved).filter(issues).cloned());
+        let issuing: Vec<_> =
+            entries.iter().map(|entry| &entry.moved).filter(issues).cloned().collect();
         if made_of_itself(&issuing, self.registry).is_some() {
             Err(Obstacle::Invalid)
         } else {

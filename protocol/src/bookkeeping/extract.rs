@@ -203,7 +203,7 @@ impl Bookkeeping<'_> {
                 }
             }
         }
-        let records = Vec::from_iter(entries.into_iter().map(|entry| entry.moved));
+        let records: Vec<_> = entries.into_iter().map(|entry| entry.moved).collect();
         for (id, movement, _) in movements_under(rules, transaction, &records) {
             let organisation = id.organisation(keeper);
             let BalanceId { book, account, asset } = id;
@@ -254,7 +254,7 @@ impl Bookkeeping<'_> {
     ) -> Result<Outcome, StateError> {
         let table = BookTable::at(self.books, Moment::LATEST);
         let mut journal = Journal::default();
-        let mut breaks_rules = BTreeSet::from_iter(&assets).len() < assets.len();
+        let mut breaks_rules = assets.iter().collect::<BTreeSet<_>>().len() < assets.len();
         let mut released = Vec::new();
         let mut movements = Vec::with_capacity(lines.len());
         for ExtractLine { account, asset, movement } in lines {

@@ -140,7 +140,7 @@ impl FindingProof {
         let contents = self.decode_contents(&ids)?;
 
         let registry = self.registry(genesis)?;
-        let given = BTreeSet::from_iter(self.definitions.iter().map(|entry| entry.key.clone()));
+        let given: BTreeSet<_> = self.definitions.iter().map(|entry| entry.key.clone()).collect();
         if let Some(key) =
             required_keys(&transaction, private, &contents, &registry).difference(&given).next()
         {
@@ -153,7 +153,7 @@ impl FindingProof {
         let rows = replaced.map(|(key, entry)| {
             (Table::Current, key.clone(), encode_row(&key, 0, Some(&codec::encode(&entry))))
         });
-        let ledger = Memory::of(Vec::from_iter(rows));
+        let ledger = Memory::of(rows.into_iter().collect::<Vec<_>>());
         let disclosed = Disclosure(ids.into_iter().zip(&contents).collect());
         let checked = Recheck::check_isolated(
             &transaction,

@@ -152,7 +152,7 @@ impl Bookkeeping<'_> {
             let seen = extracts
                 .into_values()
                 .filter(|extract| extract.book == *book && view.includes(&extract.organisation));
-            let records = BTreeSet::from_iter(seen.flat_map(|extract| extract.missing));
+            let records: BTreeSet<_> = seen.flat_map(|extract| extract.missing).collect();
             let records = records.into_iter().take(MAX_LISTED_GAPS).collect();
             unchecked.extend(entry.map(|entry| UncheckedDecision {
                 decision: entry.transaction,

@@ -60,7 +60,7 @@ impl Inspection {
         let authority = registry.books.get(book).and_then(|book| book.authority());
         let mut acts =
             extract.lines.iter().filter(|line| line.is_control() || line.movement.is_forced());
-        let named = BTreeSet::from_iter(acts.clone().map(|line| line.movement.transaction));
+        let named: BTreeSet<_> = acts.clone().map(|line| line.movement.transaction).collect();
         let mut signed = BTreeSet::new();
         for transaction in accepted.iter().filter(|transaction| named.contains(&transaction.id)) {
             let signers = transaction.signers(registry);
@@ -158,7 +158,8 @@ impl<'i, 'a> Inspector<'i, 'a> {
     /// The organisations at this node that hold its records, or read them as part of a whole book.
     fn viewers(&self, transaction: &'a Transaction) -> Vec<&'a Name> {
         let readers = transaction.private_records().iter().flat_map(|private| &private.readers);
-        let mut recipients = BTreeSet::from_iter(transaction.holders().unwrap_or_default());
+        let mut recipients: BTreeSet<_> =
+            transaction.holders().unwrap_or_default().iter().collect();
         recipients.extend(readers.filter(|_| self.has_whole_book));
         recipients.into_iter().filter(|name| self.books.tenants().contains(name)).collect()
     }

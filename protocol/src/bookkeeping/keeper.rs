@@ -136,8 +136,8 @@ impl<'b, 'a> Selection<'b, 'a> {
         if members.len() > 1 {
             match self.net_group(&members)? {
                 Some(NettingOutcome::Accepted(ids)) => {
-                    let accepted =
-                        Vec::from_iter(members.extract_if(.., |member| ids.contains(&member.id)));
+                    let accepted: Vec<_> =
+                        members.extract_if(.., |member| ids.contains(&member.id)).collect();
                     self.usage = self.usage_with(&accepted);
                     self.transactions.extend(ids);
                 }
@@ -186,7 +186,7 @@ impl<'b, 'a> Selection<'b, 'a> {
         if let NettingOutcome::Accepted(ids) =
             mem::take(&mut self.uncovered).settle(&mut self.progress)?
         {
-            let accepted = BTreeSet::from_iter(&ids);
+            let accepted: BTreeSet<_> = ids.iter().collect();
             self.refused.retain(|id| !accepted.contains(id));
             self.transactions.retain(|id| !accepted.contains(id));
             self.transactions.extend(&ids);

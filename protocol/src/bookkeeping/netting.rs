@@ -97,11 +97,11 @@ impl<'a> NettingSet<'a> {
         let table = BookTable::at(progress.books.books, Moment::LATEST);
         let mut journal = progress.journal.clone();
         for pass in 0..NETTING_PASSES {
-            let mut all = Vec::from_iter(self.candidates.iter().flat_map(movements));
+            let mut all: Vec<_> = self.candidates.iter().flat_map(movements).collect();
             // With credits first, the journal names the first payment that exceeds all that its
             // account gets.
             all.sort_by_key(|(_, movement)| movement.change().available() < Decimal::ZERO);
-            let sources = Vec::from_iter(all.iter().map(|(_, movement)| movement.transaction));
+            let sources: Vec<_> = all.iter().map(|(_, movement)| movement.transaction).collect();
             let uncovered = journal.try_add_all(all, &table, progress.books.registry)?;
             if uncovered.is_empty() {
                 return Ok((!self.candidates.is_empty()).then_some(journal));
@@ -110,7 +110,7 @@ impl<'a> NettingSet<'a> {
             // Otherwise one account with many uncovered payments would use up the passes of all
             // others.
             if pass >= NETTING_PASSES / 2 {
-                let short = BTreeSet::from_iter(uncovered.iter().map(|uncovered| &uncovered.id));
+                let short: BTreeSet<_> = uncovered.iter().map(|uncovered| &uncovered.id).collect();
                 let draws = |(id, movement): (BalanceId, Movement)| {
                     short.contains(&id) && movement.amount < movement.reserved
                 };

@@ -191,11 +191,10 @@ impl<'a> Pass<'_, 'a> {
         let ExtractRoots { book, organisation, .. } = roots;
         let draft =
             recount.drafts.0.remove(&(book.clone(), organisation.clone())).unwrap_or_default();
-        let absent = Vec::from_iter(
-            recount.absent.iter().filter(|record| record.concerns(book, organisation)),
-        );
+        let absent: Vec<_> =
+            recount.absent.iter().filter(|record| record.concerns(book, organisation)).collect();
         let missing = self.await_records(absent.iter().filter_map(|record| record.awaited))?;
-        let absent = BTreeSet::from_iter(absent.iter().map(|record| record.id.to_string()));
+        let absent: BTreeSet<_> = absent.iter().map(|record| record.id.to_string()).collect();
         let expected = Expectation {
             book,
             organisation,

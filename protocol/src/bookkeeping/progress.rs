@@ -217,9 +217,10 @@ impl<'b, 'a> Progress<'b, 'a> {
         earlier: &Predecessors<'a>,
     ) -> Result<Result<Additions<'a>, Verdict<'a>>, StateError> {
         let &Candidate { transaction, ref entries, .. } = candidate;
-        let created = Vec::from_iter(
-            entries.iter().filter_map(|entry| Some((entry.private, entry.new_id.clone()?))),
-        );
+        let created: Vec<_> = entries
+            .iter()
+            .filter_map(|entry| Some((entry.private, entry.new_id.clone()?)))
+            .collect();
         let outcome = earlier
             .scrutiny
             .as_ref()

@@ -172,7 +172,7 @@ impl<'a> Recheck<'a> {
             }
             rows.push((private, content));
         }
-        let rows = Vec::from_iter(rows.iter().map(|(private, content)| (*private, content)));
+        let rows: Vec<_> = rows.iter().map(|(private, content)| (*private, content)).collect();
         let lifetime = transaction.created..=transaction.expires;
         CheckOutcome::of(holdings.report(&[], &rows, &transaction.author.organisation, &lifetime))
     }

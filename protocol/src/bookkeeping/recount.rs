@@ -119,7 +119,7 @@ impl Expectation<'_> {
     }
 
     fn admits_assets(&self, stored: &Extract) -> bool {
-        let assets = BTreeSet::from_iter(&stored.assets);
+        let assets: BTreeSet<_> = stored.assets.iter().collect();
         let unknown = if self.organisation == self.keeper { self.absent.len() } else { 0 };
         self.recomputed.assets.iter().all(|asset| assets.contains(asset))
             && assets.len() <= self.recomputed.assets.len() + unknown
@@ -128,7 +128,8 @@ impl Expectation<'_> {
 
 pub(super) fn have_same_effect(first: &Extract, second: &Extract) -> bool {
     effect(&first.lines) == effect(&second.lines)
-        && BTreeSet::from_iter(&first.assets) == BTreeSet::from_iter(&second.assets)
+        && first.assets.iter().collect::<BTreeSet<_>>()
+            == second.assets.iter().collect::<BTreeSet<_>>()
 }
 
 /// Amounts of one asset offset each other only if these are equal.

@@ -255,7 +255,7 @@ impl Bookkeeping<'_> {
             asset: None,
             moves,
         });
-        Ok(StatedExtract { replaces: None, readers: vec![], records: Vec::from_iter(record) })
+        Ok(StatedExtract { replaces: None, readers: vec![], records: record.into_iter().collect() })
     }
 
     /// `count` is the number of the balance's postings.

@@ -168,7 +168,7 @@ impl Bookkeeping<'_> {
             OpenDays::new(self, Moment { created: replaced.created, height: replaced.height });
         // Only effects are compared, and those are the same under any rules.
         let Recount { mut drafts, absent, .. } = self.recount(
-            &Vec::from_iter(&accepted),
+            &accepted.iter().collect::<Vec<_>>(),
             self.own,
             self.registry.rules,
             &mut days,

@@ -92,7 +92,7 @@ impl StatedExtract {
         let mut lines = Vec::new();
         for records in self.records.chunk_by(|record, next| record.transaction == next.transaction)
         {
-            let moved = Vec::from_iter(records.iter().enumerate().map(transfers));
+            let moved: Vec<_> = records.iter().enumerate().map(transfers).collect();
             for (id, movement, _) in movements(records[0].transaction, &moved) {
                 if id.book == *book && id.organisation(keeper) == *organisation {
                     lines.push(ExtractLine { account: id.account, asset: id.asset, movement });
@@ -291,9 +291,10 @@ impl<'a> Bookkeeping<'a> {
     ) -> Result<Vec<StatedRecord>, StateError> {
         let mut entries = match self.committed_entries(transaction, days, |_| true, &mut Vec::new())
         {
-            Ok(entries) => {
-                BTreeMap::from_iter(entries.into_iter().map(|entry| (entry.moved.index, entry)))
-            }
+            Ok(entries) => entries
+                .into_iter()
+                .map(|entry| (entry.moved.index, entry))
+                .collect::<BTreeMap<_, _>>(),
             Err(Obstacle::State(error)) => return Err(error),
             Err(Obstacle::Invalid) => return Ok(vec![]),
         };
@@ -369,8 +370,8 @@ impl<'a> Bookkeeping<'a> {
         }
         let mut readers = ExtractReaders::new();
         transaction.add_extracts(&mut readers, self.registry);
-        let mut readers =
-            BTreeSet::from_iter(readers.remove(&(&*book, &*organisation)).into_iter().flatten());
+        let mut readers: BTreeSet<_> =
+            readers.remove(&(&*book, &*organisation)).into_iter().flatten().collect();
         // A party that no longer reads the record's type may still check the whole book.
         let holders = named.iter().flat_map(|(_, private)| &private.holders);
         readers.extend(
@@ -426,6 +427,6 @@ fn transfer_of(book: &Name, ExtractLine { account, asset, movement }: ExtractLin
 /// The asset that these moves issue, if it is just one.
 fn only_issue(moves: &[Transfer]) -> Option<String> {
     let issues = moves.iter().filter(|transfer| transfer.is_issue());
-    let mut assets = BTreeSet::from_iter(issues.map(|transfer| transfer.asset.clone()));
+    let mut assets: BTreeSet<_> = issues.map(|transfer| transfer.asset.clone()).collect();
     assets.pop_first().filter(|_| assets.is_empty())
 }

@@ -74,9 +74,10 @@ pub fn compare_keyed<R: StateReader + ?Sized, N: ComparingNode>(
 ) -> Result<ComparedRows, N::Error> {
     let given = mem::take(&mut request.asked.rows);
     let numbers = request.registry.type_versions(request.record_type);
-    let unlinked = BTreeMap::from_iter(
-        numbers.filter(|_| request.asked.skip_references).map(|number| (number, OnceCell::new())),
-    );
+    let unlinked: BTreeMap<_, _> = numbers
+        .filter(|_| request.asked.skip_references)
+        .map(|number| (number, OnceCell::new()))
+        .collect();
     let mut comparer = Comparer::new(&request, record_type, rules, readable, &unlinked)?;
     let mut rows = Vec::new();
     for SheetRow { content, revision, owner } in given {
@@ -358,7 +359,8 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             let found = RecordView { holders, ..*self.readable }.namesakes(id)?;
             if let Some(held) = found.iter().find(|held| held.holders().contains(self.sheet.author))
             {
-                let holders = Vec::from_iter(held.holders().iter().map(Name::as_str)).join(", ");
+                let holders =
+                    held.holders().iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
                 let detail = format!(
                     "it is private to {holders}; name these holders, or use force to publish it \
                      for good"

@@ -70,9 +70,8 @@ impl Search<'_> {
         let hosted = private.recipients().filter(|name| *name != self.own && self.serves(name));
         let held =
             Event::Held { id: ContentId { record, root: private.root }, until: private.until };
-        let mut events = Vec::from_iter(
-            hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]),
-        );
+        let mut events: Vec<_> =
+            hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]).collect();
         // When old blocks are searched, nothing that was purged since may come back meanwhile.
         let purges = TagTable::at(self.state, Moment::LATEST).partial_purges_of(private);
         if let Some(purges) = purges? {

@@ -25,7 +25,7 @@ impl Collection {
         let invited = hosts
             .difference(&wanted)
             .filter_map(|host| self.candidate(registry, host, me, can_be_asked));
-        let invited = Vec::from_iter(invited);
+        let invited: Vec<_> = invited.into_iter().collect();
         self.optional.extend(invited.iter().cloned());
         invited
     }

@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn existing_neighbours_are_read_together() {
-        let keys = Vec::from_iter((0..20).map(|key| vec![key]));
+        let keys: Vec<_> = (0..20).map(|key| vec![key]).collect();
         let reader =
             Memory::of(keys.iter().map(|key| (Table::Current, key.clone(), key.clone())).collect());
         let Prefetch { known, rows, .. } = Prefetch::of(&reader, &keys).unwrap();
@@ -127,7 +127,7 @@ mod tests {
     #[test]
     fn neighbours_need_no_further_lookup() {
         let reader = Memory::of(vec![(Table::Current, vec![19], vec![1])]);
-        let keys = Vec::from_iter((0..20).map(|key| vec![key]));
+        let keys: Vec<_> = (0..20).map(|key| vec![key]).collect();
         let Prefetch { known, rows, .. } = Prefetch::of(&reader, &keys).unwrap();
         assert_eq!(
             Prefetch { reader: &Empty, known, rows }.get(Table::Current, &[19]),

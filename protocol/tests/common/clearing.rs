@@ -70,8 +70,9 @@ pub fn with_clearing(genesis: Genesis) -> Genesis {
 /// A new `charge`, `limit`, `freeze` or `levy`. Its key is made of its fields.
 pub fn record(record_type: &str, mut fields: Value) -> Edit {
     let values = fields.as_object().unwrap().values().map(Value::to_string);
-    fields["id"] = Vec::from_iter(values).join("-").replace(['"', '/'], "").into();
-    let parties = Vec::from_iter((record_type == "charge").then(|| "Org01".parse().unwrap()));
+    fields["id"] = values.into_iter().collect::<Vec<_>>().join("-").replace(['"', '/'], "").into();
+    let parties: Vec<_> =
+        (record_type == "charge").then(|| "Org01".parse().unwrap()).into_iter().collect();
     let consent = EditConsent { before: None, after: RecordConsent { terms: 0, parties } };
     Edit {
         consent: Some(consent.into()),

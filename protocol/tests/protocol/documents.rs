@@ -112,7 +112,7 @@ fn documents_stay_with_their_record_and_need_consent_to_amend() {
     let mut food = Food::new();
     let with = |edit, documents| vec![Edit { documents, ..edit }];
     let names = |food: &Food| {
-        Vec::from_iter(food.get("lot", "L@Org01").documents.into_iter().map(|one| one.name))
+        food.get("lot", "L@Org01").documents.into_iter().map(|one| one.name).collect::<Vec<_>>()
     };
     assert_eq!(
         food.commit(HELD, with(create("lot", json!({"number": "L"})), vec![file("first")])),

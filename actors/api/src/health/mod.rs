@@ -127,7 +127,7 @@ fn readiness(reason: Option<String>, started: Option<bool>) -> HttpResponse {
         if reason.is_none() { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };
     response.json(minidlt_wire::Readiness {
         ready: reason.is_none(),
-        reasons: Vec::from_iter(reason),
+        reasons: reason.into_iter().collect(),
         started,
     })
 }

@@ -104,7 +104,7 @@ impl SubscriptionStore {
     ) -> Result<(), Problem> {
         let directory = lock(&self.directory);
         change(lock(&self.subscriptions).entry(user).or_default());
-        let bytes = serde_json::to_vec(&Vec::from_iter(lock(&self.subscriptions).iter()));
+        let bytes = serde_json::to_vec(&lock(&self.subscriptions).iter().collect::<Vec<_>>());
         let written = bytes
             .map_err(io::Error::from)
             .and_then(|bytes| atomic_file::write(&directory, FILE, MODE, &bytes));

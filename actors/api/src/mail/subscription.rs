@@ -95,7 +95,7 @@ mod tests {
         let mut minutes = Vec::new();
         for minute in 0..2_880 {
             let now = Timestamp::from_millis(DAY_MILLIS + minute * 60_000);
-            let waiting = BTreeSet::from_iter(inbox(minute));
+            let waiting: BTreeSet<_> = inbox(minute).into_iter().collect();
             subscription.change(&address(minute), daily);
             if subscription.is_due(now) && subscription.wants(&waiting) {
                 subscription.note_sent(waiting, now);

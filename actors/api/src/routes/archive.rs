@@ -81,15 +81,18 @@ pub async fn logins(
     let logins = sign_in.logins.now();
     let buckets =
         made_in_turn(&state.pages, &caller.identity, move || Ok(logins.buckets_by_hash())).await?;
-    let hashes = Vec::from_iter(buckets.keys().copied());
+    let hashes: Vec<_> = buckets.keys().copied().collect();
 
     // The newest list must be signed with a current key, so any change of the organisation's nodes
     // needs a new one.
     let registry = state.api.members.registry();
     let own_nodes =
         registry.nodes.iter().filter(|(name, _)| name.organisation == state.api.me.organisation);
-    let name =
-        merkle::leaf_hash(&codec::encode(&(&state.api.me, Vec::from_iter(own_nodes), &hashes)));
+    let name = merkle::leaf_hash(&codec::encode(&(
+        &state.api.me,
+        own_nodes.into_iter().collect::<Vec<_>>(),
+        &hashes,
+    )));
     if query.known == Some(name) {
         return respond(ArchivedLogins::default());
     }

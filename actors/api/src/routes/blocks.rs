@@ -179,7 +179,7 @@ fn page(
         let Some(block) = text_of(state, height, results, access)? else { break };
         blocks.push(&block);
         height = height.next();
-        count = count + 1;
+        count += 1;
     }
     blocks.within(&Blocks::<()> { blocks: Vec::new(), next: (height <= head).then_some(height) })
 }

@@ -84,7 +84,7 @@ pub fn explain(state: &State, id: &Hash, own: &Name) -> Result<Option<ErrorDetai
     {
         return Ok(None);
     }
-    let holders = Vec::from_iter(record.holders.iter().map(Name::as_str)).join(", ");
+    let holders = record.holders.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
     let message = if record.is_secret() {
         format!(
             "this node lacks the secret {id} of {holders}; try again when one of their nodes has \

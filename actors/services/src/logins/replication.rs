@@ -43,7 +43,7 @@ impl Logins {
     }
 
     fn of(items: Items) -> Self {
-        let mut items = Vec::from_iter(items);
+        let mut items: Vec<_> = items.into_iter().collect();
         let mut all = Self::default();
         items.sort_by_key(|(_, (time, _))| *time);
         let mut excess =
@@ -149,9 +149,10 @@ mod tests {
                 "sealed_key": null, "device": "", "created": 1,
             })
         };
-        serde_json::from_value(
-            serde_json::json!({"logins": Vec::from_iter(ids.iter().map(login)), "invitations": {}}),
-        )
+        serde_json::from_value(serde_json::json!({
+            "logins": ids.iter().map(login).collect::<Vec<_>>(),
+            "invitations": {},
+        }))
         .unwrap()
     }
 
@@ -164,7 +165,7 @@ mod tests {
         let other = stored(&["new"]).merged(&away.buckets()).unwrap();
         let (one, other) =
             (one.merged(&other.buckets()).unwrap(), other.merged(&one.buckets()).unwrap());
-        assert_eq!(Vec::from_iter(one.logins.iter().map(|login| &login.id)), ["kept", "new"]);
+        assert_eq!(one.logins.iter().map(|login| &login.id).collect::<Vec<_>>(), ["kept", "new"]);
         assert_eq!(one.buckets(), other.buckets());
         assert!(one.merged(&away.buckets()).is_none() && one.merged(&[b"[".to_vec()]).is_none());
     }

@@ -84,9 +84,9 @@ impl LoginStore {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let before = self.now();
         let Some(merged) = before.merged(buckets) else { return Ok(()) };
-        let left = BTreeSet::from_iter(merged.logins.iter().map(|login| &login.credential));
-        let lost =
-            Vec::from_iter(before.logins.iter().filter(|login| !left.contains(&login.credential)));
+        let left: BTreeSet<_> = merged.logins.iter().map(|login| &login.credential).collect();
+        let lost: Vec<_> =
+            before.logins.iter().filter(|login| !left.contains(&login.credential)).collect();
         self.write(merged)?;
         // Nobody listens at a node without sign-in.
         lost.into_iter().for_each(|login| _ = self.removals.send(login.user.clone()));

@@ -236,7 +236,7 @@ impl Live {
                 validity: Validity::of(ca).ok()?,
             })
         });
-        let mut all = Vec::from_iter(nodes.chain(cas));
+        let mut all: Vec<_> = nodes.chain(cas).collect();
         all.sort_by_cached_key(|one| (!one.validity.is_urgent(), one.validity));
         all
     }

@@ -189,14 +189,19 @@ impl<'a> Walk<'a> {
     /// cancelled.
     fn get(&self, id: &RecordId) -> Result<Vec<ViewedRecord>, SearchError> {
         if let Some(private) = self.private.filter(|_| *id == self.query.record) {
-            return Ok(Vec::from_iter(
-                private.view.get(id)?.map(|start| private.complete(start)).transpose()?,
-            ));
+            return Ok(private
+                .view
+                .get(id)?
+                .map(|start| private.complete(start))
+                .transpose()?
+                .into_iter()
+                .collect::<Vec<_>>());
         }
         let public = self.records.get(id).map_err(ReadError::from)?;
         let is_meant = self.direction == Direction::Out
             && public.as_ref().is_some_and(|found| !found.cancelled);
-        let mut all = Vec::from_iter(public.map(|found| ViewedRecord::public(id.clone(), found)));
+        let mut all: Vec<_> =
+            public.map(|found| ViewedRecord::public(id.clone(), found)).into_iter().collect();
         if let Some(private) = self.private.filter(|_| !is_meant) {
             for found in private.get(id, &[])? {
                 all.push(private.complete(found)?);

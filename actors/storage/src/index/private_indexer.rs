@@ -263,7 +263,11 @@ impl<'a> Writer<'a> {
                 let is_changed = |one: &&Partition| {
                     before.get(&one.record_type) != self.registry.record_types.get(&one.record_type)
                 };
-                Vec::from_iter(self.partitions.keys().filter(is_changed).cloned())
+                self.partitions
+                    .keys()
+                    .filter(is_changed)
+                    .cloned()
+                    .collect::<Vec<_>>()
                     .into_iter()
                     .try_for_each(|one| self.adopt(one))?;
             }
@@ -516,16 +520,20 @@ impl<'a> Writer<'a> {
                 );
             }
             // These are only candidates, so the revision's own version need not be known.
-            let mut versions = Vec::from_iter(
-                self.registry.rules_by_version(&partition.record_type).map(|(_, rules)| rules),
-            );
+            let mut versions: Vec<_> = self
+                .registry
+                .rules_by_version(&partition.record_type)
+                .map(|(_, rules)| rules)
+                .collect();
             versions.dedup_by(|later, earlier| later.references == earlier.references);
             let named = versions
                 .into_iter()
                 .flat_map(|rules| references(rules, content).unwrap_or_default());
-            new.extend(BTreeSet::from_iter(
-                named.map(|(field, _, name)| under(&subject(LINKS, field), &target(&name))),
-            ));
+            new.extend(
+                named
+                    .map(|(field, _, name)| under(&subject(LINKS, field), &target(&name)))
+                    .collect::<BTreeSet<_>>(),
+            );
         }
         new.retain(|entry| entry.len() <= MAX_ENTRY_BYTES);
         new
@@ -579,7 +587,7 @@ impl<'a> Writer<'a> {
         let lists = mem::take(&mut self.awaiting).into_iter().flat_map(|partition| {
             [AWAITED_AS_HOLDER, AWAITED_AS_READER].map(|it| (partition.clone(), it))
         });
-        for (partition, awaited) in Vec::from_iter(lists) {
+        for (partition, awaited) in lists.into_iter().collect::<Vec<_>>() {
             let all = partition.prefix(&[awaited]);
             let prefixes: BTreeSet<Vec<u8>> = match arrivals {
                 _ if !self.has(&all)? => continue,

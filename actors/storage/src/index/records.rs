@@ -217,7 +217,10 @@ impl<'a> Listing<'a> {
         let public = |(id, revision): (RecordId, Option<Revision>)| {
             (
                 id.clone(),
-                Vec::from_iter(revision.map(|revision| ViewedRecord::public(id, revision))),
+                revision
+                    .map(|revision| ViewedRecord::public(id, revision))
+                    .into_iter()
+                    .collect::<Vec<_>>(),
             )
         };
         if side.lists.is_empty() {

@@ -299,7 +299,7 @@ pub fn thread_time() -> Duration {
 
 pub(super) fn put_state(db: &DB, batch: &mut WriteBatch, update: &StateUpdate) {
     // In order, they are added to the sorted table in memory in less time.
-    let mut rows = Vec::from_iter(&update.entries);
+    let mut rows: Vec<_> = update.entries.iter().collect();
     rows.sort_by_key(|(table, key, _)| (table, key));
     for rows in rows.chunk_by(|one, next| one.0 == next.0) {
         let family = handle(db, Family::State(rows[0].0));

@@ -48,7 +48,10 @@ fn every_erasure_also_drops_the_decrypted_content() {
     let [kept, purged, given_up, damaged, ended, _uncommitted, discarded] =
         std::array::from_fn(|at| all[at].id);
     let in_memory = || {
-        Vec::from_iter(all.iter().map(|new| new.id).filter(|id| vault.keys.decrypted(id).is_some()))
+        all.iter()
+            .map(|new| new.id)
+            .filter(|id| vault.keys.decrypted(id).is_some())
+            .collect::<Vec<_>>()
     };
     vault.keep_proposed(&all, END).unwrap();
     follow(&vault, &[kept, purged, given_up, damaged].map(|id| Event::Held { id, until: None }));
@@ -87,8 +90,8 @@ fn read_that_a_purge_overtakes_leaves_nothing_in_memory() {
 #[test]
 fn bulk_reader_answers_as_single_reads_do() {
     let (_directory, vault) = vault();
-    let all =
-        Vec::from_iter([1, u8::MAX].into_iter().flat_map(|transaction| batch(transaction, 30)));
+    let all: Vec<_> =
+        [1, u8::MAX].into_iter().flat_map(|transaction| batch(transaction, 30)).collect();
     // The name of the vault's organisation is the beginning of this one.
     let other: Name = "Org012".parse().unwrap();
     vault.keep(&all[20..40]).unwrap();
@@ -100,7 +103,7 @@ fn bulk_reader_answers_as_single_reads_do() {
         4 => Event::Granted { record: id.record, to: own() },
         _ => Event::Held { id, until: None },
     });
-    follow(&vault, &Vec::from_iter(events));
+    follow(&vault, &events.into_iter().collect::<Vec<_>>());
     let bulk = vault.bulk_reader();
     for New { id: id @ ContentId { record, .. }, .. } in all.iter().chain(all.iter().rev()) {
         assert_eq!(bulk.is_purged(record).unwrap(), vault.is_purged(record).unwrap());

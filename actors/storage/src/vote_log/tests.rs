@@ -320,7 +320,7 @@ fn vote_log_keeps_synced_records_whatever_a_crash_leaves() {
         loop {
             let crash = random.below(4) == 0;
             if !synced.is_empty() && random.below(3) == 0 {
-                height = height + 1;
+                height += 1;
                 round = 0;
             }
             let batch: Vec<Record> = (0..1 + random.below(3))

@@ -184,7 +184,10 @@ impl Site {
                 own / bytes,
                 each(all),
                 all / bytes,
-                BTreeMap::from_iter(grown.iter().map(|(family, bytes)| (family, each(*bytes)))),
+                grown
+                    .iter()
+                    .map(|(family, bytes)| (family, each(*bytes)))
+                    .collect::<BTreeMap<_, _>>(),
             );
             AIM.report(
                 &format!("bytes of disk for a byte of {what}, {in_block} in a block"),

@@ -271,9 +271,9 @@ fn pruner_gives_the_disk_back_while_readers_go_on() {
     };
     let pages: usize = rows(dir.path(), "state-pages").iter().map(|(_, page)| page.len()).sum();
     let past = || {
-        Vec::from_iter(
-            (0..21).map(|at| reader.value_at(b"state/keeper/05", Height::new(at)).unwrap()),
-        )
+        (0..21)
+            .map(|at| reader.value_at(b"state/keeper/05", Height::new(at)).unwrap())
+            .collect::<Vec<_>>()
     };
     let before = tables();
     let expected = past();
@@ -390,7 +390,7 @@ impl Blocks for Chain<'_> {
         height: Height,
     ) -> impl Iterator<Item = Result<(CertifiedBlock, Vec<ExecutionResult>), SourceError>> {
         self.0.blocks.iter().filter(move |block| block.header.height >= height).map(|block| {
-            let ids = Vec::from_iter(block.transactions.iter().map(|transaction| transaction.id));
+            let ids: Vec<_> = block.transactions.iter().map(|transaction| transaction.id).collect();
             Ok((support::certified(block), self.0.reader.outcomes(&ids)?))
         })
     }

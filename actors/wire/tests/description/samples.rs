@@ -30,11 +30,11 @@ pub fn file(operations: &[Operation]) -> String {
         let shown = serde_json::to_string(operation).unwrap();
         format!(r#"{{"operation":{shown},"signed":"{}"}}"#, hex(&codec::encode(operation)))
     };
-    format!("[\n{}\n]\n", Vec::from_iter(operations.iter().map(line)).join(",\n"))
+    format!("[\n{}\n]\n", operations.iter().map(line).collect::<Vec<_>>().join(",\n"))
 }
 
 pub fn hex(bytes: &[u8]) -> String {
-    Vec::from_iter(bytes.iter().map(|byte| format!("{byte:02x}"))).concat()
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat()
 }
 
 /// For a schema or a member that takes less than its type says.
@@ -88,9 +88,8 @@ fn samples(name: &str, schema: &Value, schemas: &Value) -> Vec<Value> {
 
 fn objects(schema: &Value, schemas: &Value) -> Vec<Value> {
     let members = schema["properties"].as_object().unwrap().iter();
-    let members = Vec::from_iter(
-        members.map(|(name, member)| (name.as_str(), samples(name, member, schemas))),
-    );
+    let members: Vec<_> =
+        members.map(|(name, member)| (name.as_str(), samples(name, member, schemas))).collect();
     if schema["maxProperties"] == 1 {
         return members
             .iter()

@@ -34,7 +34,7 @@ pub fn tables(operations: &[Operation]) -> Value {
             .collect(&mut members);
     }
     let names = |test: &dyn Fn(&Member) -> Option<bool>| {
-        Vec::from_iter(table(&members, test).into_iter().map(|(name, _)| name))
+        table(&members, test).into_iter().map(|(name, _)| name).collect::<Vec<_>>()
     };
     json!({
         "encodings": table(&members, &|member| Some(member.encoding())),

@@ -46,9 +46,11 @@ impl Fields {
                     }
                     continue;
                 }
-                let steps = Vec::from_iter(
-                    unit.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~")),
-                );
+                let steps: Vec<_> = unit
+                    .split('/')
+                    .skip(1)
+                    .map(|step| step.replace("~1", "/").replace("~0", "~"))
+                    .collect();
                 check_steps(
                     &document,
                     possible(&document, enclosing.clone()),

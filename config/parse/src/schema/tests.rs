@@ -93,7 +93,7 @@ fn nested_references_are_not_multiplied() {
 #[test]
 fn long_list_of_values_is_not_copied_for_every_field() {
     let fields =
-        with_fields(1_000, &json!({"a": {"$anchor": "a", "enum": Vec::from_iter(0..5_000)}}));
+        with_fields(1_000, &json!({"a": {"$anchor": "a", "enum": (0..5_000).collect::<Vec<_>>()}}));
     let [first, last] = ["f000", "f999"].map(|name| fields.get(name).shape);
     assert_eq!(
         (first.choices.len(), last.choices.len(), last.types),

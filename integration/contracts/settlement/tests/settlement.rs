@@ -41,7 +41,11 @@ fn trade(line: &str) -> String {
     let names = ["date", "ISIN", "price", "volume", "seller", "buyer"];
     let quoted = |name: &str| !matches!(name, "price" | "volume");
     let fields = names.iter().zip(line.split(',')).map(|(name, value)| {
-        if quoted(name) { format!(r#""{name}":"{value}""#) } else { format!(r#""{name}":{value}"#) }
+        if quoted(name) {
+            format!(r#""{name}":"{value}""#)
+        } else {
+            format!(r#""{name}":{value}"#)
+        }
     });
     format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
 }

@@ -178,8 +178,8 @@ fn check_issue(record: &Record, book: &str, model: &Model) -> Option<Violation> 
 fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation> {
     let origin = &record.current().origin;
     let issuer = origin.definitions.issuer(book)?;
-    let people =
-        Vec::from_iter(origin.signers.iter().copied().filter(|signer| signer.role != Role::Peer));
+    let people: Vec<_> =
+        origin.signers.iter().copied().filter(|signer| signer.role != Role::Peer).collect();
     let content = &Fields::default();
     if issuer.is_met(&people, content) {
         return None;

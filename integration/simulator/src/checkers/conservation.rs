@@ -42,8 +42,8 @@ pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
 /// For the records that one transaction has revised.
 pub fn check_inputs(revised: &[usize], model: &Model) -> Option<Violation> {
     let second = &model.records[*revised.get(1)?];
-    let changes =
-        Vec::from_iter(revised.iter().map(|position| model.records[*position].last_change()));
+    let changes: Vec<_> =
+        revised.iter().map(|position| model.records[*position].last_change()).collect();
     (is_circular(&changes, &model.definitions) && !model.has_dishonest_keeper(second))
         .then(|| Conservation.violation("assets are made of each other", &second.name))
 }

@@ -114,9 +114,10 @@ impl Checkers {
     /// Those of a dishonest keeper are a matter of promise 4.
     fn check_movements(&mut self, revised: &[usize], model: &Model) {
         let records = revised.iter().map(|position| &model.records[*position]);
-        let records = Vec::from_iter(records.filter(|record| !model.has_dishonest_keeper(record)));
+        let records: Vec<_> =
+            records.filter(|record| !model.has_dishonest_keeper(record)).collect();
         let Some(first) = records.first() else { return };
-        let changes = Vec::from_iter(records.iter().map(|record| record.last_change()));
+        let changes: Vec<_> = records.iter().map(|record| record.last_change()).collect();
         let movements = Movement::all(&changes, model.rules);
         self.violations.extend(book_authority::check_freezes(&movements, model));
         self.violations.extend(self.cover.add(first, movements, model));

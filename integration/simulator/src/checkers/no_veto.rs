@@ -100,9 +100,8 @@ fn attempt(
     transaction: &Transaction,
     model: &Model,
 ) -> Result<Option<Objection>> {
-    let hosts = BTreeSet::from_iter(
-        running.iter().filter_map(|member| Some(model.hosts.get(member)?.name())),
-    );
+    let hosts: BTreeSet<_> =
+        running.iter().filter_map(|member| Some(model.hosts.get(member)?.name())).collect();
     world.network.nodes.iter_mut().for_each(|(host, node)| node.is_running = hosts.contains(host));
     match world.submit(transaction, model) {
         Err(Error::Refusal(objection)) => Ok(Some(objection)),
@@ -168,9 +167,12 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
     let transition = record.last_transition();
     let Revision { content, consent, is_cancelled, .. } = transition.after;
 
-    let mut signers = BTreeSet::from_iter(
-        transition.policy(model).members(content).iter().map(|member| member.organisation),
-    );
+    let mut signers: BTreeSet<_> = transition
+        .policy(model)
+        .members(content)
+        .iter()
+        .map(|member| member.organisation)
+        .collect();
     if transition.step().is_some_and(|step| step.is_match)
         || !(*is_cancelled || transition.is_pure_step())
     {

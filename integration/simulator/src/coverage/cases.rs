@@ -45,7 +45,7 @@ impl Edit<'_> {
 /// The cases in a transaction that has revised the records at these positions.
 pub fn find(revised: &[usize], model: &Model) -> Vec<(&'static str, &'static str)> {
     let records = || revised.iter().map(|position| &model.records[*position]);
-    let changes = Vec::from_iter(records().map(Record::last_change));
+    let changes: Vec<_> = records().map(Record::last_change).collect();
     let movements = &Movement::all(&changes, model.rules);
     let mut found = Vec::new();
     for (record, flows) in records().zip(&changes) {

@@ -81,12 +81,12 @@ fn name_of_action(action: &Action) -> String {
         json!(action)
     };
     let names = variants(&value).take_while(|name| name.starts_with(char::is_uppercase));
-    Vec::from_iter(names.chain(value.as_str())).join(".")
+    names.chain(value.as_str()).collect::<Vec<_>>().join(".")
 }
 
 /// As in the manual.
 fn name_of_operation(operation: &Value) -> String {
-    match Vec::from_iter(variants(operation))[..] {
+    match variants(operation).collect::<Vec<_>>()[..] {
         ["change", kind, ..] => kind.into(),
         [group @ ("contract" | "custody"), kind, ..] => format!("{group}.{kind}"),
         [name, ..] => name.into(),
@@ -124,7 +124,10 @@ impl Coverage {
     pub fn count_commit(&mut self, operation: &Value, features: BTreeSet<Feature>) {
         self.operations.entry(name_of_operation(operation)).or_default().accepted += 1;
         self.count_options::<Operation>(operation);
-        add(&mut self.pairs, pairs(&Vec::from_iter(features)).map(|pair| (pair, 1)));
+        add(
+            &mut self.pairs,
+            pairs(&features.into_iter().collect::<Vec<_>>()).map(|pair| (pair, 1)),
+        );
     }
 
     /// At the end of a history: counts its genesis, and the transactions that never took effect.
@@ -139,7 +142,8 @@ impl Coverage {
         let all = committed
             .map(|transaction| (&transaction.id, &transaction.bytes))
             .chain(&network.submitted);
-        for (id, bytes) in BTreeMap::from_iter(all.filter(|(id, _)| network.result_of(id).is_err()))
+        for (id, bytes) in
+            all.filter(|(id, _)| network.result_of(id).is_err()).collect::<BTreeMap<_, _>>()
         {
             let Ok((_, body)) = open(bytes.as_slice()) else { continue };
             let kind = if network.chain.transaction(id).is_some() {
@@ -179,9 +183,9 @@ impl Coverage {
     /// A sentence for each operation, option or case that was never accepted, and for each
     /// exception that is wrong.
     pub fn gaps(&self) -> Vec<String> {
-        let excepted = BTreeSet::from_iter(EXCEPTIONS.iter().map(|(option, _)| *option));
+        let excepted: BTreeSet<_> = EXCEPTIONS.iter().map(|(option, _)| *option).collect();
         let all = CATALOGUE.options.iter().map(String::as_str);
-        let unused = BTreeSet::from_iter(all.filter(|option| !self.options.contains_key(option)));
+        let unused: BTreeSet<_> = all.filter(|option| !self.options.contains_key(option)).collect();
         let missing = unused
             .difference(&excepted)
             .map(|option| format!("{option} was never accepted: generate it"));
@@ -222,7 +226,7 @@ impl Coverage {
 impl fmt::Display for Results {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let refused: u64 = self.refusals.values().sum();
-        let mut kinds = Vec::from_iter(&self.refusals);
+        let mut kinds: Vec<_> = self.refusals.iter().collect();
         kinds.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         let kinds = listed(kinds.iter().map(|(kind, count)| format!("{kind} {count}")));
         write!(f, "{:>8} {refused:>8}  {kinds}", self.accepted)
@@ -237,7 +241,7 @@ impl fmt::Display for Coverage {
             writeln!(f, "{title:<28}accepted  refused")?;
             table.iter().try_for_each(|(name, results)| writeln!(f, "  {name:<26}{results}"))?;
         }
-        let mut rarest = Vec::from_iter(&self.options);
+        let mut rarest: Vec<_> = self.options.iter().collect();
         rarest.sort_by_key(|(_, count)| **count);
         let rarest =
             listed(rarest.iter().take(30).map(|(option, count)| format!("{option} {count}")));

@@ -70,7 +70,8 @@ impl Catalogue {
         for alternative in
             ["oneOf", "anyOf", "allOf"].into_iter().flat_map(|keyword| list(schema, keyword))
         {
-            let required = Vec::from_iter(list(alternative, "required").filter_map(Value::as_str));
+            let required: Vec<_> =
+                list(alternative, "required").filter_map(Value::as_str).collect();
             let form = if required.len() > 1 {
                 format!("{name}{{{}}}", listed(required))
             } else {

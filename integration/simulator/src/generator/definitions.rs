@@ -25,8 +25,8 @@ impl Generator {
     pub(super) fn definitions(&mut self) -> Definitions {
         let mut definitions = Definitions::default();
         let keeper = self.sometimes(Feature::Privacy, 80).then(|| self.one_of(Org::FOUNDERS));
-        let readers =
-            Vec::from_iter(self.has(Feature::Readers).then(|| self.one_of(Org::FOUNDERS)));
+        let readers: Vec<_> =
+            self.has(Feature::Readers).then(|| self.one_of(Org::FOUNDERS)).into_iter().collect();
         let currency = self.one_of(["EUR", "EUR", "/asset"]);
         let cash = payment("cash", currency);
         definitions.books.insert("cash".into(), self.book(keeper));

@@ -61,7 +61,7 @@ impl Generator {
             "key": ["id"],
             "references": {"lot": "lot"},
             "private": {"holders": Org::FOUNDERS},
-            "moves": compact(&Vec::from_iter(moves.filter(|rule| rule.from.is_some()))),
+            "moves": compact(&moves.filter(|rule| rule.from.is_some()).collect::<Vec<_>>()),
         });
         variants.push(patches(place, [("keyed", keyed)]));
         variants.push(patches(
@@ -113,7 +113,7 @@ impl Generator {
             ));
         }
         if let Some(current) = model.record(&row.record).map(|record| record.current()) {
-            let twice = Vec::from_iter(current.consent.iter().flat_map(|party| [party, party]));
+            let twice: Vec<_> = current.consent.iter().flat_map(|party| [party, party]).collect();
             variants.push(patches("revise/0", [("content", json!(current.content))]));
             variants.push(patches("revise/0", [("consent/after/parties", json!(twice))]));
         }

@@ -15,8 +15,8 @@ impl Generator {
     /// A dishonest keeper mostly gets an honest reader, since nobody else can check a whole book.
     pub(super) fn dishonest(&mut self, definitions: &mut Definitions) -> BTreeSet<Org> {
         let mut dishonest: BTreeSet<Org> = self.some_of(Org::FOUNDERS, 40);
-        let keepers =
-            BTreeSet::from_iter(definitions.books.values().filter_map(|book| book.keeper));
+        let keepers: BTreeSet<_> =
+            definitions.books.values().filter_map(|book| book.keeper).collect();
         let reader =
             self.pick(Org::FOUNDERS.into_iter().filter(|founder| !keepers.contains(founder)));
         if let Some(reader) = reader.filter(|_| !keepers.is_disjoint(&dishonest) && self.chance(85))
@@ -151,7 +151,7 @@ impl Generator {
         let keys = (0..self.one_of([2, 2, 3]))
             .map(|_| Fields::default().with("id", format!("L{}", self.number())));
         let names =
-            Option::<Vec<_>>::from_iter(keys.map(|key| model.name_of("lot", &key, author)))?;
+            keys.map(|key| model.name_of("lot", &key, author)).collect::<Option<Vec<_>>>()?;
         let rows = names.iter().zip(names.iter().cycle().skip(1)).map(|(name, input)| Row {
             record: name.clone(),
             change: RowChange::Create(fields.clone().with("lot", input.reference())),

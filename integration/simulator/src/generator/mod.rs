@@ -170,7 +170,7 @@ impl Generator {
             | Feature::ValueDates => 67,
             _ => 50,
         };
-        let mut features = BTreeSet::from_iter(Feature::ALL.iter().copied());
+        let mut features: BTreeSet<_> = Feature::ALL.iter().copied().collect();
         features.retain(|feature| random.u32(..100) < percent(*feature));
         features.retain(|feature| *feature != Feature::Adoption || rules.is_none());
         Self {
@@ -212,9 +212,10 @@ impl Generator {
         {
             return action;
         }
-        let sources = Vec::from_iter(
-            SOURCES.iter().filter(|(.., needs)| needs.iter().all(|feature| self.has(*feature))),
-        );
+        let sources: Vec<_> = SOURCES
+            .iter()
+            .filter(|(.., needs)| needs.iter().all(|feature| self.has(*feature)))
+            .collect();
         let total: u32 = sources.iter().map(|(_, weight, _)| weight).sum();
         loop {
             let drawn = self.random.u32(..total);
@@ -267,7 +268,7 @@ impl Generator {
     }
 
     fn pick<T>(&mut self, items: impl IntoIterator<Item = T>) -> Option<T> {
-        let mut items = Vec::from_iter(items);
+        let mut items: Vec<_> = items.into_iter().collect();
         (!items.is_empty())
             .then(|| items.swap_remove(self.random.u32(..items.len() as u32) as usize))
     }

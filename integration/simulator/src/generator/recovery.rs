@@ -9,8 +9,8 @@ use crate::{
 
 impl Generator {
     pub(super) fn recover(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let founders =
-            Vec::from_iter(Org::FOUNDERS.into_iter().filter(|founder| model.is_member(*founder)));
+        let founders: Vec<_> =
+            Org::FOUNDERS.into_iter().filter(|founder| model.is_member(*founder)).collect();
         let role = if self.chance(5) { Role::Submitter } else { Role::Admin };
         let signers = self.some_of(founders.iter().map(|founder| founder.member(role)), 85);
         let without = self.some_of(founders, 15);

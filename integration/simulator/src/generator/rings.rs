@@ -26,7 +26,7 @@ impl Generator {
             .timely_content(name, model)?
             .with("note", format!("ring {}", self.number()))
             .with("fee", 0);
-        let mut members = Vec::from_iter(model.hosts.keys().copied());
+        let mut members: Vec<_> = model.hosts.keys().copied().collect();
         self.random.shuffle(&mut members);
         members.truncate(self.one_of([2, 3, 3]));
 
@@ -63,9 +63,10 @@ impl Generator {
             return None;
         }
         let debts = std::mem::take(&mut self.debts);
-        let records = Option::<Vec<_>>::from_iter(
-            debts.iter().map(|debt| model.record(&debt.settlement.record)),
-        )?;
+        let records = debts
+            .iter()
+            .map(|debt| model.record(&debt.settlement.record))
+            .collect::<Option<Vec<_>>>()?;
         let record_type = records[0].name.record_type.clone();
         let content = &records[0].current().content;
         let keeper = model.definitions.keeper_of(&record_type);

@@ -58,7 +58,7 @@ impl Command {
 
 impl fmt::Display for Commands {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&Vec::from_iter(self.commands.iter().map(Command::to_string)).join("; "))?;
+        f.write_str(&self.commands.iter().map(Command::to_string).collect::<Vec<_>>().join("; "))?;
         f.write_str(match self.delivery {
             Delivery::Gateway => "",
             Delivery::NextBlock => ", for the next block",

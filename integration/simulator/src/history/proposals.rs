@@ -52,7 +52,7 @@ impl fmt::Display for ProposalAction {
             Self::Approve(person) => write!(f, "{person} signs all that waits at the nodes"),
             Self::Withdraw(withdrawal) => withdrawal.fmt(f),
             Self::Block(entries) => {
-                let entries = Vec::from_iter(entries.iter().map(BlockEntry::to_string));
+                let entries: Vec<_> = entries.iter().map(BlockEntry::to_string).collect();
                 write!(f, "A validator builds its own block: {}", entries.join("; "))
             }
         }

@@ -9,7 +9,7 @@ use super::{Action, Forgery, Request, Row, RowChange, Setup, Timing, Transaction
 use crate::model::compact;
 
 pub fn listed(items: impl IntoIterator<Item = impl ToString>) -> String {
-    Vec::from_iter(items.into_iter().map(|item| item.to_string())).join(", ")
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
 
 /// As in a type file.

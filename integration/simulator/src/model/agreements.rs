@@ -69,8 +69,8 @@ impl Agreements {
         let role = format!("accepts-purge-{}", self.purge_revision);
         let has_accepted =
             self.roles.get(&admin.to_string()).is_some_and(|roles| roles.contains(&role));
-        let people =
-            Vec::from_iter(signers.iter().copied().filter(|signer| signer.role != Role::Peer));
+        let people: Vec<_> =
+            signers.iter().copied().filter(|signer| signer.role != Role::Peer).collect();
         signers.contains(&admin) || (has_accepted && self.meets_purge_policy(&people) == Some(true))
     }
 

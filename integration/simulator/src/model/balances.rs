@@ -155,7 +155,7 @@ pub fn is_circular<'a>(
     let feeds = |source, user| {
         assets(source, true).any(|issued| assets(user, false).any(|spent| spent == issued))
     };
-    let mut left = Vec::from_iter(changes.into_iter().enumerate());
+    let mut left: Vec<_> = changes.into_iter().enumerate().collect();
     while let Some(sound) = left.iter().position(|&(own, user)| {
         left.iter().all(|&(other, source)| other == own || !feeds(source, user))
     }) {

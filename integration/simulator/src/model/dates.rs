@@ -91,7 +91,7 @@ impl Transition<'_> {
 
 /// No history reaches 2100, which has no leap day.
 fn day_after(day: &str) -> Option<String> {
-    let numbers = Vec::from_iter(day.split('-').filter_map(|number| number.parse::<u32>().ok()));
+    let numbers: Vec<_> = day.split('-').filter_map(|number| number.parse::<u32>().ok()).collect();
     let [year, month, day] = numbers[..] else { return None };
     let length = match month {
         2 => 28 + u32::from(year.is_multiple_of(4)),

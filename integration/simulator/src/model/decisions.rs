@@ -104,7 +104,7 @@ impl Decisions {
                 keeper,
                 readers: listed.readers.clone(),
                 number,
-                entries: Vec::from_iter(released.clone()),
+                entries: released.clone().into_iter().collect(),
                 is_release: is_restatement,
                 root,
                 rules,
@@ -164,9 +164,11 @@ impl Decisions {
     fn adjust(&mut self, balances: &mut Balances) {
         let opposite =
             |change: &Balance| Balance { posted: -change.posted, reserved: -change.reserved };
-        let undone = Vec::from_iter(
-            self.adjustments.drain(..).map(|(account, change)| (account, opposite(&change))),
-        );
+        let undone: Vec<_> = self
+            .adjustments
+            .drain(..)
+            .map(|(account, change)| (account, opposite(&change)))
+            .collect();
         for extract in self
             .extracts
             .iter()

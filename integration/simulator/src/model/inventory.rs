@@ -168,7 +168,12 @@ impl Inventory {
             let kind = ItemKind::Extract { book: text(&extract["book"]), party, transactions };
             let (prefix, end) = id.split_at(id.len() - 4);
             let id = format!("{prefix}{:04x}", u16::from_str_radix(end, 16).ok()? ^ number);
-            self.add(Item::new(id, kind, Vec::from_iter(BTreeSet::from([keeper, party])), extract));
+            self.add(Item::new(
+                id,
+                kind,
+                BTreeSet::from([keeper, party]).into_iter().collect::<Vec<_>>(),
+                extract,
+            ));
         }
         Some(())
     }
@@ -198,7 +203,7 @@ impl Inventory {
                 .iter()
                 .any(|holder| is_member(holder) && !purges.signers.contains(holder));
             item.erased = if is_kept && !purges.binds_all {
-                Vec::from_iter(purges.signers.clone())
+                purges.signers.clone().into_iter().collect::<Vec<_>>()
             } else {
                 Org::ALL.into()
             };

@@ -71,9 +71,11 @@ impl Model {
                 .for_each(|record| record.is_purged |= record.revisions.iter().any(is_named));
         }
         let edits = operation["revise"].as_array().or(operation["batch"]["edits"].as_array());
-        let mut revised = Vec::from_iter(
-            edits.into_iter().flatten().filter_map(|edit| self.observe_edit(edit, origin)),
-        );
+        let mut revised: Vec<_> = edits
+            .into_iter()
+            .flatten()
+            .filter_map(|edit| self.observe_edit(edit, origin))
+            .collect();
         revised.extend(private.iter().filter_map(|record| self.observe_private(record, origin)));
         self.observe_custody(commit, &revised);
         revised

@@ -33,7 +33,7 @@ impl Policy {
                 let counted = signers
                     .iter()
                     .filter(|signer| organisation.member(*role).is_among(&[**signer]));
-                BTreeSet::from_iter(counted).len() >= *count
+                counted.into_iter().collect::<BTreeSet<_>>().len() >= *count
             }
             Self::Party { .. } | Self::Member(_) => {
                 self.members(content).iter().all(|member| member.is_among(signers))

@@ -175,9 +175,10 @@ impl<'a> Transition<'a> {
                 self.record.parties(self.after).into_iter().filter(|party| model.is_member(*party));
             let all =
                 remaining.map(|party| Policy::Member(party.member(Role::Submitter))).collect();
-            let removed = Vec::from_iter(
-                Org::ALL.into_iter().filter(|organisation| !model.is_member(*organisation)),
-            );
+            let removed: Vec<_> = Org::ALL
+                .into_iter()
+                .filter(|organisation| !model.is_member(*organisation))
+                .collect();
             policy.replacing(&removed, &Policy::All { all }, &self.after.content)
         } else {
             policy

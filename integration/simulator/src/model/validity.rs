@@ -63,7 +63,7 @@ fn flaw_of_decision(decision: &Value) -> Flaw {
         |hash: &Value| hash.as_str().is_some_and(|hash| hash.bytes().any(|digit| digit != b'0'));
     let is_release = is_set(&decision["follows"]);
     let differs = |field: &str| extracts.iter().any(|extract| extract[field] != restated[field]);
-    let replaced = Vec::from_iter(extracts.iter().map(|extract| &extract["balances"]));
+    let replaced: Vec<_> = extracts.iter().map(|extract| &extract["balances"]).collect();
     first([
         (
             differs("book") || differs("organisation"),
@@ -179,7 +179,7 @@ impl Model {
         let has_key = |lot: &&Record| {
             lot.tag.is_none() && lot.name.record_type == "lot" && content["lot"] == lot.name.key
         };
-        let lots = Vec::from_iter(self.records.iter().filter(has_key));
+        let lots: Vec<_> = self.records.iter().filter(has_key).collect();
         let is_new_trade = name.record_type == "trade" && edit["before"].is_null();
         let has_counterparty = ["from", "to"]
             .iter()
@@ -455,9 +455,8 @@ impl Definitions {
     /// For a book that is set under these definitions.
     pub fn flaw_of_book_options(&self, name: &str, book: &Book) -> Flaw {
         let before = self.books.get(name).unwrap_or(book);
-        let people = Vec::from_iter(
-            book.authority.iter().flat_map(|policy| policy.members(&Fields::default())),
-        );
+        let people: Vec<_> =
+            book.authority.iter().flat_map(|policy| policy.members(&Fields::default())).collect();
         let is_outside = |keeper: Org| people.iter().any(|person| person.organisation != keeper);
         first([
             (

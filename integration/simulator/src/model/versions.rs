@@ -31,7 +31,7 @@ impl Definitions {
             .types
             .iter()
             .filter(|(_, record_type)| self.keeps_versions() && is_root(record_type));
-        let mut versioned = BTreeSet::from_iter(roots.map(|(root, _)| root.as_str()));
+        let mut versioned: BTreeSet<_> = roots.map(|(root, _)| root.as_str()).collect();
         for _ in &self.types {
             let readers = versioned.clone().into_iter().flat_map(|reader| self.versions(reader));
             versioned.extend(readers.filter_map(RecordType::read_type));

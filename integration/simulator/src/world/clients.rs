@@ -35,8 +35,8 @@ impl World {
     pub(super) fn run(&mut self, run: &Run) -> Result<()> {
         let mut client = Client::new(&mut self.network, run.author.identity());
         client.killed_after = run.killed_after;
-        let conditions =
-            Vec::from_iter(run.only.iter().map(|(field, text)| format!("{field}:eq:{text}")));
+        let conditions: Vec<_> =
+            run.only.iter().map(|(field, text)| format!("{field}:eq:{text}")).collect();
         let task = json!({"step": {"state": run.state, "where": conditions}});
         let report =
             client.run(&task, json!({"type": run.record_type, "consent": run.consent}), &json!([]));

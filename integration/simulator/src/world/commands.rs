@@ -62,9 +62,15 @@ impl World {
         let refuses = |user: &Identity| {
             Org::of(user.organisation.as_str()).is_some_and(|own| command.refusing.contains(&own))
         };
-        let mut willing = Vec::from_iter(
-            self.network.chain.registry.users.keys().filter(|user| !refuses(user)).cloned(),
-        );
+        let mut willing: Vec<_> = self
+            .network
+            .chain
+            .registry
+            .users
+            .keys()
+            .filter(|user| !refuses(user))
+            .cloned()
+            .collect();
         willing.sort_by_key(|user| user.name.as_str() == "admin");
         self.network.endorse(&mut submission, &willing)?;
         Ok(submission)

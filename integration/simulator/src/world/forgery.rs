@@ -81,7 +81,7 @@ fn forge_private(
         (Forgery::NoNeeds, _) => record.needs = None,
         (Forgery::Endorsers(nodes), _) => {
             let peer = |organisation| Policy::Leaf { organisation, role: NodeRole::Peer.into() };
-            let mut all = Vec::from_iter(names(nodes).into_iter().map(peer));
+            let mut all: Vec<_> = names(nodes).into_iter().map(peer).collect();
             record.needs = if all.len() > 1 { Some(Policy::All { all }) } else { all.pop() };
         }
         (Forgery::Tag, PrivateEdit::Create { tag }) => *tag = record.root,

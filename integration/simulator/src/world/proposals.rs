@@ -27,7 +27,7 @@ impl World {
             ProposalAction::Approve(person) => {
                 self.network.review_inbox()?;
                 self.approve(
-                    &Vec::from_iter(self.network.inbox.keys().copied()),
+                    &self.network.inbox.keys().copied().collect::<Vec<_>>(),
                     &[person.identity()],
                 )
             }

@@ -163,7 +163,7 @@ fn finding_beyond_the_first_100_can_be_looked_up_and_is_listed_for_a_new_holder(
         market.0.world.submit(&transaction, &market.0.model).unwrap();
         market.0.world.last_commit.unwrap()
     };
-    let mut listed = Vec::from_iter((0..100).map(|number| forge(number, "Bank")));
+    let mut listed: Vec<_> = (0..100).map(|number| forge(number, "Bank")).collect();
     let unlisted = forge(100, "Bank");
     listed.push(forge(101, "Farm"));
 
@@ -171,7 +171,7 @@ fn finding_beyond_the_first_100_can_be_looked_up_and_is_listed_for_a_new_holder(
     let book = "cash".parse().unwrap();
     network.nodes[&Org::Mill.name()].bookkeeping(&network.chain, |books| {
         let findings = books.findings_in(&book, &BookView::Whole).unwrap();
-        assert_eq!(Vec::from_iter(findings.iter().map(|finding| finding.transaction)), listed);
+        assert_eq!(findings.iter().map(|finding| finding.transaction).collect::<Vec<_>>(), listed);
         assert_eq!(
             books.finding_on(&unlisted, &book, &BookView::Whole).unwrap().unwrap().code,
             "missing-signature"

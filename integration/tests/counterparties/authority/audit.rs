@@ -38,7 +38,7 @@ impl Example {
     /// The keeper accepts all that waits, and ignores the closings that this registry lacks.
     fn decide_leniently(&mut self, registry: &Registry) {
         let author = self.node_mut(KEEPER).identity.clone();
-        let waiting = Vec::from_iter(self.network.mempool.undecided().cloned());
+        let waiting: Vec<_> = self.network.mempool.undecided().cloned().collect();
         let round = self.books_at(KEEPER, |books| {
             let lenient = Bookkeeping { books: &LenientBooks(books.books), registry, ..*books };
             lenient.decide(&author, waiting.iter().map(|shared| &***shared), self.network.now)
@@ -82,8 +82,8 @@ fn cover_is_judged_at_the_end_of_each_run_between_acts_of_the_authority() {
     let pay = |sum| ("Harbour", charge(sum, "paid"));
     let with_waiting = |edits: &[(&str, String)]| {
         let mut market = start.clone();
-        let mut sent =
-            Vec::from_iter(edits.iter().map(|(author, edit)| market.endorsed(author, edit)));
+        let mut sent: Vec<_> =
+            edits.iter().map(|(author, edit)| market.endorsed(author, edit)).collect();
         (market, sent.remove(0))
     };
     let (mut in_time, _) = with_waiting(&[pay(100), act(FREEZE), act(&notice("limit", 1))]);

@@ -92,7 +92,7 @@ fn may_grow(attributes: &[Attribute]) -> bool {
 fn of_fields(fields: &Fields, attributes: &[Attribute], is_variant: bool) -> Vec<String> {
     let mut facts = Vec::new();
     let mut needed = Vec::new();
-    let fields = Vec::from_iter(fields.iter().filter(|field| is_stable(&field.attrs)));
+    let fields: Vec<_> = fields.iter().filter(|field| is_stable(&field.attrs)).collect();
     for (at, field) in
         fields.iter().enumerate().filter(|(_, field)| is_variant || is_public(&field.vis, &[]))
     {

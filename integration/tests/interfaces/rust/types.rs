@@ -38,7 +38,7 @@ pub fn path_text(path: &Path) -> String {
         PathArguments::None => String::new(),
         PathArguments::Parenthesized(list) => call(&list.inputs, &list.output),
         PathArguments::AngleBracketed(list) => {
-            format!("<{}>", Vec::from_iter(list.args.iter().filter_map(argument)).join(", "))
+            format!("<{}>", list.args.iter().filter_map(argument).collect::<Vec<_>>().join(", "))
         }
     };
     format!("{}{}", last.ident, arguments.trim_end_matches("<>"))
@@ -54,7 +54,7 @@ pub fn signature_text(signature: &Signature) -> String {
 }
 
 fn call<'a>(inputs: impl IntoIterator<Item = &'a Type>, output: &ReturnType) -> String {
-    let inputs = Vec::from_iter(inputs.into_iter().map(type_text)).join(", ");
+    let inputs = inputs.into_iter().map(type_text).collect::<Vec<_>>().join(", ");
     match output {
         ReturnType::Default => format!("({inputs})"),
         ReturnType::Type(_, kind) => format!("({inputs}) -> {}", type_text(kind)),
@@ -66,5 +66,5 @@ fn traits<'a>(bounds: impl IntoIterator<Item = &'a TypeParamBound>) -> String {
         TypeParamBound::Trait(bound) => Some(path_text(&bound.path)),
         _ => None,
     };
-    Vec::from_iter(bounds.into_iter().filter_map(name)).join(" + ")
+    bounds.into_iter().filter_map(name).collect::<Vec<_>>().join(" + ")
 }

@@ -109,7 +109,7 @@ impl<'a> Comparison<'a> {
             self.get(&format!("/v1/records/{record_type}?private=true&cancelled=true&limit=1000"));
         let records =
             self.model.records.iter().filter(|record| record.name.record_type == record_type);
-        let latest = Vec::from_iter(records.filter_map(|record| self.given(record).pop()));
+        let latest: Vec<_> = records.filter_map(|record| self.given(record).pop()).collect();
         self.check_rows(
             &format!("the list of {record_type}"),
             &page["records"],
@@ -145,9 +145,9 @@ impl<'a> Comparison<'a> {
 
     fn check_rows(&self, what: &str, rows: &Value, gaps: &Value, given: &[GivenRevision<'_>]) {
         let member = self.member;
-        let mut surplus = Vec::from_iter(items(rows).map(summary));
-        let named =
-            BTreeSet::from_iter(items(&gaps["records"]).map(|gap| text(&gap["private_id"])));
+        let mut surplus: Vec<_> = items(rows).map(summary).into_iter().collect();
+        let named: BTreeSet<_> =
+            items(&gaps["records"]).map(|gap| text(&gap["private_id"])).into_iter().collect();
         for GivenRevision { summary, gap } in given {
             match (gap, surplus.iter().position(|row| row == summary)) {
                 (Some(id), _) => assert!(
@@ -202,10 +202,10 @@ impl<'a> Comparison<'a> {
             .unwrap();
         let blocked =
             self.node.bookkeeping(self.chain, |books| books.blocked(&name, &view)).unwrap();
-        let blocked = BTreeSet::from_iter(blocked.iter().map(|gap| gap.organisation.as_str()));
+        let blocked: BTreeSet<_> = blocked.iter().map(|gap| gap.organisation.as_str()).collect();
         let gaps = self.get(&format!("/v1/books/{book}/gaps"));
-        let reported =
-            BTreeSet::from_iter(items(&gaps["blocked"]).map(|gap| text(&gap["organisation"])));
+        let reported: BTreeSet<_> =
+            items(&gaps["blocked"]).map(|gap| text(&gap["organisation"])).into_iter().collect();
         assert_eq!(
             reported, blocked,
             "the blocked accounts of {book} for {}, real and in memory",
@@ -243,20 +243,23 @@ impl<'a> Comparison<'a> {
             (text(amount).parse::<f64>().expect("a number") * 100.0).round() as Amount
         };
         let page = self.get(&format!("/v1/books/{book}/balances{query}"));
-        let found = BTreeMap::from_iter(items(&page["balances"]).map(|row| {
-            let account = Account {
-                book: book.into(),
-                name: text(&row["account"]).into(),
-                asset: text(&row["asset"]).into(),
-            };
-            (
-                account,
-                Balance {
-                    posted: hundredths(&row["balance"]),
-                    reserved: hundredths(&row["reserved"]),
-                },
-            )
-        }));
+        let found: BTreeMap<_, _> = items(&page["balances"])
+            .map(|row| {
+                let account = Account {
+                    book: book.into(),
+                    name: text(&row["account"]).into(),
+                    asset: text(&row["asset"]).into(),
+                };
+                (
+                    account,
+                    Balance {
+                        posted: hundredths(&row["balance"]),
+                        reserved: hundredths(&row["reserved"]),
+                    },
+                )
+            })
+            .into_iter()
+            .collect();
         let mut expected = self.model.balances.0.clone();
         expected.retain(|account, _| account.book == book && is_shown(&account.name));
         assert_eq!(

@@ -74,7 +74,7 @@ fn request(Row { record, change }: &Row) -> Value {
         RowChange::Set(fields) => {
             let (removed, set): (Map<_, _>, Map<_, _>) =
                 fields.0.clone().into_iter().partition(|(_, value)| value.is_null());
-            let removed = Vec::from_iter(removed.keys());
+            let removed: Vec<_> = removed.keys().collect();
             json!({
                 "type": record.record_type,
                 "key": record.reference(),

@@ -43,7 +43,7 @@ impl PrivateIds {
         // A load sends the transactions of different holders side by side.
         let describe = |all: &mut Vec<Commitment>| {
             all.sort_by_key(|stored| stored.description.clone());
-            Vec::from_iter(all.iter().map(|stored| stored.description.clone()))
+            all.iter().map(|stored| stored.description.clone()).collect::<Vec<_>>()
         };
         assert_eq!(
             describe(&mut found),

@@ -291,7 +291,7 @@ impl Lockstep {
     }
 
     fn wait_until_idle(&mut self) {
-        let founders = Vec::from_iter(self.active(&Org::FOUNDERS));
+        let founders: Vec<_> = self.active(&Org::FOUNDERS).into_iter().collect();
         let chain = &self.simulation.world.network.chain;
         let height = signals::wait_for_blocks(&self.network, &founders, chain.registry.rules);
         self.operator.height = height;

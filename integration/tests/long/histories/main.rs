@@ -39,7 +39,8 @@ const ACTIONS: usize = 60;
 fn real_nodes_agree_with_the_simulator() {
     let first = knob("TEST_SEED", 1);
     let seeds = first..first + knob("TEST_HISTORIES", 20);
-    let failed = Vec::from_iter(seeds.filter(|seed| catch_unwind(|| run_history(*seed)).is_err()));
+    let failed: Vec<_> =
+        seeds.filter(|seed| catch_unwind(|| run_history(*seed)).is_err()).into_iter().collect();
     assert!(failed.is_empty(), "these seeds have failed: {failed:?}");
 }
 

@@ -32,8 +32,11 @@ impl RealNetwork {
             let name = format!("{}-{}", user.name, user.organisation);
             json!({"name": name, "organisation": user.organisation, "roles": user.roles})
         });
-        let file =
-            json!({"organisations": Org::FOUNDERS, "nodes": nodes, "users": Vec::from_iter(users)});
+        let file = json!({
+            "organisations": Org::FOUNDERS,
+            "nodes": nodes,
+            "users": users.into_iter().collect::<Vec<_>>(),
+        });
         let cluster = Cluster::init_from(&file.to_string(), nodes.len(), Mode::Bft);
         cluster.change_genesis(|genesis| {
             genesis.rules = original.rules;
@@ -95,7 +98,7 @@ impl RealNetwork {
         let words = [command.get_program()].into_iter().chain(command.get_args());
         self.note(format!(
             "$ {}",
-            Vec::from_iter(words.map(|word| word.to_string_lossy())).join(" ")
+            words.map(|word| word.to_string_lossy()).into_iter().collect::<Vec<_>>().join(" ")
         ));
         let output = output_within(command, 2 * PATIENCE);
         let printed =

@@ -103,7 +103,7 @@ impl Operator {
         let page = network.get(member, "/v1/private/missing").unwrap();
         let own = items(&page["items"])
             .filter(|item| items(&item["organisations"]).any(|name| name == member.as_str()));
-        let ids = Vec::from_iter(own.map(|item| text(&item["id"])));
+        let ids: Vec<_> = own.map(|item| text(&item["id"])).into_iter().collect();
         if ids.is_empty() {
             return Err(format!("{member} lacks nothing"));
         }

@@ -85,7 +85,8 @@ impl Rehearsal {
             let (transaction, result) = copy.network.chain.transaction(id)?;
             lacks_cover |= !result.is_ok();
             let signers = transaction.signed_by().filter_map(Member::of);
-            let people = Vec::from_iter(signers.filter(|signer| signer.role != Role::Peer));
+            let people: Vec<_> =
+                signers.filter(|signer| signer.role != Role::Peer).into_iter().collect();
             proposals.extend((people.len() > 1).then_some(people));
         }
         // Timing decides who gets scarce funds, how far a failing load comes, and the order of

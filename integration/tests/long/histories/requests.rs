@@ -71,7 +71,8 @@ fn custody(
         CustodyRequest::Memo { number, holders, hours } => {
             let file = format!("memo-{number}.json");
             network.write(&file, json!({"memo": number}));
-            let holders = Vec::from_iter(holders.iter().map(|holder| holder.as_str())).join(",");
+            let holders =
+                holders.iter().map(|holder| holder.as_str()).collect::<Vec<_>>().join(",");
             let retention = hours.map(|hours| format!("--keep-for {hours}h")).unwrap_or_default();
             format!("submit {file} --wait --private-to {holders} {retention}")
         }

@@ -237,7 +237,11 @@ fn purging_holders(item: &ItemName, own: Org, model: &Model) -> Option<BTreeSet<
         ItemKind::Memo { .. } | ItemKind::Secret { .. } => item.holders.clone(),
         ItemKind::Extract { .. } => return None,
     };
-    Some(if holders.contains(&own) { BTreeSet::from_iter(holders) } else { [own].into() })
+    Some(if holders.contains(&own) {
+        holders.into_iter().collect::<BTreeSet<_>>()
+    } else {
+        [own].into()
+    })
 }
 
 /// Whether it is a member, and has a running node that follows the chain.

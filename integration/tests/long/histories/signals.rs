@@ -56,15 +56,14 @@ pub fn wait_for_contents(
     node: &Node,
     ids: &PrivateIds,
 ) {
-    let expected = BTreeSet::from_iter(
-        node.vault.lacking().iter().map(|id| ids.real(id.record).unwrap_or("extracts")),
-    );
+    let expected: BTreeSet<_> =
+        node.vault.lacking().iter().map(|id| ids.real(id.record).unwrap_or("extracts")).collect();
     network.wait("the node lacks the same contents as in memory", || {
         let page = network.get(founder, "/v1/private/missing")?;
         let missing = items(&page["items"])
             .map(|item| if item["kind"] == "extract" { "extracts" } else { text(&item["id"]) });
         let is_final = page["recovering"].is_null() && page["height"].as_u64() >= Some(height);
-        if !is_final || BTreeSet::from_iter(missing) != expected {
+        if !is_final || missing.into_iter().collect::<BTreeSet<_>>() != expected {
             return Err(format!(
                 "at block {height}, {founder} should lack {expected:?}, and says {page}"
             ));

@@ -39,7 +39,7 @@ impl DailyBalances {
     fn of_rows<'a>(rows: impl Iterator<Item = &'a str>) -> Self {
         let mut balances = Self::default();
         for row in rows {
-            let cells = Vec::from_iter(row.split([',', '|']));
+            let cells: Vec<_> = row.split([',', '|']).collect();
             balances.add(cells[0], cells[1], cells[2]);
         }
         balances
@@ -104,9 +104,10 @@ impl Clearing {
                 serde_json::from_value(json!({"charge": charge, "limit": limit})).expect("types");
         });
         cluster.start_all();
-        let mut days = Vec::from_iter(
-            successors(Some(Day::of(now()).next()), |day| day.previous()).take(DAYS),
-        );
+        let mut days: Vec<_> = successors(Some(Day::of(now()).next()), |day| day.previous())
+            .take(DAYS)
+            .into_iter()
+            .collect();
         days.reverse();
         Self { cluster, server: Postgres::start(), days }
     }
@@ -182,7 +183,7 @@ impl Clearing {
         self.cluster.wait_agreed();
         let expected = self.hledger(&charges.journal());
         let days =
-            Vec::from_iter(self.days.iter().map(|day| format!("(date('{day}'))"))).join(", ");
+            self.days.iter().map(|day| format!("(date('{day}'))")).collect::<Vec<_>>().join(", ");
         let select = format!(
             "with days(day) as (values {days}) select day, account || ':' || asset, sum(amount)
              from ledger_movements join days on value_date <= day group by 1, 2"

@@ -8,7 +8,7 @@ use crate::bench::{figure, figures_of};
 fn day(trades: usize, flags: &str) -> f64 {
     let trades = size(trades / 10, trades);
     let flags = format!("--day --keys ed25519 --trades {trades} {flags}");
-    let figures = figures_of(&flags, &Vec::from_iter(flags.split_whitespace()));
+    let figures = figures_of(&flags, &flags.split_whitespace().collect::<Vec<_>>());
     Aim::AtMost(500.0).report(
         &format!("peak memory of {}, MiB", flags.trim_end()),
         figure(&figures, "peak_memory_mib"),

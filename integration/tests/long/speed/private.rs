@@ -46,7 +46,7 @@ fn load(cluster: &Cluster, numbers: Range<usize>) -> Duration {
         |at: usize| format!("INV-{at},Org01,Org0{},A-{},{at}.50\n", 2 + at % 3, at % ACCOUNTS);
     let sheet = format!(
         "number,seller,buyer,account,amount\n{}",
-        String::from_iter(numbers.clone().map(row))
+        numbers.clone().map(row).into_iter().collect::<String>()
     );
     fs::write(cluster.directory.path().join("invoices.csv"), sheet).expect("written");
     let began = Instant::now();
@@ -175,7 +175,7 @@ fn payment(at: usize) -> [String; 4] {
 #[test]
 fn private_moves_keep_three_fifths_of_the_private_rate() {
     const ROWS: usize = 30_000;
-    let sheet = String::from_iter((0..ROWS).map(|at| payment(at).join(",") + "\n"));
+    let sheet: String = (0..ROWS).map(|at| payment(at).join(",") + "\n").collect();
     let [notes, payments] = ["note", "payment"].map(|of| {
         let cluster = start_with_keeper();
         fs::write(
@@ -211,8 +211,9 @@ fn decision_arrives_within_three_latencies_of_a_private_record() {
         let content = |at| {
             Value::from_iter(["number", "seller", "buyer", "amount"].into_iter().zip(payment(at)))
         };
-        let rows = author.compare(of, &Vec::from_iter((0..600).map(content)), false).expect("rows");
-        let all = Vec::from_iter(rows.chunks(1).map(|row| author.sign(of, row, []).1));
+        let rows =
+            author.compare(of, &(0..600).map(content).collect::<Vec<_>>(), false).expect("rows");
+        let all: Vec<_> = rows.chunks(1).map(|row| author.sign(of, row, []).1).collect();
         let began = Instant::now() + Duration::from_millis(200);
         let all = &all;
         let cluster = &cluster;
@@ -225,12 +226,15 @@ fn decision_arrives_within_three_latencies_of_a_private_record() {
                 assert!(status == 200 && answer.contains("\"ok\""), "{answer}");
                 due.elapsed()
             };
-            Vec::from_iter((first..all.len()).step_by(SENDERS).map(latency))
+            (first..all.len()).step_by(SENDERS).map(latency).collect::<Vec<_>>()
         };
         let mut times = thread::scope(|scope| {
-            let senders =
-                Vec::from_iter((0..SENDERS).map(|first| scope.spawn(move || send(first))));
-            Vec::from_iter(senders.into_iter().flat_map(|sender| sender.join().expect("it ends")))
+            let senders: Vec<_> =
+                (0..SENDERS).map(|first| scope.spawn(move || send(first))).collect();
+            senders
+                .into_iter()
+                .flat_map(|sender| sender.join().expect("it ends"))
+                .collect::<Vec<_>>()
         });
         times.sort();
         figures::count(&format!("latency_{of}_median_us"), times[times.len() / 2].as_micros());

@@ -73,8 +73,8 @@ pub fn record_type(name: &Name, registry: &Registry) -> Option<TypeExplanation> 
 /// A creator has powers of its own. The most likely one is shown in full; of the others, what they
 /// add to `alone`.
 fn with_key(sample: &Sample, checks: &[CompiledCheck]) -> Case {
-    let mut variants =
-        Vec::from_iter(sample.with_each_creator().map(|own| (walk::actions(&own, checks), own)));
+    let mut variants: Vec<_> =
+        sample.with_each_creator().map(|own| (walk::actions(&own, checks), own)).collect();
     variants.sort_by_key(|(actions, own)| {
         let is_enough = |creation: &Action| {
             own.creator().is_some_and(|creator| creation.alone.contains(&creator))
@@ -108,7 +108,7 @@ fn add_alone(actions: &mut [Action], others: &[Action], condition: &str) {
                 .alone
                 .iter()
                 .filter(|party| !action.alone.iter().any(|known| covers(known, party)));
-            let new = Vec::from_iter(new.map(|party| format!("{party} if {condition}")));
+            let new: Vec<_> = new.map(|party| format!("{party} if {condition}")).collect();
             action.alone.extend(new);
             action.alone.dedup();
         }
@@ -116,7 +116,7 @@ fn add_alone(actions: &mut [Action], others: &[Action], condition: &str) {
 }
 
 fn without_key(record_type: &RecordType) -> Case {
-    let policies = Vec::from_iter(&record_type.policy);
+    let policies: Vec<_> = record_type.policy.iter().collect();
     let create = Action {
         name: "create".into(),
         signers: words::signers(&policies, &Name::to_string),

@@ -39,16 +39,15 @@ impl Sample {
     /// One for each condition of a move, and for each sign of its amount.
     pub fn all(name: &Name, registry: &Registry) -> Vec<Self> {
         let moves = registry.record_types[name].moves();
-        let conditions = BTreeSet::from_iter(
-            moves.iter().filter_map(|stated| stated.when().map(Condition::as_str)),
-        );
+        let conditions: BTreeSet<_> =
+            moves.iter().filter_map(|stated| stated.when().map(Condition::as_str)).collect();
         let mut samples = Vec::new();
         for when in conditions.iter().copied().map(Some).chain([None]) {
             let applying = moves
                 .iter()
                 .filter(|stated| stated.when().is_none_or(|own| Some(own.as_str()) == when));
-            let moves =
-                Vec::from_iter(applying.map(|stated| Move { when: None, ..stated.clone() }));
+            let moves: Vec<_> =
+                applying.map(|stated| Move { when: None, ..stated.clone() }).collect();
             let condition =
                 when.or((!conditions.is_empty()).then_some("no condition of a move holds"));
             let signs =
@@ -56,7 +55,7 @@ impl Sample {
             for is_negative in signs {
                 let parts =
                     condition.into_iter().chain(is_negative.then_some("the amount is negative"));
-                let condition = Vec::from_iter(parts).join(", and ");
+                let condition = parts.into_iter().collect::<Vec<_>>().join(", and ");
                 samples.extend(Self::new(name, moves.clone(), registry).map(|sample| Self {
                     condition,
                     is_negative,
@@ -70,19 +69,19 @@ impl Sample {
     fn new(name: &Name, moves: Vec<Move>, registry: &Registry) -> Option<Self> {
         let original = &registry.record_types[name];
         let rules = KeyRules { moves, ..original.keyed.clone()? };
-        let accounts = Vec::from_iter(
-            rules.moves.iter().flat_map(|stated| stated.from.iter().chain(&stated.to)),
-        );
+        let accounts: Vec<_> =
+            rules.moves.iter().flat_map(|stated| stated.from.iter().chain(&stated.to)).collect();
         let pointers = accounts
             .iter()
             .map(|account| account.as_str())
             .filter(|account| account.starts_with('/'));
-        let labels = BTreeSet::from_iter(
-            pointers.chain(original.policies().flat_map(Policy::pointers)).chain([OWNER, NEWCOMER]),
-        );
+        let labels: BTreeSet<_> = pointers
+            .chain(original.policies().flat_map(Policy::pointers))
+            .chain([OWNER, NEWCOMER])
+            .collect();
         let names = (1..).filter_map(|number| format!("party-{number}").parse::<Name>().ok());
         let unused = names.filter(|name| !registry.organisations.contains_key(name));
-        let parties = BTreeMap::from_iter(labels.into_iter().map(String::from).zip(unused));
+        let parties: BTreeMap<_, _> = labels.into_iter().map(String::from).zip(unused).collect();
 
         let mut registry = registry.clone();
         registry.put(Entry::RecordType(
@@ -114,7 +113,7 @@ impl Sample {
             .record_type()
             .policies()
             .chain(books.flat_map(|book| book.issue.iter().chain(book.authority())));
-        let mut named = BTreeSet::from_iter(policies.flat_map(Policy::organisations).cloned());
+        let mut named: BTreeSet<_> = policies.flat_map(Policy::organisations).cloned().collect();
         named.extend(accounts.filter_map(|account| organisation_of(account)));
         named.extend(
             self.parties
@@ -207,9 +206,8 @@ impl Sample {
         }
         for stated in &self.rules.moves {
             let list = steps(stated.each.as_deref().unwrap_or_default());
-            let item = Vec::from_iter(
-                list.iter().cloned().chain(stated.each.as_ref().map(|_| "0".into())),
-            );
+            let item: Vec<_> =
+                list.iter().cloned().chain(stated.each.as_ref().map(|_| "0".into())).collect();
             let mut fill = |pointer: &str, value: Value| {
                 if pointer.starts_with('/') {
                     set(&mut content, &[item.clone(), steps(pointer)].concat(), value);

@@ -51,9 +51,10 @@ impl Walk<'_> {
             Some(states) => states.first.iter().cloned().map(Some).collect(),
             None => vec![None],
         };
-        let mut open = VecDeque::from_iter(
-            first.into_iter().map(|state| (Kind::Creation, Position { state, consent: None })),
-        );
+        let mut open: VecDeque<_> = first
+            .into_iter()
+            .map(|state| (Kind::Creation, Position { state, consent: None }))
+            .collect();
         let mut seen = BTreeSet::new();
         let mut actions = Vec::new();
         while let Some((kind, position)) = open.pop_front() {
@@ -159,7 +160,7 @@ impl Walk<'_> {
         let derivation =
             Derivation::new(edit, &sample.id, &sample.author.organisation, &sample.registry)?;
         let (demands, consent) = derivation.proposed_signatures(&sample.author)?;
-        let policies = Vec::from_iter(demands.iter().map(|demand| &demand.policy));
+        let policies: Vec<_> = demands.iter().map(|demand| &demand.policy).collect();
         action.signers = words::signers(&policies, &label);
         action.alone = words::alone(&policies, &label);
         let number = |due: &CompiledCheck| {
@@ -178,7 +179,7 @@ impl Walk<'_> {
                 let derivation = Derivation::new(&edit, &sample.id, authority, &sample.registry)?;
                 let (demands, _) = derivation.proposed_signatures(&sample.author)?;
                 let alone = words::alone(
-                    &Vec::from_iter(demands.iter().map(|demand| &demand.policy)),
+                    &demands.iter().map(|demand| &demand.policy).collect::<Vec<_>>(),
                     &label,
                 );
                 let name = label(authority);

@@ -24,7 +24,7 @@ fn policy(stated: &Policy, label: Label<'_>) -> String {
         0 | 1 => policy(part, label),
         _ => format!("({})", policy(part, label)),
     };
-    let parts = Vec::from_iter(stated.parts().iter().map(nested));
+    let parts: Vec<_> = stated.parts().iter().map(nested).collect();
     let party = party(stated, label).unwrap_or_default();
     match stated {
         Policy::Any { .. } => parts.join(" or "),
@@ -41,10 +41,10 @@ fn policy(stated: &Policy, label: Label<'_>) -> String {
 /// What all of these policies need, each part once.
 pub fn signers(policies: &[&Policy], label: Label<'_>) -> Vec<String> {
     let parts = policies.iter().flat_map(|stated| match stated {
-        Policy::All { all } => signers(&Vec::from_iter(all), label),
+        Policy::All { all } => signers(&all.iter().collect::<Vec<_>>(), label),
         other => vec![policy(other, label)],
     });
-    BTreeSet::from_iter(parts).into_iter().collect()
+    parts.into_iter().collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// The parties whose people are enough. Nodes sign for anybody, so they protect nobody.
@@ -62,7 +62,12 @@ pub fn alone(policies: &[&Policy], label: Label<'_>) -> Vec<String> {
     let named = policies.iter().flat_map(|policy| {
         policy.organisations().map(label).chain(policy.pointers().map(Into::into))
     });
-    BTreeSet::from_iter(named).into_iter().filter(|party| is_enough(Some(party))).collect()
+    named
+        .into_iter()
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .filter(|party| is_enough(Some(party)))
+        .collect()
 }
 
 pub fn transfer(transfer: &Transfer, sample: &Sample) -> String {
@@ -73,7 +78,8 @@ pub fn transfer(transfer: &Transfer, sample: &Sample) -> String {
         ),
         None => String::new(),
     };
-    let amounts = Vec::from_iter(sample.sources(transfer).into_iter().map(amount)).join(" and ");
+    let amounts =
+        sample.sources(transfer).into_iter().map(amount).collect::<Vec<_>>().join(" and ");
     let route = account("from", &transfer.from) + &account("to", &transfer.to);
     let is_reversed = transfer.amount < Decimal::ZERO;
     let effect = match transfer.control() {
@@ -106,15 +112,23 @@ fn amount(stated: &Move) -> String {
 pub fn check(check: &Check) -> String {
     let computed = ComputedField::of(check)
         .map(|field| format!("{} is computed as {}", field.name, field.formula));
-    Vec::from_iter(computed.as_deref().unwrap_or(check.expression()).split_whitespace()).join(" ")
+    computed
+        .as_deref()
+        .unwrap_or(check.expression())
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 pub fn audience(record_type: &RecordType) -> String {
     let Some(privacy) = record_type.privacy() else { return "all members".into() };
-    Vec::from_iter(
-        privacy.holders.iter().map(String::as_str).chain(privacy.readers.iter().map(Name::as_str)),
-    )
-    .join(", ")
+    privacy
+        .holders
+        .iter()
+        .map(String::as_str)
+        .chain(privacy.readers.iter().map(Name::as_str))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 pub fn book(name: &Name, book: &Book) -> String {

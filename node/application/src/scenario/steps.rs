@@ -151,8 +151,12 @@ impl fmt::Display for RecordName {
 /// The first few different items, in order.
 pub fn listed(items: impl IntoIterator<Item = impl ToString>, separator: &str) -> String {
     const SHOWN: usize = 20;
-    let mut texts =
-        Vec::from_iter(BTreeSet::from_iter(items.into_iter().map(|item| item.to_string())));
+    let mut texts: Vec<_> = items
+        .into_iter()
+        .map(|item| item.to_string())
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .collect();
     if texts.len() > SHOWN {
         let rest = texts.split_off(SHOWN);
         texts.push(format!("{} more", rest.len()));

@@ -109,7 +109,7 @@ fn check_checks(
                     mistakes.add(file.source.mistake(&place, &error.reason));
                 }
             } else if let Err(error) = result {
-                let rule = Vec::from_iter(check.expression().split_whitespace()).join(" ");
+                let rule = check.expression().split_whitespace().collect::<Vec<_>>().join(" ");
                 mistakes.add(file.mistake_in_item(
                     &format!("{list}.{at}"),
                     format_args!("check `{rule}`: {}", error.reason),

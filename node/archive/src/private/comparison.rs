@@ -45,7 +45,8 @@ impl fmt::Display for MissingObject {
             ContentKind::Extract => "extract",
             _ => "private record",
         };
-        let organisations = Vec::from_iter(self.organisations.iter().map(Name::as_str)).join(", ");
+        let organisations =
+            self.organisations.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
         write!(f, "{kind} {} (block {}, for {organisations})", self.id.record, self.height)
     }
 }
@@ -219,7 +220,7 @@ impl<'a> Comparer<'a> {
         let in_file = |file: &DecryptedFile| {
             file.contents.get(&id).map(|found| (file.path.clone(), found.clone()))
         };
-        let mut copies = Vec::from_iter(self.files.iter().filter_map(in_file));
+        let mut copies: Vec<_> = self.files.iter().filter_map(in_file).collect();
         if object.holding.kind == ContentKind::Secret {
             for reader in self.readers.iter().filter(|reader| reader.folder.secret(&id).exists()) {
                 match reader.secret(&id) {

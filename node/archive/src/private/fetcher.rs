@@ -63,8 +63,8 @@ impl Fetcher {
     ) -> Result<Denials, ArchiveError> {
         let mut denials = Denials::default();
         for node in nodes.nodes.clone() {
-            let wanted =
-                Vec::from_iter(objects.iter().filter(|object| saved.count_missing(object) > 0));
+            let wanted: Vec<_> =
+                objects.iter().filter(|object| saved.count_missing(object) > 0).collect();
             let mut transfer = Transfer {
                 fetcher: self,
                 node: &node,
@@ -96,7 +96,7 @@ impl Transfer<'_> {
     async fn run(&mut self, mut wanted: &[&Object]) -> Result<(), ArchiveError> {
         while !wanted.is_empty() {
             let asked = &wanted[..wanted.len().min(ARCHIVED_CONTENTS)];
-            let ids = Vec::from_iter(asked.iter().map(|object| object.id()));
+            let ids: Vec<_> = asked.iter().map(|object| object.id()).collect();
             let mut page =
                 match self.node.archived_contents(self.fetcher.recipient.pem(), &ids).await {
                     Ok(Some(page)) => page,
@@ -197,7 +197,7 @@ impl Transfer<'_> {
             new.push(object);
         }
         let Some((first, last)) = new.first().zip(new.last()) else { return Ok(()) };
-        let ids = Vec::from_iter(new.iter().map(|object| object.id()));
+        let ids: Vec<_> = new.iter().map(|object| object.id()).collect();
         let file = SpanFile::new(
             Span { first: first.height, last: last.height },
             &codec::encode(&ids),

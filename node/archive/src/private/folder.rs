@@ -71,7 +71,7 @@ impl SpanFile {
 
     pub fn named(name: &str, ending: &str) -> Option<Self> {
         let height = |text: &str| u64::try_from(text.parse::<i64>().ok()?).ok().map(Height::new);
-        let parts = Vec::from_iter(name.strip_suffix(ending)?.split(['-', '.']));
+        let parts: Vec<_> = name.strip_suffix(ending)?.split(['-', '.']).collect();
         let last = match parts[..] {
             // `HEIGHT.POSITION-HEIGHT.POSITION` ends before its second place.
             [_, _, end, "0"] => height(end)?.previous()?,
@@ -113,8 +113,8 @@ impl Folder {
     /// In the order of their first blocks. They may overlap.
     pub fn files(&self, directory: &str, ending: &str) -> Result<Vec<SpanFile>, ArchiveError> {
         let names = file::names(&self.0.join(directory))?;
-        let mut files =
-            Vec::from_iter(names.iter().filter_map(|name| SpanFile::named(name, ending)));
+        let mut files: Vec<_> =
+            names.iter().filter_map(|name| SpanFile::named(name, ending)).collect();
         files.sort_unstable();
         Ok(files)
     }

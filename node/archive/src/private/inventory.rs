@@ -28,9 +28,11 @@ impl Object {
         let mut objects = Vec::new();
         for transaction in transactions(entry) {
             for change in transaction.changes() {
-                let recipients = Vec::from_iter(
-                    change.recipients().filter(|name| organisations.contains(name)).cloned(),
-                );
+                let recipients: Vec<_> = change
+                    .recipients()
+                    .filter(|name| organisations.contains(name))
+                    .cloned()
+                    .collect();
                 let Some(holding) = change.holding().filter(|_| !recipients.is_empty()) else {
                     continue;
                 };

@@ -215,7 +215,7 @@ impl PrivateWriter {
     fn gap(&self, span: Span, objects: &[Object], saved: &SavedObjects, denials: &Denials) -> Gap {
         let mut gap =
             Gap { span, lacking: 0, first_lacking: None, skipped: 0, refused: 0, unknown: 0 };
-        let legacy = Vec::from_iter(self.legacy.iter().filter(|file| file.span.overlaps(span)));
+        let legacy: Vec<_> = self.legacy.iter().filter(|file| file.span.overlaps(span)).collect();
         for object in objects {
             let count = saved.count_missing(object);
             if denials.refused.contains(&object.id()) {
@@ -237,7 +237,7 @@ impl PrivateWriter {
         let objects = |count: usize| counted(count, "private object");
         self.missing = Some(total(|gap| gap.lacking + gap.skipped + gap.refused + gap.unknown));
 
-        let mut warnings = BTreeSet::from_iter(self.logins.warning.clone());
+        let mut warnings: BTreeSet<_> = self.logins.warning.clone().into_iter().collect();
         for (count, reason) in [
             (total(|gap| gap.skipped), "that no node has; minidlt verify --private-key lists them"),
             (

@@ -50,9 +50,8 @@ impl AuthorityNotices {
         books: impl IntoIterator<Item = Name>,
         own: &Name,
     ) -> Result<Vec<String>, H::Error> {
-        let new = Vec::from_iter(
-            books.into_iter().filter(|book| self.seen.borrow_mut().insert(book.clone())),
-        );
+        let new: Vec<_> =
+            books.into_iter().filter(|book| self.seen.borrow_mut().insert(book.clone())).collect();
         if new.is_empty() {
             return Ok(vec![]);
         }
@@ -82,6 +81,6 @@ fn people(policy: &Policy) -> String {
             format!("{role} of {organisation}")
         }
         Policy::Majority { majority } => format!("{majority} of a majority"),
-        _ => Vec::from_iter(policy.parts().iter().map(people)).join(", "),
+        _ => policy.parts().iter().map(people).collect::<Vec<_>>().join(", "),
     }
 }

@@ -81,7 +81,8 @@ pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
         .enumerate()
         .filter_map(|(at, one)| Some((*targets.get(one.name.as_ref()?)?, at)));
     let places: BTreeMap<_, _> = places.collect();
-    let rows = BTreeMap::from_iter(changes.iter().enumerate().map(|(at, change)| (change.row, at)));
+    let rows: BTreeMap<_, _> =
+        changes.iter().enumerate().map(|(at, change)| (change.row, at)).collect();
     let named = |change: &Change| {
         let targets = change.targets.iter().filter_map(|name| places.get(name));
         targets.chain(change.after.iter().filter_map(|row| rows.get(row))).copied().collect()
@@ -130,8 +131,8 @@ pub fn cut(batches: &[Vec<Change>], most: usize) -> Vec<&[Change]> {
                 start = end;
                 filled = 0;
             }
-            end = end + group.len();
-            filled = filled + size;
+            end += group.len();
+            filled += size;
         }
         parts.push(&batch[start..]);
     }

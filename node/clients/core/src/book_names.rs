@@ -54,7 +54,7 @@ impl Scope {
 }
 
 fn folded(name: &str) -> String {
-    Vec::from_iter(name.split('/').map(plain)).join("/").to_lowercase()
+    name.split('/').map(plain).collect::<Vec<_>>().join("/").to_lowercase()
 }
 
 /// Names by their plain form.

@@ -185,7 +185,10 @@ async fn fetch_inputs<H: Host>(
         let inputs = field.inputs().ok()?;
         Some((
             field.name.into(),
-            Sources { has_refs: !inputs.refs.is_empty(), fields: Vec::from_iter(inputs.fields) },
+            Sources {
+                has_refs: !inputs.refs.is_empty(),
+                fields: inputs.fields.into_iter().collect(),
+            },
         ))
     };
     Ok(ComputedField::all(&checks).filter_map(entry).collect())

@@ -63,9 +63,11 @@ impl ConsentGuard {
         record: &Record,
     ) -> Option<Reason> {
         let transfers = self.new_obligations(edit, moves, record);
-        let obligations =
-            Vec::from_iter(transfers.into_iter().map(|transfer| describe(transfer, &self.own)))
-                .join(", ");
+        let obligations = transfers
+            .into_iter()
+            .map(|transfer| describe(transfer, &self.own))
+            .collect::<Vec<_>>()
+            .join(", ");
         let detail =
             || format!("you have not agreed that {obligations}; to agree, give the option consent");
         (!obligations.is_empty()).then(|| Reason::refused(CONSENT_REQUIRED, detail()))

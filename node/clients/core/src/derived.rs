@@ -98,9 +98,12 @@ impl<'a> DerivedChange<'a> {
         let given = row.with_computed(verdict).to_json().ok()?;
         let is_unstated =
             |field: &&String| given[field].is_null() && moves.iter().any(|one| one.reads(field));
-        let fields = Vec::from_iter(
-            record.as_object()?.keys().filter(is_unstated).map(|field| format!("'{field}'")),
-        );
+        let fields: Vec<_> = record
+            .as_object()?
+            .keys()
+            .filter(is_unstated)
+            .map(|field| format!("'{field}'"))
+            .collect();
         (!fields.is_empty()).then(|| fields.join(", "))
     }
 }

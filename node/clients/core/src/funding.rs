@@ -132,7 +132,7 @@ impl Funding {
 
     /// Earlier rows have priority.
     pub fn cover(mut self) -> Coverage {
-        let mut sets = Vec::from_iter(mem::take(&mut self.sets).into_values());
+        let mut sets: Vec<_> = mem::take(&mut self.sets).into_values().collect();
         sets.iter_mut().for_each(|rows| rows.sort_unstable());
         self.due = self.open.keys().copied().collect();
         loop {
@@ -178,7 +178,7 @@ impl Funding {
     /// Nets the cycles within each set of holders. Returns whether that has covered a row.
     fn take_cycles(&mut self, sets: &[Vec<usize>]) -> bool {
         let before = self.open.len();
-        let cycles = Vec::from_iter(sets.iter().flat_map(|rows| self.cycles(rows)));
+        let cycles: Vec<_> = sets.iter().flat_map(|rows| self.cycles(rows)).collect();
         for cycle in cycles.iter().flat_map(|cycle| cycle.chunks(COMPARED_ROWS)) {
             self.take(&self.netted(cycle));
         }
@@ -188,7 +188,7 @@ impl Funding {
     /// The same for cycles across sets of holders.
     fn take_rings(&mut self) -> bool {
         let before = self.open.len();
-        for cycle in self.cycles(&Vec::from_iter(self.ring_rows.keys().copied())) {
+        for cycle in self.cycles(&self.ring_rows.keys().copied().collect::<Vec<_>>()) {
             for rows in self.cut_for_keeper(&cycle, usize::MAX) {
                 self.take(&self.netted_by_keeper(rows));
             }
@@ -198,7 +198,7 @@ impl Funding {
 
     /// The same for the first rows that net in any other way.
     fn take_any_netted(&mut self, sets: &[Vec<usize>]) -> bool {
-        let ring_rows = Vec::from_iter(self.ring_rows.keys().copied());
+        let ring_rows: Vec<_> = self.ring_rows.keys().copied().collect();
         let within =
             sets.iter().flat_map(|rows| rows.chunks(COMPARED_ROWS)).map(|rows| self.netted(rows));
         let across = self
@@ -281,7 +281,12 @@ impl Funding {
             }
         }
         let sorted = |group: Vec<usize>| {
-            BTreeSet::from_iter(group).into_iter().filter_map(|at| rows.get(at)).copied()
+            group
+                .into_iter()
+                .collect::<BTreeSet<_>>()
+                .into_iter()
+                .filter_map(|at| rows.get(at))
+                .copied()
         };
         groups(&named)
             .into_iter()

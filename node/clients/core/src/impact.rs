@@ -258,7 +258,7 @@ mod tests {
         let Report { summary, examples, notes, .. } = impact.report();
         assert_eq!(summary, "3 of 5 open records that you can see would no longer fit");
         assert_eq!(
-            Vec::from_iter(examples.iter().map(|one| one.name.as_str())),
+            examples.iter().map(|one| one.name.as_str()).collect::<Vec<_>>(),
             ["schema", "check", "state"]
         );
         assert!(examples[1].reason.starts_with("check 2 "), "{examples:?}");

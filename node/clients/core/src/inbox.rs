@@ -68,7 +68,7 @@ impl Definitions<'_> {
         let fields = self.types.get(&self.of).into_iter().flat_map(|rules| &rules.key);
         let texts =
             fields.filter_map(|field| Some(scalar_of(before?, field))).filter(Value::is_string);
-        codec::encode(&(keyed, Vec::from_iter(texts)))
+        codec::encode(&(keyed, texts.into_iter().collect::<Vec<_>>()))
     }
 
     fn subjects(&self, operation: &Operation) -> Vec<Vec<u8>> {
@@ -244,7 +244,7 @@ pub async fn take_offered<H: Host>(
     let waiting = changes.iter().filter(|change| is_plain && !change.waits_for.is_empty());
     let mut found = offers((host, &TypeCatalog::default(), own), waiting).await?;
     found.retain(|offer| offer.asks_you || with_signed);
-    let taken = BTreeSet::from_iter(found.iter().flat_map(|offer| offer.rows.clone()));
+    let taken: BTreeSet<_> = found.iter().flat_map(|offer| offer.rows.clone()).collect();
     changes.retain(|change| !taken.contains(&change.row));
     Ok(found)
 }
@@ -440,7 +440,7 @@ pub async fn breaks<H: Host>(
                 changes(&before, &matching_row(rules, Some(&before), json!(edit.content), false));
             Some(Break { proposal, name, author: body.author.clone(), asks_you, changes })
         };
-        Vec::from_iter(edits.iter().flatten().filter_map(describe))
+        edits.iter().flatten().filter_map(describe).collect::<Vec<_>>()
     };
     let is_private = types.get(of).is_some_and(|rules| rules.private.is_some());
     let mut listed = Vec::new();
@@ -469,9 +469,10 @@ pub async fn outdated_breaks<H: Host>(
     let reports = changes.iter().filter(|change| takes_step(change.matching));
     // By its tag, a private break is found even while the node refuses its terms, as during a
     // suspension.
-    let tagged = BTreeMap::from_iter(
-        reports.clone().filter_map(|change| Some((*change.private.keyed?.tag()?, &change.edit))),
-    );
+    let tagged: BTreeMap<_, _> = reports
+        .clone()
+        .filter_map(|change| Some((*change.private.keyed?.tag()?, &change.edit)))
+        .collect();
     let private_edit = |draft: &Draft| {
         let keyed = draft.body.operation.private_records().first()?.keyed?;
         let report =
@@ -481,7 +482,8 @@ pub async fn outdated_breaks<H: Host>(
             ..Edit::clone(report)
         })
     };
-    let reports = BTreeMap::from_iter(reports.map(|change| (record(&change.edit), &change.edit)));
+    let reports: BTreeMap<_, _> =
+        reports.map(|change| (record(&change.edit), &change.edit)).collect();
     let Some(first) = reports.values().next() else { return Ok(vec![]) };
     let read = |draft: Draft, edits: Vec<Option<Edit>>, _: bool| {
         let [edit] = &edits[..] else { return None };
@@ -524,5 +526,5 @@ pub fn unmatched(rules: &KeyRules) -> Vec<String> {
     let all = rules
         .match_steps()
         .filter_map(|step| Some(format!("{}:eq:{}", rules.states.as_ref()?.field, step.from)));
-    BTreeSet::from_iter(all).into_iter().collect()
+    all.into_iter().collect::<BTreeSet<_>>().into_iter().collect()
 }

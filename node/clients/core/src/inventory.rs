@@ -33,9 +33,8 @@ pub fn entitlement(transaction: &Value, organisation: &Name) -> Entitlement {
             .filter_map(|change| change.gives_to(organisation))
             .any(|held| held.kind == ContentKind::Record)
     };
-    let records = Vec::from_iter(
-        items(&operation["batch"]["private"]).chain(operation.get("private")).map(record),
-    );
+    let records: Vec<_> =
+        items(&operation["batch"]["private"]).chain(operation.get("private")).map(record).collect();
     let receives = gives(InventoryChange::of_records(
         records.iter().map(|record| (Hash::ZERO, record)),
         is_ok,

@@ -242,10 +242,10 @@ impl<'a, H: Host> Load<'a, H> {
 
     /// The changes of a page. Rows that no longer need one are skipped.
     pub async fn changes(&self, rows: Vec<InputRow>) -> Result<Vec<Change>, H::Error> {
-        let mut changes = Vec::from_iter(
-            rows.iter()
-                .map(|row| self.backlog.borrow().kept_change(row, &self.sheet.options.rules)),
-        );
+        let mut changes: Vec<_> = rows
+            .iter()
+            .map(|row| self.backlog.borrow().kept_change(row, &self.sheet.options.rules))
+            .collect();
         let (places, unknown): (Vec<_>, Vec<_>) =
             rows.into_iter().enumerate().filter(|(at, _)| changes[*at].is_none()).unzip();
         let verdicts = self.sheet.compare(self.host, &unknown).await?;
@@ -368,7 +368,7 @@ impl<'a, H: Host> Load<'a, H> {
 
     /// Whether the rows of these changes give others by now.
     async fn are_outdated(&self, sent: &[Change]) -> Result<bool, H::Error> {
-        let sent = BTreeMap::from_iter(sent.iter().map(|change| (change.row, change)));
+        let sent: BTreeMap<_, _> = sent.iter().map(|change| (change.row, change)).collect();
         let rows = self.rows_among(&sent)?;
         let mut differs = false;
         for (row, verdict) in rows.iter().zip(self.sheet.compare(self.host, &rows).await?) {

@@ -50,7 +50,7 @@ pub(crate) fn complete(row: &mut Value, record: &Value, columns: &[Column]) {
             record.get(name).is_some()
                 || !(value == "" || (is_empty_list(value) && has_parts(name)))
         });
-        fill(row, record, &Vec::from_iter(columns), 0);
+        fill(row, record, &columns.iter().collect::<Vec<_>>(), 0);
     }
 }
 
@@ -103,8 +103,8 @@ fn fill_lines(lines: &mut [Value], old: &[Value], columns: &[&Column], depth: us
             .filter(|value| *value != "")
             .unwrap_or(&Value::Null)
     }
-    let paths = Vec::from_iter(columns.iter().map(|column| &column.path[depth..]));
-    let mut unused = Vec::from_iter(old);
+    let paths: Vec<_> = columns.iter().map(|column| &column.path[depth..]).collect();
+    let mut unused: Vec<_> = old.iter().collect();
     let mut changed = Vec::new();
     for line in lines.iter_mut().filter(|line| line.is_object()) {
         match unused
@@ -126,7 +126,7 @@ fn fill_lines(lines: &mut [Value], old: &[Value], columns: &[&Column], depth: us
                 .chain(text)
                 .all(|path| is_same(cell(line, path), cell(unused[*at], path)))
         };
-        let origins = Vec::from_iter((0..unused.len()).filter(is_origin));
+        let origins: Vec<_> = (0..unused.len()).filter(is_origin).collect();
         if let [at] = origins[..] {
             fill(line, unused.remove(at), columns, depth);
         }

@@ -114,7 +114,7 @@ pub fn locate(rules: &KeyRules, content: &Content, refusal: &mut Objection) {
 /// Where the condition of a move fails with this error: the field if that is known, or else the
 /// line.
 fn undecided_at(of: &Move, record: &Value, error: &ErrorDetail) -> Option<String> {
-    let read = Vec::from_iter(of.when()?.fields());
+    let read: Vec<_> = of.when()?.fields().collect();
     let is_same = |own: &ErrorDetail| own.code == error.code && own.values == error.values;
     let fails = |line: &String| {
         applies(of, record, line).is_err_and(|own| own.details().iter().any(is_same))

@@ -49,9 +49,8 @@ impl NewNames {
         // What the record already says is not news, and neither is a balance that has an amount.
         let before = row.before.and_then(|before| before.to_json().ok()).unwrap_or_default();
         let stated = move_fields(rules, &before).into_iter();
-        let mut known = BTreeSet::from_iter(
-            stated.filter_map(|field| Some((&field.of.book, field.part, field.text()?))),
-        );
+        let mut known: BTreeSet<_> =
+            stated.filter_map(|field| Some((&field.of.book, field.part, field.text()?))).collect();
         for funds in row.funds.iter().filter(|funds| funds.available != Decimal::ZERO) {
             known.insert((&funds.book, Part::Asset, funds.asset.clone()));
             known.insert((&funds.book, Part::Account, funds.account.clone()));
@@ -121,7 +120,7 @@ fn suspicions<'a>(
     unknown: UnknownNames<'a>,
     mentions: &Mentions,
 ) -> Vec<(&'a str, String)> {
-    let mut unknown = Vec::from_iter(unknown);
+    let mut unknown: Vec<_> = unknown.into_iter().collect();
     unknown.sort_by_key(|(name, _)| mentions[*name][0].row);
     let mut accepted = NameIndex::new(scope);
     let mut found = Vec::new();

@@ -31,7 +31,7 @@ const TRIES: u32 = 30;
 
 /// All holders, in order, of a record that a member of `own` shares with `others`.
 pub fn holders(own: &Name, others: &[Name]) -> Vec<Name> {
-    BTreeSet::from_iter(others.iter().chain([own])).into_iter().cloned().collect()
+    others.iter().chain([own]).collect::<BTreeSet<_>>().into_iter().cloned().collect()
 }
 
 /// Commits a secret for the tags of a type, unless the holders have one. Of several at once, the
@@ -147,7 +147,7 @@ pub async fn edits_of<'a, H: Host>(
     let records = operation.private_records();
     let mut edits = vec![None; records.len()];
     let mut groups = BTreeMap::<_, Vec<_>>::new();
-    let contents = Vec::from_iter(contents);
+    let contents: Vec<_> = contents.into_iter().collect();
     for (at, (private, content)) in records.iter().zip(&contents).enumerate() {
         edits[at] = creation(private, content);
         let Some((name, keyed)) = private.record_type.as_ref().zip(private.keyed) else { continue };
@@ -179,7 +179,7 @@ pub async fn edits_of<'a, H: Host>(
     }
     for ((version, name, holders, cancel, private), mut tried) in groups {
         tried.retain(|(at, _)| edits[*at].is_none());
-        let rows = Vec::from_iter(tried.iter().map(|(_, row)| row.clone()));
+        let rows: Vec<_> = tried.iter().map(|(_, row)| row.clone()).collect();
         let skip_references = private;
         let attach = private && !cancel;
         let asked = Rows {

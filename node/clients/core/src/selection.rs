@@ -71,8 +71,8 @@ pub fn unseen(gaps: &Gaps) -> Vec<RowError> {
     };
     let detail =
         "the node lacks this private record, which may be due; see minidlt private missing";
-    let mut errors =
-        Vec::from_iter(gaps.awaited().map(|gap| error(Some(gap.private_id.to_string()), detail)));
+    let mut errors: Vec<_> =
+        gaps.awaited().map(|gap| error(Some(gap.private_id.to_string()), detail)).collect();
     if gaps.hidden || errors.len() < gaps.missing {
         errors.push(error(None, &gaps.to_string()));
     }

@@ -364,11 +364,11 @@ impl Sheet {
             name.is_some()
                 && (*status == RowStatus::Refused || (*status == RowStatus::New && amends_by_force))
         };
-        let places = Vec::from_iter(
-            (0..rows.len()).filter(|at| !self.is_private() && may_be_held(&verdicts[*at])),
-        );
+        let places: Vec<_> = (0..rows.len())
+            .filter(|at| !self.is_private() && may_be_held(&verdicts[*at]))
+            .collect();
         let held = match self
-            .ask(host, &Vec::from_iter(places.iter().map(|at| rows[*at].clone())), true)
+            .ask(host, &places.iter().map(|at| rows[*at].clone()).collect::<Vec<_>>(), true)
             .await
         {
             // Nodes of release 0.3 need the holders.
@@ -459,9 +459,9 @@ impl Sheet {
         }
         // In a match step, the new state does not come from the row.
         let mut changes = if takes_step(verdict.matching) {
-            Vec::from_iter(self.changes_besides_state(verdict))
+            self.changes_besides_state(verdict).collect::<Vec<_>>()
         } else {
-            Vec::from_iter(&verdict.changes)
+            verdict.changes.iter().collect::<Vec<_>>()
         };
         changes.retain(|change| verdict.computed().iter().all(|value| value.field != change.field));
         if changes.is_empty() {
@@ -534,7 +534,7 @@ pub(crate) fn pages<E>(
         while (is_tied || (page.len() < most.min(COMPARED_ROWS) && bytes < PAGE_BYTES))
             && let Some(row) = rows.next().transpose()?
         {
-            bytes = bytes + row.bytes();
+            bytes += row.bytes();
             is_tied = row.is_tied;
             page.push(row);
         }

@@ -24,7 +24,7 @@ pub(crate) fn keep_state<'a>(
     let fields = all.flat_map(|states| {
         states.steps.iter().flat_map(|step| &step.fields).chain([&states.field])
     });
-    for field in Vec::from_iter(fields) {
+    for field in fields.into_iter().collect::<Vec<_>>() {
         if let Some(value) = record.get(field).filter(|_| is_blank(&row[field])) {
             row[field] = value.clone();
         }

@@ -148,11 +148,12 @@ impl StepRun {
     fn starts<E>(&self, sheet: &Sheet) -> Result<BTreeSet<String>, E> {
         let state = &self.state;
         let refused = |what: String| Error::refused("bad-request", what);
-        let steps = Vec::from_iter(sheet.all_rules().flat_map(|rules| self.steps_in(rules)));
+        let steps: Vec<_> = sheet.all_rules().flat_map(|rules| self.steps_in(rules)).collect();
         if steps.is_empty() {
             let others =
                 sheet.all_rules().flat_map(KeyRules::steps).filter(|step| step.from != step.to);
-            let known = Vec::from_iter(BTreeSet::from_iter(others.map(|step| &step.to)));
+            let known: Vec<_> =
+                others.map(|step| &step.to).collect::<BTreeSet<_>>().into_iter().collect();
             let name = &sheet.record_type;
             return Err(refused(format!(
                 "type {name} has no step to '{state}'; its steps lead to {known:?}"

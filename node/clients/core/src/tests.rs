@@ -128,7 +128,7 @@ impl Node {
                 .proposals
                 .iter()
                 .filter(|one| one["ended"].is_null() == path.ends_with("yours"));
-            return Ok(json!({"proposals": Vec::from_iter(listed)}));
+            return Ok(json!({"proposals": listed.into_iter().collect::<Vec<_>>()}));
         }
         let Some(transaction) = request.get("submit").or(request.get("propose")) else {
             return Ok(Value::Null);
@@ -162,7 +162,7 @@ impl Node {
             parents.all(|key| records.contains_key(key) || self.records.contains_key(key)),
             "sent too early"
         );
-        let id = json!(Vec::from_iter(records.keys()));
+        let id = json!(records.keys().collect::<Vec<_>>());
         match request.get("propose") {
             Some(_) => self.proposals.push(json!({
                 "id": id.to_string(),
@@ -181,9 +181,11 @@ impl Node {
 
     fn verdict(&self, row: &Value, asked: &Value) -> Value {
         let key = row["id"].as_str().unwrap();
-        let awaits = Vec::from_iter(
-            row["parent"].as_str().filter(|parent| !self.records.contains_key(*parent)),
-        );
+        let awaits: Vec<_> = row["parent"]
+            .as_str()
+            .filter(|parent| !self.records.contains_key(*parent))
+            .into_iter()
+            .collect();
         let mut verdict = json!({
             "status": "new",
             "name": key,
@@ -376,7 +378,7 @@ fn table_changes_only_what_its_cells_say() {
     let mut record = json!({"id": "a", "at": {"city": "Ulm", "zip": "1"}, "note": ""});
     node.load(json!({}), &json!([record]));
     let columns = ["id", "at.city", "note", "more"]
-        .map(|name| json!({"path": Vec::from_iter(name.split('.')), "hasEmptyNulls": true}));
+        .map(|name| json!({"path": name.split('.').collect::<Vec<_>>(), "hasEmptyNulls": true}));
     let mut load = |city, revision| {
         let rows = json!([
             {"id": "a", "at": {"city": city}, "note": null, "more": "", "_revision": revision},
@@ -429,10 +431,10 @@ fn alternating_holders_get_full_batches() {
     );
     let batches: Vec<Vec<String>> =
         read(&keys(&node.load(json!({}), &sales(1_500))["done"]["transactions"]));
-    assert_eq!(Vec::from_iter(batches.iter().map(Vec::len)), [500; 3]);
+    assert_eq!(batches.iter().map(Vec::len).collect::<Vec<_>>(), [500; 3]);
     assert!(node.private[3..].iter().all(|one| one[0]["holders"][1] == one[1]["record"]["buyer"]));
     assert_eq!(
-        BTreeSet::from_iter(node.private.iter().map(|one| one[1]["seed"].to_string())).len(),
+        node.private.iter().map(|one| one[1]["seed"].to_string()).collect::<BTreeSet<_>>().len(),
         1_503
     );
 }
@@ -510,5 +512,5 @@ fn missing_content_holds_up_only_its_rows_and_their_dependents() {
         Ok(answer)
     });
     assert_eq!(outcome["failed"]["unsent"][0]["rows"], json!([3, 5]));
-    assert_eq!(Vec::from_iter(node.records.keys()), ["k0", "k1", "k2", "k4"]);
+    assert_eq!(node.records.keys().collect::<Vec<_>>(), ["k0", "k1", "k2", "k4"]);
 }

@@ -56,7 +56,7 @@ impl CurrentDefinitions {
 
     /// It skips types with an invalid schema, which nodes refuse.
     pub fn review(&self, change: &Change) -> BTreeMap<Name, TypeReview> {
-        let changed = BTreeMap::from_iter(change.types_set().iter().filter_map(compile));
+        let changed: BTreeMap<_, _> = change.types_set().iter().filter_map(compile).collect();
         let mut types = self.types.clone();
         types.extend(changed.clone());
         let mut keepers = self.keepers.clone();
@@ -104,7 +104,7 @@ impl CurrentDefinitions {
             if !causes.contains(name.as_str()) {
                 note += &format!(
                     ", because its checks depend on {}",
-                    Vec::from_iter(causes).join(", ")
+                    causes.into_iter().collect::<Vec<_>>().join(", ")
                 );
             }
             note += "; pending proposals of new records lapse";

@@ -130,7 +130,7 @@ impl UpgradeRun {
         let mut report = UpgradeReport { version, errors, payments, ..UpgradeReport::default() };
 
         let offers = offers((host, &types, own), &changes).await?;
-        let offered = BTreeSet::from_iter(offers.iter().flat_map(|offer| &offer.rows));
+        let offered: BTreeSet<_> = offers.iter().flat_map(|offer| &offer.rows).collect();
         changes.retain(|change| !offered.contains(&change.row));
         report.signed = offered.len();
         report.proposals.extend(offers.iter().map(|offer| offer.proposal));
@@ -342,7 +342,7 @@ fn unagreed(types: &TypeCatalog, edit: &Edit, record: &Record, own: &Name) -> Op
     // If the moves cannot be read, the node refuses the row.
     let payments = types.payments([edit], own, own).ok()?;
     let owed = payments.iter().filter(|payment| !matches!(payment.kind, "receive" | "release"));
-    let owed = Vec::from_iter(owed.map(|payment| payment.text.as_str())).join(", ");
+    let owed = owed.map(|payment| payment.text.as_str()).collect::<Vec<_>>().join(", ");
     let detail = format!("you have not agreed that {owed}; to agree, give the option consent");
     (!owed.is_empty()).then(|| Reason::refused(CONSENT_REQUIRED, detail))
 }

@@ -54,7 +54,7 @@ impl Fields {
         if let Value::String(text) = cells {
             return self.assign(record, name, text);
         }
-        let path = Vec::from_iter(name.split('.').map(String::from));
+        let path: Vec<_> = name.split('.').map(String::from).collect();
         let value = self.read_member(self, &path, name, cells)?;
         self.assign(record, name, &value.unwrap_or_default().to_string())
     }
@@ -95,7 +95,7 @@ impl Fields {
             Value::Object(members) => {
                 let mut object = Map::new();
                 for (member, cells) in members {
-                    let path = Vec::from_iter(path.iter().chain([member]).cloned());
+                    let path: Vec<_> = path.iter().chain([member]).cloned().collect();
                     let value =
                         self.read_member(scope, &path, &format!("{name}.{member}"), cells)?;
                     object.extend(value.map(|value| (member.clone(), value)));

@@ -83,8 +83,8 @@ impl RowIndex {
                         .map_or_else(|| cell.text(), |value| value.to_string()),
                 )
             };
-            let key = Vec::from_iter(grouping.key.iter().map(value));
-            let scope = Vec::from_iter(grouping.scope.iter().filter_map(value));
+            let key: Vec<_> = grouping.key.iter().map(value).collect();
+            let scope: Vec<_> = grouping.scope.iter().filter_map(value).collect();
             let continues = |known: &[Option<String>]| {
                 key.iter().zip(known).all(|(part, known)| part.is_none() || part == known)
                     && filled(columns, &row)
@@ -208,11 +208,10 @@ mod tests {
 
     #[test]
     fn only_incomplete_records_count_towards_the_memory_limit() {
-        let entries = Vec::from_iter((0..).zip([0, 0, 1, 2, 3]).map(|(line, record)| Entry {
-            line,
-            record,
-            has_item: true,
-        }));
+        let entries: Vec<_> = (0..)
+            .zip([0, 0, 1, 2, 3])
+            .map(|(line, record)| Entry { line, record, has_item: true })
+            .collect();
         let index = RowIndex { entries, sizes: vec![2; 4] };
         let mut pending =
             PendingRows { bytes: MAX_PENDING_BYTES - 2_500, ..PendingRows::default() };

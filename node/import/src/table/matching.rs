@@ -126,7 +126,7 @@ impl Matching {
             Note::WholeExport
         };
         let export = has_place(headings).then_some(export);
-        let Some(fields) = fields else { return Vec::from_iter(export) };
+        let Some(fields) = fields else { return export.into_iter().collect::<Vec<_>>() };
         let is_mapped =
             |heading: &str| map.iter().any(|(mapped, _)| folded(mapped) == folded(heading));
         let columns =
@@ -239,7 +239,11 @@ fn grouping(
     let column = |name: &str| targets.iter().position(|target| target.name() == name);
     let key: Option<Vec<usize>> = fields.key.iter().map(|name| column(name)).collect();
     let Some(key) = key.filter(|key| !key.is_empty()) else { return Ok(None) };
-    let scope = if has_place(headings) { vec![0, 1, 2] } else { Vec::from_iter(column(OWNER)) };
+    let scope = if has_place(headings) {
+        vec![0, 1, 2]
+    } else {
+        column(OWNER).into_iter().collect::<Vec<_>>()
+    };
     let mut candidates = Vec::new();
     for (list, items) in fields.lists().filter(|(list, _)| column(&list.name).is_none()) {
         let members = items.within(&[]);

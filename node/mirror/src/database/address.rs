@@ -132,9 +132,11 @@ impl Address {
             all.remove("target_session_attrs");
         }
         let hosts = by_host(&all)?;
-        let places =
-            Vec::from_iter(hosts.iter().map(|one| format!("{}:{}", one["host"], one["port"])))
-                .join(",");
+        let places = hosts
+            .iter()
+            .map(|one| format!("{}:{}", one["host"], one["port"]))
+            .collect::<Vec<_>>()
+            .join(",");
         let database = all.get("dbname").or(all.get("user")).map_or("", String::as_str);
         let servers = hosts
             .into_iter()
@@ -145,7 +147,7 @@ impl Address {
 
     /// The servers in the order in which to try them, each with the role that it must have.
     pub fn attempts(&self) -> Vec<(&Server, Role)> {
-        let mut servers = Vec::from_iter(&self.servers);
+        let mut servers: Vec<_> = self.servers.iter().collect();
         if servers
             .iter()
             .any(|server| server.config.get_load_balance_hosts() == LoadBalanceHosts::Random)
@@ -196,7 +198,7 @@ fn translate(all: &mut Parameters) {
 /// default.
 fn by_host(all: &Parameters) -> Result<Vec<Parameters>, String> {
     let [hosts, addresses, ports] = ["host", "hostaddr", "port"]
-        .map(|key| Vec::from_iter(all.get(key).into_iter().flat_map(|list| list.split(','))));
+        .map(|key| all.get(key).into_iter().flat_map(|list| list.split(',')).collect::<Vec<_>>());
     let count = hosts.len().max(addresses.len()).max(1);
     let ports = if ports.len() == 1 { ports.repeat(count) } else { ports };
     if [&hosts, &addresses, &ports].iter().any(|list| !list.is_empty() && list.len() != count) {
@@ -389,7 +391,7 @@ mod tests {
             Some(&b"a:b"[..])
         );
         let servers = parse("db,localhost,third/other", &variables).unwrap().servers;
-        let passwords = Vec::from_iter(servers.iter().map(|server| server.config.get_password()));
+        let passwords: Vec<_> = servers.iter().map(|server| server.config.get_password()).collect();
         assert_eq!(passwords, [Some(&b"wrong"[..]), Some(b"a:b"), None]);
     }
 
@@ -397,7 +399,7 @@ mod tests {
     fn parameters_mean_what_they_mean_in_libpq() {
         let servers =
             parse("%2Ftmp,db?keepalives_count=4&ssl=true&gssencmode=disable", &[]).unwrap().servers;
-        let modes = Vec::from_iter(servers.iter().map(|server| server.config.get_ssl_mode()));
+        let modes: Vec<_> = servers.iter().map(|server| server.config.get_ssl_mode()).collect();
         assert_eq!(modes, [SslMode::Disable, SslMode::Require], "only the socket goes without TLS");
         assert_eq!(servers[1].config.get_keepalives_retries(), Some(4));
         assert_eq!(servers[1].config.get_tcp_user_timeout().map(|time| time.as_secs()), Some(60));
@@ -408,7 +410,7 @@ mod tests {
             .into_iter()
             .map(|(server, role)| (server.config.get_ports()[0], role));
         assert_eq!(
-            Vec::from_iter(attempts),
+            attempts.into_iter().collect::<Vec<_>>(),
             [(1, Role::Standby), (2, Role::Standby), (1, Role::Any), (2, Role::Any)]
         );
         for url in [

@@ -211,8 +211,9 @@ impl Postgres {
             .await?;
         for (at, column) in statement.columns().iter().enumerate() {
             if [Type::JSONB, Type::TIMESTAMPTZ, Type::BOOL].contains(column.type_()) {
-                let cells =
-                    literal(&json!(Vec::from_iter(rows.iter().map(|row| &row[at]))).to_string());
+                let cells = literal(
+                    &json!(rows.iter().map(|row| &row[at]).collect::<Vec<_>>()).to_string(),
+                );
                 let select = format!(
                     "select value::{} from json_array_elements_text({cells})",
                     column.type_()

@@ -75,7 +75,7 @@ impl Sqlite {
     }
 
     pub(super) fn insert(&self, table: Table, rows: &[SqlRow]) -> Result<(), Fault> {
-        let marks = Vec::from_iter(table.column_names().map(|_| "?")).join(", ");
+        let marks = table.column_names().map(|_| "?").collect::<Vec<_>>().join(", ");
         let insert = format!("insert into {} ({}) values ({marks})", table.name, table.columns);
         let mut statement = self.connection.prepare_cached(&insert)?;
         Ok(rows.iter().try_for_each(|row| statement.execute(params_from_iter(row)).map(drop))?)

@@ -84,10 +84,11 @@ pub fn add_to(connection: &Connection, query: &str) -> Result<bool, Error> {
         };
         has_text |= !long.is_empty();
         if columns.iter().any(|column| wrap(column).is_some()) {
-            let list = Vec::from_iter(
-                columns.iter().map(|one| wrap(one).unwrap_or_else(|| identifier(&one.0))),
-            )
-            .join(", ");
+            let list = columns
+                .iter()
+                .map(|one| wrap(one).unwrap_or_else(|| identifier(&one.0)))
+                .collect::<Vec<_>>()
+                .join(", ");
             let select = sql.as_ref().and_then(|sql| sql.get(sql.find("select ")?..));
             let source =
                 select.map_or_else(|| format!("main.{view}"), |select| format!("({select})"));
@@ -140,9 +141,10 @@ fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<bool
         .into_iter()
         .filter(|_| !views.is_empty())
     {
-        let is_long = Vec::from_iter(
-            pairs(connection, AMOUNTS, [table])?.iter().map(|(name, _)| is_long_text(name)),
-        );
+        let is_long: Vec<_> = pairs(connection, AMOUNTS, [table])?
+            .iter()
+            .map(|(name, _)| is_long_text(name))
+            .collect();
         if !is_long.is_empty() {
             is_needed |= connection
                 .prepare(&format!("select 1 from {table} where {}", is_long.join(" or ")))?

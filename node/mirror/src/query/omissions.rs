@@ -52,7 +52,7 @@ fn gaps(connection: &Connection, query: &str, sources: &BTreeSet<String>) -> Res
     let views = sources
         .iter()
         .filter_map(|name| name.trim_end_matches("_history").strip_suffix("_private"));
-    let views = BTreeSet::from_iter(views.filter(|name| *name != "ledger"));
+    let views: BTreeSet<_> = views.filter(|name| *name != "ledger").collect();
     let reads_all = views.is_empty() || query.to_ascii_lowercase().contains("ledger_private");
     let mut select = connection.prepare(&format!(
         "select g.id, g.type, g.written_off, v.name from {GAPS} g left join ledger_views v on v.type = g.type

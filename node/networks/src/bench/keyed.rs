@@ -240,7 +240,7 @@ impl Series {
     ) -> Result<(), BenchError> {
         let users = RefCell::new(Users::of(directory.to_owned(), notices.clone()));
         let send = async |first: usize| {
-            let edits = Vec::from_iter((first..(first + FILL_RECORDS).min(total)).map(&edit));
+            let edits: Vec<_> = (first..(first + FILL_RECORDS).min(total)).map(&edit).collect();
             let count = edits.len();
             let (id, mut bytes) = match nodes.first().filter(|_| self.keyed.private) {
                 Some(node) => private::changes(edits, node)
@@ -263,7 +263,7 @@ impl Series {
         let mut done = 0;
         let mut head = Height::GENESIS;
         while let Some((count, height)) = commits.next().await.transpose()? {
-            done = done + count;
+            done += count;
             head = head.max(height);
             if told.elapsed() >= PROGRESS_EVERY || done == total {
                 let per_s = done as f64 / began.elapsed().as_secs_f64();

@@ -52,7 +52,7 @@ pub(super) fn answer(
     let not_found = || Error::refusal("not-found", format!("there is no {path}"));
     let named = |text: &str| text.parse::<Name>().map_err(|_| not_found());
     let registry = network.chain.registry.clone();
-    let answer = match Vec::from_iter(path.trim_start_matches("/v1/").split('/'))[..] {
+    let answer = match path.trim_start_matches("/v1/").split('/').collect::<Vec<_>>()[..] {
         ["record-types"] => {
             let types = registry.record_types.iter().map(|(name, found)| {
                 json!({
@@ -135,9 +135,9 @@ fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) ->
         list.value_date = value_date;
         let all = list.page(None, PageLimits::new(MAX_BALANCES, MAX_BALANCES, usize::MAX))?.rows;
         let shown = all.into_iter().filter(|row| view.has(&row.id));
-        let shown = Vec::from_iter(
-            shown.map(|row| AccountBalance::with_controls(row.id, row.balance, row.controls)),
-        );
+        let shown: Vec<_> = shown
+            .map(|row| AccountBalance::with_controls(row.id, row.balance, row.controls))
+            .collect();
         Ok(json!({"balances": shown, "accounts_of": (view != BookView::Whole).then_some(member)}))
     };
     let chain = &network.chain;
@@ -172,7 +172,7 @@ fn proposal(network: &Network, user: &Identity, entry: &InboxEntry) -> Result<Va
     Ok(json!({
         "id": transaction.id,
         "author": transaction.author,
-        "endorsers": Vec::from_iter(entry.proposal.endorsers()),
+        "endorsers": entry.proposal.endorsers().collect::<Vec<_>>(),
         "waits_for": transaction.waits_for(&transaction.explain(&network.chain.registry)),
         "asks_you": entry.asks(user, network),
         "refusal": refusal.as_ref().map(Objection::from),

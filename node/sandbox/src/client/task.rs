@@ -96,7 +96,7 @@ pub fn run_task(
             }
             Step { requests, .. } => requests,
         };
-        let ids = Vec::from_iter(requests.iter().map(|request| request.id));
+        let ids: Vec<_> = requests.iter().map(|request| request.id).collect();
         let Replies { replies, now } =
             perform(requests.into_iter().map(|request| request.call).collect())?;
         let mut messages = Vec::new();

@@ -87,7 +87,7 @@ impl Network {
     }
 
     fn change(&self, author: &Identity, edit: &RowEdit) -> Result<Change> {
-        let fields = BTreeSet::from_iter(edit.fields.keys().cloned());
+        let fields: BTreeSet<_> = edit.fields.keys().cloned().collect();
         let given =
             Value::from_iter(edit.fields.clone().into_iter().filter(|(_, value)| !value.is_null()));
         let content = Content::from_json(&given);

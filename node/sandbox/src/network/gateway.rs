@@ -59,9 +59,12 @@ impl Network {
         contents: &[PrivateContent],
     ) -> Result<SharedTransaction> {
         let registry = self.chain.registry.clone();
-        let running = Vec::from_iter(
-            self.nodes.values().filter(|node| node.is_running).map(|node| node.identity.clone()),
-        );
+        let running: Vec<_> = self
+            .nodes
+            .values()
+            .filter(|node| node.is_running)
+            .map(|node| node.identity.clone())
+            .collect();
         let is_running = |peer: &Identity| running.contains(peer);
         let mut collection = Collection::new(transaction);
         loop {

@@ -24,7 +24,7 @@ impl Network {
         let registry = self.chain.registry.clone();
         let waiting =
             self.mempool.undecided().filter_map(|transaction| transaction.keeper(&registry));
-        for keeper in BTreeSet::from_iter(waiting) {
+        for keeper in waiting.into_iter().collect::<BTreeSet<_>>() {
             if let Some(draft) = self.draft_decision(keeper)? {
                 let sent = self.send_decision(&self.node_of(keeper)?.identity.clone(), draft);
                 sent.map_err(|error| {
@@ -41,8 +41,8 @@ impl Network {
         let _stage = meter::enter(Stage::Keeper);
         let Ok(node) = self.node_of(keeper) else { return Ok(None) };
         let waiting = self.mempool.undecided().map(|shared| &***shared);
-        let waiting =
-            Vec::from_iter(waiting.filter(|transaction| transaction.check_time(self.now).is_ok()));
+        let waiting: Vec<_> =
+            waiting.filter(|transaction| transaction.check_time(self.now).is_ok()).collect();
         let basis = Basis::read(&*self.chain.state, keeper)?;
         let contents = node.vault.view(keeper);
         let has_passed = |id: &_| node.passed.has(id, &self.chain.registry);

@@ -98,7 +98,7 @@ impl Node {
     pub(crate) fn audit(&mut self, chain: &Chain) -> Result<(), StateError> {
         let _stage = meter::enter(Stage::Audit);
         for keeper in
-            BTreeSet::from_iter(chain.registry.books.values().flat_map(|book| &book.keeper))
+            chain.registry.books.values().flat_map(|book| &book.keeper).collect::<BTreeSet<_>>()
         {
             match self.bookkeeping(chain, |books| {
                 books.course(keeper, self.books.followed.contains(keeper))

@@ -169,7 +169,7 @@ impl Vault {
         self.searched = chain.head.height;
         let uncommitted = self.waiting.iter().filter(|(_, expires)| **expires < chain.head.created);
         let ended = self.terms.iter().filter(|(_, until)| **until < now);
-        let expired = BTreeSet::from_iter(uncommitted.chain(ended).map(|(id, _)| *id));
+        let expired: BTreeSet<_> = uncommitted.chain(ended).map(|(id, _)| *id).collect();
         if !expired.is_empty() {
             self.forget(|id| expired.contains(id));
         }

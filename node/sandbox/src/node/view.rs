@@ -66,9 +66,8 @@ impl Contents for VaultView<'_> {
 
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
         let Some(revisions) = self.vault.index.known.get(key) else { return Ok(vec![]) };
-        let locations = BTreeSet::from_iter(
-            self.select(revisions, record_type).map(|revision| &revision.location),
-        );
+        let locations: BTreeSet<_> =
+            self.select(revisions, record_type).map(|revision| &revision.location).collect();
         Ok(locations.into_iter().cloned().collect())
     }
 

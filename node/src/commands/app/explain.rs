@@ -33,9 +33,9 @@ pub struct Explain {
 impl Explain {
     pub fn run(self) -> Result<(), Failure> {
         let registry = first_registry(&self.folder)?;
-        let all = Vec::from_iter(registry.record_types.keys());
+        let all: Vec<_> = registry.record_types.keys().collect();
         let unknown = |name: &Name| {
-            let known = Vec::from_iter(all.iter().map(|name| name.as_str())).join(", ");
+            let known = all.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ");
             ClientError::Usage(format!(
                 "the folder has no record type {name}; name one of: {known}"
             ))
@@ -67,8 +67,8 @@ fn print_type(out: &mut impl Write, explanation: &TypeExplanation) -> io::Result
     }
     for case in &explanation.cases {
         let creator = case.creator.iter().map(|creator| format!("{creator} creates it"));
-        let conditions =
-            Vec::from_iter(creator.chain([case.condition.clone()]).filter(|part| !part.is_empty()));
+        let conditions: Vec<_> =
+            creator.chain([case.condition.clone()]).filter(|part| !part.is_empty()).collect();
         if !conditions.is_empty() {
             writeln!(out, "  if {}:", conditions.join(", and "))?;
         }
@@ -90,7 +90,7 @@ fn print_action(out: &mut impl Write, action: &Action) -> io::Result<()> {
     }
     let conditional =
         action.conditional_checks.iter().map(|number| format!("{number} if its fields change"));
-    let checks = Vec::from_iter(action.checks.iter().map(usize::to_string).chain(conditional));
+    let checks: Vec<_> = action.checks.iter().map(usize::to_string).chain(conditional).collect();
     if !checks.is_empty() {
         writeln!(out, "      checks: {}", checks.join(", "))?;
     }

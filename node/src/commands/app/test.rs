@@ -71,7 +71,7 @@ impl Test {
     }
 
     fn select(&self, mut scenarios: Vec<Scenario>) -> Result<Vec<Scenario>, ClientError> {
-        let known = Vec::from_iter(scenarios.iter().map(|scenario| scenario.name.as_str()));
+        let known: Vec<_> = scenarios.iter().map(|scenario| scenario.name.as_str()).collect();
         if let Some(name) = self.names.iter().find(|name| !known.contains(&name.as_str())) {
             let known = if known.is_empty() { "none".into() } else { known.join(", ") };
             return Err(ClientError::Usage(format!(

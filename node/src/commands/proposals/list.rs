@@ -304,7 +304,8 @@ fn entry(proposal: &Proposal, private: &[Edit], keys: &Keys, names: &DisplayName
         .as_ref()
         .map_or_else(|| format!("until {}", rfc3339(proposal.expires)), outcome);
     let mut lines = vec![format!("{id}  {}  {when}", names.show(author))];
-    let amended = Vec::from_iter(private.iter().map(|edit| keys.tell(edit, &author.organisation)));
+    let amended: Vec<_> =
+        private.iter().map(|edit| keys.tell(edit, &author.organisation)).collect();
     for text in [what, one_line(&amended.join("; "))].into_iter().filter(|text| !text.is_empty()) {
         lines.push(
             text.char_indices()

@@ -35,7 +35,7 @@ pub fn does<'a>(
         (told, Some(content)) => format!("{told}: {}", json!(content)),
         (told, None) => format!("{told}: {}", json!(edit.before)),
     };
-    let contents = Vec::from_iter(contents);
+    let contents: Vec<_> = contents.into_iter().collect();
     let of_private = |(at, private): (usize, &PrivateRecord)| {
         let audience = Audience::from(private);
         let what = Summary::from(private).what;

@@ -137,7 +137,7 @@ impl One {
             } else {
                 current.holders
             };
-            Ok(Vec::from_iter(edit.map(|edit| HeldEdit { edit, holders })))
+            Ok(edit.map(|edit| HeldEdit { edit, holders }).into_iter().collect::<Vec<_>>())
         })
     }
 
@@ -218,7 +218,7 @@ impl Apply {
             Request::deserialize(item).map_err(|error| invalid(format!("record {at}: {error}")))
         };
         let requests = items.iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
-        let types = Vec::from_iter(requests.iter().map(|request| &request.record_type));
+        let types: Vec<_> = requests.iter().map(|request| &request.record_type).collect();
         revise(
             self.author,
             (&Privacy::default(), &types),
@@ -226,11 +226,11 @@ impl Apply {
             async |node, _| {
                 let all = Request::held_edits(&requests, node, Some(!self.public_only)).await?;
                 let rules = node.keyed_types().await?;
-                let edits = Vec::from_iter(
-                    all.iter()
-                        .filter(|one| !one.may_be_private(&rules))
-                        .map(|one| one.edit.clone()),
-                );
+                let edits: Vec<_> = all
+                    .iter()
+                    .filter(|one| !one.may_be_private(&rules))
+                    .map(|one| one.edit.clone())
+                    .collect();
                 if !self.insist
                     && let Some(record) = held_privately(&edits, node).await?
                 {
@@ -240,9 +240,11 @@ impl Apply {
                         "{record} is held privately ({advice}); nothing was signed"
                     )));
                 }
-                let edits = Vec::from_iter(
-                    all.iter().filter(|one| one.holders.is_empty()).map(|one| one.edit.clone()),
-                );
+                let edits: Vec<_> = all
+                    .iter()
+                    .filter(|one| one.holders.is_empty())
+                    .map(|one| one.edit.clone())
+                    .collect();
                 if !self.insist
                     && !self.accept_keys
                     && let Some((record, why)) =
@@ -276,8 +278,8 @@ fn revise(
             return Ok(writeln!(say::out(), "nothing would change; nothing was signed")?);
         }
         let (all, node) = changes_of(&edits, (&mut session, node), accept_keys).await?;
-        let public =
-            Vec::from_iter(all.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()));
+        let public: Vec<_> =
+            all.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()).collect();
         if !public.is_empty() {
             node.check_edits(&public).await?;
         }
@@ -295,9 +297,8 @@ fn revise(
         let signed = how.signer(&session).await?.sign_changes(&all)?;
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         Audiences::of(&draft.body.operation).lines().iter().for_each(say::note);
-        let private = Vec::from_iter(
-            all.iter().filter(|one| one.is_private()).map(|one| Some(one.edit.clone())),
-        );
+        let private: Vec<_> =
+            all.iter().filter(|one| one.is_private()).map(|one| Some(one.edit.clone())).collect();
         node.note_authorities(
             keys.catalog().books_of(&draft.body.operation),
             &AuthorityNotices::default(),

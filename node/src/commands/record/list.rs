@@ -236,9 +236,8 @@ impl List {
         node: &NodeClient,
     ) -> Result<Vec<RecordsQuery>, ClientError> {
         existing_type(node, &self.record_type).await?;
-        let states = BTreeSet::from_iter(
-            node.type_catalog().await?.all_rules(&self.record_type).flat_map(unmatched),
-        );
+        let states: BTreeSet<_> =
+            node.type_catalog().await?.all_rules(&self.record_type).flat_map(unmatched).collect();
         if states.is_empty() {
             return Err(ClientError::Usage(format!(
                 "--unmatched: type {} has no step with `match`",
@@ -384,7 +383,7 @@ async fn write(
     }
     progress.finish();
     if format != Format::Jsonl && !lacking.is_empty() {
-        let lacking = Vec::from_iter(lacking).join(", ");
+        let lacking = lacking.into_iter().collect::<Vec<_>>().join(", ");
         say::warn(format_args!(
             "the schema lacks the fields {lacking}, so they have no column; --format jsonl has all"
         ));

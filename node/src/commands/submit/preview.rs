@@ -46,7 +46,7 @@ impl Submit {
 
     /// What the organisation gives, or does as an authority, comes first.
     fn print_payments(&self, payments: &[Payment]) {
-        let mut payments = Vec::from_iter(payments);
+        let mut payments: Vec<_> = payments.iter().collect();
         payments.sort_by_key(|payment| matches!(payment.kind, "issue" | "receive" | "release"));
         let most = if self.check { usize::MAX } else { PRINTED_PAYMENTS };
         payments.iter().take(most).for_each(|payment| say::note(&payment.text));

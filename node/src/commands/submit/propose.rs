@@ -202,7 +202,7 @@ impl Submit {
 
     /// A record without the values of `--hash`, which no node may see.
     fn blanked(&self, mut value: Value) -> Content {
-        let hidden = BTreeSet::from_iter(self.hash.concat());
+        let hidden: BTreeSet<_> = self.hash.concat().into_iter().collect();
         let fields = value
             .as_object_mut()
             .into_iter()

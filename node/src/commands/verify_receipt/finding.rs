@@ -26,11 +26,11 @@ pub fn verify(text: &str, genesis: &Genesis, show: bool) -> Result<String, Strin
         lines.push(format!("network {}", proof.receipt.network));
         lines.push(format!(
             "signed by {}",
-            Vec::from_iter(transaction.signed_by().map(ToString::to_string)).join(", ")
+            transaction.signed_by().map(ToString::to_string).collect::<Vec<_>>().join(", ")
         ));
         let labelled = ["the record", "its previous revision"].into_iter().zip(contents);
         lines
             .extend(labelled.map(|(label, content)| format!("{label}: {}", json!(content.record))));
     }
-    Ok(Vec::from_iter(lines.iter().map(|line| one_line(line))).join("\n    "))
+    Ok(lines.iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n    "))
 }

@@ -66,8 +66,8 @@ impl Buckets {
 
     /// Leaves out damaged buckets that were superseded, because no node can provide those again.
     fn usable(mut self, reader: &PrivateReader<'_>) -> BTreeSet<Hash> {
-        let current =
-            BTreeSet::from_iter(self.newest_lists.values().flat_map(|list| &list.buckets));
+        let current: BTreeSet<_> =
+            self.newest_lists.values().flat_map(|list| &list.buckets).collect();
         self.all.retain(|hash| current.contains(hash) || reader.login_bucket(hash).is_ok());
         self.all
     }
@@ -116,7 +116,7 @@ pub fn restore(
 
     let archived = Logins::from_buckets(hashes.iter().map(|hash| reader.login_bucket(hash)))?;
     let store = LoginStore::open(&settings.data_dir)?;
-    let known = BTreeSet::from_iter(store.now().logins.iter().map(|login| login.id.clone()));
+    let known: BTreeSet<_> = store.now().logins.iter().map(|login| login.id.clone()).collect();
     store.merge(&archived.buckets())?;
     let count = store.now().logins.iter().filter(|login| !known.contains(&login.id)).count();
     writeln!(
@@ -131,7 +131,7 @@ pub fn restore(
 fn is_of_own_node(list: &Message, settings: &Settings, ledger: &Reader) -> bool {
     let lineage = ledger.lineage();
     let later = lineage.recoveries().iter().map(|recovery| recovery.after);
-    let networks = Vec::from_iter(later.chain([lineage.network_at(Height::GENESIS)]));
+    let networks: Vec<_> = later.chain([lineage.network_at(Height::GENESIS)]).collect();
     let on_ledger = ledger.registry().active_node(&list.sender).map(|node| node.public_key);
     let mut keys = on_ledger.into_iter().chain([settings.key.public_key()]);
     list.sender.organisation == settings.identity.organisation

@@ -174,9 +174,11 @@ impl Restorer<'_> {
     }
 
     fn take_contents(&mut self, contents: Vec<(Hash, PrivateContent)>) -> Result<(), Failure> {
-        let with_files = Vec::from_iter(
-            contents.iter().filter(|(_, content)| !content.attachments.is_empty()).cloned(),
-        );
+        let with_files: Vec<_> = contents
+            .iter()
+            .filter(|(_, content)| !content.attachments.is_empty())
+            .cloned()
+            .collect();
         let (kept, forged) = self.refill.keep(contents).map_err(Failure::failed)?;
         self.records += kept;
         self.forged += forged;

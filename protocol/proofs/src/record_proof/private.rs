@@ -107,7 +107,8 @@ impl RecordProof {
         let damaged =
             || StateError(format!("private record {} cannot be read", entry.content().record));
         let key = Definition::of(&definition).ok_or_else(damaged)?.keyed.key;
-        let names = Vec::from_iter(key.iter().chain(disclose).cloned().collect::<BTreeSet<_>>());
+        let names: Vec<_> =
+            key.iter().chain(disclose).cloned().collect::<BTreeSet<_>>().into_iter().collect();
         let fields = DisclosedField::of(&content, &names).map_err(|_| damaged())?;
         let lacks = |name: &str| fields.iter().all(|field| field.name != name);
         if let Some(name) = disclose.iter().find(|name| lacks(name)) {

@@ -166,13 +166,12 @@ fn private(
     disclosed: &[String],
 ) -> Result<Entry, StatementError> {
     let entry: TagEntry = codec::decode(bytes, MAX_TRANSACTION_BYTES)?;
-    let before = BTreeSet::from_iter(if current.is_empty() {
-        scope.holders.clone()
-    } else {
-        current.clone()
-    });
+    let before: BTreeSet<_> =
+        (if current.is_empty() { scope.holders.clone() } else { current.clone() })
+            .into_iter()
+            .collect();
     *current = entry.holders_in(scope).to_vec();
-    let after = BTreeSet::from_iter(current.clone());
+    let after: BTreeSet<_> = current.clone().into_iter().collect();
     let [holders, joining, leaving] =
         [&before | &after, &after - &before, &before - &after].map(Vec::from_iter);
     let TagEntry {

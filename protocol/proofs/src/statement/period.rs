@@ -99,7 +99,8 @@ impl PeriodCheck {
             .iter()
             .chain(keyed.iter().flat_map(KeyRules::policies))
             .flat_map(Policy::pointers);
-        let parties = BTreeSet::from_iter(pointers).into_iter().map(String::from).collect();
+        let parties =
+            pointers.into_iter().collect::<BTreeSet<_>>().into_iter().map(String::from).collect();
         Ok(Self {
             organisation,
             since,

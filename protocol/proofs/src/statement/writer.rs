@@ -53,7 +53,8 @@ pub struct Writer {
 
 impl Writer {
     fn new(source: &impl Source, disclose: &[String]) -> Result<(Self, Moment), WriteError> {
-        let disclosed = Vec::from_iter(BTreeSet::from_iter(disclose.iter().cloned()));
+        let disclosed: Vec<_> =
+            disclose.iter().cloned().collect::<BTreeSet<_>>().into_iter().collect();
         if !may_disclose(&disclosed) {
             return Err(WriteError::Fields);
         }
@@ -301,8 +302,10 @@ impl Writer {
         } else {
             let rows = body.operation.private_ids(id).zip(body.operation.edits().len() as u32..);
             let rows = rows.filter(|(_, row)| records.binary_search(row).is_ok());
-            self.rows =
-                Vec::from_iter(rows.map(|((id, private), _)| (id, private.clone()))).into_iter();
+            self.rows = rows
+                .map(|((id, private), _)| (id, private.clone()))
+                .collect::<Vec<_>>()
+                .into_iter();
         }
         let bytes =
             codec::encode(&Excerpt::new(id, (&body, &signed.endorsements), record_type, &records))

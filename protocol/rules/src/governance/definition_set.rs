@@ -40,7 +40,7 @@ impl SetDefinitions {
     }
 
     pub(crate) fn check_form(&self) -> Result<(), String> {
-        let mut keys = Vec::from_iter(self.keys());
+        let mut keys: Vec<_> = self.keys().collect();
         if !(1..=MAX_DEFINITIONS).contains(&keys.len()) {
             return Err(format!(
                 "it sets {} definitions; a transaction takes 1 to {MAX_DEFINITIONS}",
@@ -84,7 +84,7 @@ impl SetDefinitions {
 
         let mut after = registry.clone();
         after.keep_versions(&entries);
-        let replaced = Vec::from_iter(entries.iter().map(|entry| after.put(entry.clone())));
+        let replaced: Vec<_> = entries.iter().map(|entry| after.put(entry.clone())).collect();
         for (entry, before) in entries[..stated].iter().zip(replaced) {
             // Each is judged as if it were the last to change.
             match before {

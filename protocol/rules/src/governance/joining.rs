@@ -97,7 +97,7 @@ fn skeleton(name: &Name) -> String {
             other => other,
         }
     });
-    String::from_iter(letters).replace("rn", "m").replace("vv", "w")
+    letters.into_iter().collect::<String>().replace("rn", "m").replace("vv", "w")
 }
 
 fn admitted(request: &JoinRequest, registry: &Registry) -> Result<Organisation, ChangeRefused> {

@@ -97,9 +97,9 @@ impl JoinRequest {
 
     /// What the members compare with the requester: 128 bits of [`Self::signer`].
     pub fn fingerprint(&self) -> String {
-        let digits =
-            Vec::from_iter(self.signer().to_string().to_uppercase().chars().skip(2).take(32));
-        Vec::from_iter(digits.chunks(4).map(String::from_iter)).join(" ")
+        let digits: Vec<_> =
+            self.signer().to_string().to_uppercase().chars().skip(2).take(32).collect();
+        digits.chunks(4).map(String::from_iter).collect::<Vec<_>>().join(" ")
     }
 
     pub fn admin(&self) -> Identity {

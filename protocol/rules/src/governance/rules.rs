@@ -529,7 +529,8 @@ pub fn explain(
 fn policies_of_books(change: &Change, registry: &Registry) -> Vec<(&'static str, Policy)> {
     let authority =
         |name: &Name| Some(("authority", registry.books.get(name)?.authority()?.clone()));
-    let mut policies = Vec::from_iter(change.closing().and_then(|close| authority(&close.name)));
+    let mut policies: Vec<_> =
+        change.closing().and_then(|close| authority(&close.name)).into_iter().collect();
     for set in change.books_set() {
         // A change that names no revision is refused if the book exists, so nobody is asked.
         let Some(book) = set.revision.and(registry.books.get(&set.name)) else { continue };

@@ -125,8 +125,8 @@ impl fmt::Display for Gaps {
             self.missing,
             records(self.missing)
         )?;
-        let ids =
-            Vec::from_iter(self.awaited().take(PRINTED_GAPS).map(|gap| gap.private_id.to_string()));
+        let ids: Vec<_> =
+            self.awaited().take(PRINTED_GAPS).map(|gap| gap.private_id.to_string()).collect();
         if !ids.is_empty() {
             write!(
                 f,

@@ -73,7 +73,7 @@ impl Plan {
         books: &mut Journal,
     ) -> Result<Result<(), EditRefused>, StateError> {
         let reader =
-            &Prefetch::of(reader, &Vec::from_iter(self.ids.iter().map(RecordId::state_key)))?;
+            &Prefetch::of(reader, &self.ids.iter().map(RecordId::state_key).collect::<Vec<_>>())?;
         let mut execution =
             Execution { origin, fuel, records: RecordWriter::new(reader, origin.head, writes) };
         match execution.run(self, &BookTable::at(reader, origin.head), books) {
@@ -228,7 +228,7 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
         let owner = row.edit.owner(&self.origin.author.organisation);
         let is_own_and_new =
             |link: &&RecordId| link.owner.as_ref() == Some(owner) && !row.old_links.contains(link);
-        let links = Vec::from_iter(row.new_links.iter().filter(is_own_and_new));
+        let links: Vec<_> = row.new_links.iter().filter(is_own_and_new).collect();
         let Some(content) = row.edit.content.as_ref().filter(|_| !links.is_empty()) else {
             return Ok(());
         };
@@ -241,7 +241,7 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
             .transfers
             .iter()
             .filter_map(|transfer| Some((asset_type(&transfer.book)?, &transfer.asset)));
-        let assets = BTreeSet::from_iter(assets);
+        let assets: BTreeSet<_> = assets.into_iter().collect();
         for link in
             links.into_iter().filter(|link| assets.contains(&(&link.record_type, &link.key)))
         {

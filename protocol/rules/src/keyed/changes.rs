@@ -168,12 +168,12 @@ mod tests {
             let difference = Difference::between(contents.first(), contents.last());
             let mut expected = Vec::new();
             for field in ["a", "b", "c", "d"] {
-                let [from, to] = [&before, &after].map(|content| json!(Vec::from_iter(content.get(field))));
+                let [from, to] = [&before, &after].map(|content| json!(content.get(field).into_iter().collect::<Vec<_>>()));
                 prop_assert!(from == to || !difference.keeps(field));
                 expected.extend((!is_same(&from, &to)).then_some(field));
             }
             prop_assert_eq!(&difference.changed, &expected);
-            prop_assert_eq!(Vec::from_iter(changes(&before, &after).into_iter().map(|change| change.field)), expected);
+            prop_assert_eq!(changes(&before, &after).into_iter().map(|change| change.field).collect::<Vec<_>>(), expected);
         }
     }
 }

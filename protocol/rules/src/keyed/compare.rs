@@ -271,7 +271,8 @@ impl<T: Revisions> Sheet<'_, T> {
                     .zip(to.as_ref())
                     .is_some_and(|(old, new)| self.formats.are_equal(field, old, new))
         };
-        let kept = Vec::from_iter(changes.extract_if(.., is_respelled).map(|change| change.field));
+        let kept: Vec<_> =
+            changes.extract_if(.., is_respelled).map(|change| change.field).collect();
         for field in &kept {
             content[field] = before[field].clone();
         }

@@ -94,9 +94,10 @@ impl<T: Revisions> Sheet<'_, T> {
         let (_, record_type, rules) = self.record_type;
         let Some(content) = &edit.content else { return Ok(Err(EditRefusal::Nothing)) };
         let named = match references(rules, content) {
-            Ok(all) => Vec::from_iter(
-                all.into_iter().filter(|(field, ..)| formula.inputs.refs.contains(*field)),
-            ),
+            Ok(all) => all
+                .into_iter()
+                .filter(|(field, ..)| formula.inputs.refs.contains(*field))
+                .collect::<Vec<_>>(),
             Err(refusal) => return Ok(Err(refusal)),
         };
         let mut targets = Targets::default();

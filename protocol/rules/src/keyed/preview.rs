@@ -228,8 +228,8 @@ fn available_changes(
         total: Decimal,
     }
     let overflow = |id: &BalanceId| EditRefusal::Overflow(id.book.clone());
-    let mut sides =
-        Vec::from_iter(transfers.iter().flat_map(|transfer| transfer.posted_sides(registry.rules)));
+    let mut sides: Vec<_> =
+        transfers.iter().flat_map(|transfer| transfer.posted_sides(registry.rules)).collect();
     sides.sort_by_key(|side| side.turn);
     let mut sums = BTreeMap::<BalanceId, RunningSum>::new();
     for side in

@@ -31,7 +31,7 @@ impl Purge {
         let of_holders = |role: SignerRole, is_asked: &dyn Fn(&Name) -> bool| {
             let asked =
                 self.holders.iter().filter(|holder| registry.is_active(holder) && is_asked(holder));
-            Policy::All { all: each(&Vec::from_iter(asked.cloned()), role) }
+            Policy::All { all: each(&asked.cloned().collect::<Vec<_>>(), role) }
         };
         let peer = NodeRole::Peer.into();
         let peers = of_holders(peer, &|holder| registry.holders(holder, peer) > 0);

@@ -185,7 +185,7 @@ fn may_follow(name: &Name, before: &KeyRules, after: &KeyRules, registry: &Regis
         registry.books.get(book).is_some_and(|book| book.assets.as_ref() == Some(name))
     };
     let asset_books = |rules: &KeyRules| {
-        BTreeSet::from_iter(rules.moves.iter().map(|one| one.book.clone()).filter(is_asset_in))
+        rules.moves.iter().map(|one| one.book.clone()).filter(is_asset_in).collect::<BTreeSet<_>>()
     };
     before.moves.is_empty() == after.moves.is_empty()
         && keeper(after).is_none_or(|new| Some(new) == keeper(before))

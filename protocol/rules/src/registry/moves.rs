@@ -182,7 +182,9 @@ impl Move {
         let starts =
             [""].into_iter().chain(self.each.as_deref()).filter(|_| value.starts_with('/'));
         starts
-            .map(|start| Vec::from_iter(pointer_steps(start).chain(pointer_steps(value))).join("."))
+            .map(|start| {
+                pointer_steps(start).chain(pointer_steps(value)).collect::<Vec<_>>().join(".")
+            })
             .collect()
     }
 }

@@ -92,7 +92,7 @@ impl Privacy {
             .filter(|reader| registry.is_active(reader) && !holders.contains(reader));
         let readers =
             others.filter(|reader| self.applies((reader.as_str(), reader), holders, registry));
-        Vec::from_iter(readers.cloned().collect::<BTreeSet<_>>())
+        readers.cloned().collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// The holders that a content names. `present` have the record anyway: its holders, or the

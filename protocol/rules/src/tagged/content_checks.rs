@@ -138,7 +138,8 @@ impl<R: StateReader + ?Sized> ContentChecks<'_, '_, R> {
         };
         let record =
             from.edit.content.as_ref().or(from.edit.before.as_ref()).ok_or(EditRefusal::Nothing)?;
-        self.holdings.check_targets(&Vec::from_iter(references(rules, record)?), from)??;
+        self.holdings
+            .check_targets(&references(rules, record)?.into_iter().collect::<Vec<_>>(), from)??;
         Ok(candidate.named(rules))
     }
 }

@@ -40,9 +40,9 @@ pub(super) fn needs_with_endorsers(
     if private.changes_holders() || !(keeps_version || is_act) {
         return None;
     }
-    let members =
-        BTreeSet::from_iter(private.holders.iter().filter(|holder| registry.is_active(holder)));
-    let policies = Vec::from_iter(demands.iter().map(|demand| demand.policy.clone()));
+    let members: BTreeSet<_> =
+        private.holders.iter().filter(|holder| registry.is_active(holder)).collect();
+    let policies: Vec<_> = demands.iter().map(|demand| demand.policy.clone()).collect();
     let with_peers =
         |peers: &_| needs_with_peers(&policies, &private.holders, peers, author, registry);
     if is_renewal(private, derivation) {
@@ -55,7 +55,12 @@ pub(super) fn needs_with_endorsers(
     }
     let fewest = BTreeSet::from([keeper, author]);
     let least = with_peers(&fewest)?;
-    match BTreeSet::from_iter(members.iter().copied().filter(|holder| depends_on(&least, holder))) {
+    match members
+        .iter()
+        .copied()
+        .filter(|holder| depends_on(&least, holder))
+        .collect::<BTreeSet<_>>()
+    {
         endorsers if endorsers == members => None,
         endorsers if endorsers == fewest => Some(least),
         endorsers => with_peers(&endorsers),

@@ -256,7 +256,8 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
             Some(privacy) => holders_after(&privacy, derivation, before)?,
             None => before.to_vec(),
         };
-        let holders = Vec::from_iter(before.iter().chain(&after).cloned().collect::<BTreeSet<_>>());
+        let holders: Vec<_> =
+            before.iter().chain(&after).cloned().collect::<BTreeSet<_>>().into_iter().collect();
         let keyed = if self.cancel {
             PrivateEdit::Cancel { tag, replaces }
         } else {

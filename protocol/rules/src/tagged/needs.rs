@@ -52,7 +52,7 @@ pub(super) fn needs_with_peers(
         organisation: (*holder).clone(),
         role: NodeRole::Peer.into(),
     };
-    let mut all = Vec::from_iter(peers.iter().map(peer_of));
+    let mut all: Vec<_> = peers.iter().map(peer_of).collect();
     let is_implied = |holder: &Name| peers.contains(holder) || !registry.is_active(holder);
     match rest(&Policy::All { all: policies.to_vec() }, holders, author, &is_implied) {
         Rest::Nothing => {}
@@ -120,7 +120,7 @@ fn at_least(least: usize, mut parts: Vec<Policy>) -> Policy {
         Policy::Any { any } if !is_all => any,
         part => vec![part],
     });
-    match <[Policy; 1]>::try_from(Vec::from_iter(flat.collect::<BTreeSet<_>>())) {
+    match <[Policy; 1]>::try_from(flat.collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>()) {
         Ok([only]) => only,
         Err(all) if is_all => Policy::All { all },
         Err(any) => Policy::Any { any },

@@ -61,7 +61,10 @@ pub(super) fn holders_after(
         return Err(EditRefusal::Stranger { pointer: pointer.into(), name });
     }
     if edit.before.is_none() {
-        return Ok(Vec::from_iter(privacy.named(content, std::slice::from_ref(author), registry)));
+        return Ok(privacy
+            .named(content, std::slice::from_ref(author), registry)
+            .into_iter()
+            .collect::<Vec<_>>());
     }
     // Otherwise a majority could keep a holder from leaving, with another entry that names it.
     let [agreed_old, agreed_new] =
@@ -70,7 +73,12 @@ pub(super) fn holders_after(
     let leaving: BTreeSet<&Name> =
         old.difference(&new).chain(agreed_old.difference(&agreed_new)).collect();
     let staying = holders.iter().filter(|holder| !leaving.contains(*holder));
-    Ok(Vec::from_iter(staying.chain(new.difference(&old)).cloned().collect::<BTreeSet<_>>()))
+    Ok(staying
+        .chain(new.difference(&old))
+        .cloned()
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .collect::<Vec<_>>())
 }
 
 impl<R: StateReader + ?Sized> Holdings<'_, R> {

@@ -51,8 +51,8 @@ pub fn check_purge(
 }
 
 fn has_control(name: &Name, rules: &KeyRules, content: &PrivateContent) -> bool {
-    let controls =
-        Vec::from_iter(rules.moves.iter().filter(|stated| stated.control().is_some()).cloned());
+    let controls: Vec<_> =
+        rules.moves.iter().filter(|stated| stated.control().is_some()).cloned().collect();
     // No control depends on the record's owner.
     let edit = Edit::create(name.clone(), content.record.clone());
     let moves = Moves::of_edit(

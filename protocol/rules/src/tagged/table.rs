@@ -276,9 +276,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
             .filter(|entry| entry.standing != Standing::Purged);
         let Some(entry) = entry else { return Ok(None) };
         let before = self.get(scope, Some(tag), revision - 1)?;
-        let holders = BTreeSet::from_iter(
-            before.iter().chain([&entry]).flat_map(|entry| entry.holders_in(scope)),
-        );
+        let holders: BTreeSet<_> =
+            before.iter().chain([&entry]).flat_map(|entry| entry.holders_in(scope)).collect();
         let holders = holders.into_iter().cloned().collect();
         Ok(Some((entry, holders)))
     }

@@ -211,7 +211,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         from: &Referrer<'_>,
         fuel: &mut u64,
     ) -> Result<BTreeMap<usize, LinkOrigin>, HoldingsError> {
-        let mut kept = BTreeSet::from_iter(0..named.len());
+        let mut kept: BTreeSet<_> = (0..named.len()).collect();
         let mut since = BTreeMap::new();
         let mut bytes = 0;
         let (Some(held), Ok(versions)) = (from.held, EditVersions::of(from.edit, self.registry))

@@ -284,7 +284,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
                 |_| true,
             )?);
         }
-        found.revision.links = Vec::from_iter(links);
+        found.revision.links = links.into_iter().collect::<Vec<_>>();
         found.revision.documents = documents;
         Ok(found)
     }
@@ -347,7 +347,7 @@ impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
             .into_iter()
             .filter(|held| held.id != *id)
             .filter_map(|held| held.id.owner);
-        Ok(Vec::from_iter(private.chain(public).collect::<BTreeSet<_>>()))
+        Ok(private.chain(public).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>())
     }
 
     fn check_references(

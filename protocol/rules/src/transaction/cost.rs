@@ -106,8 +106,8 @@ impl Transaction {
             looks += found.usual_check_cost(&size);
             looks += found.validation_cost(&size).max(found.revision_cost(&size))
                 + found.rereading_cost(&size);
-            values = values + size.values;
-            bytes = bytes + size.bytes;
+            values += size.values;
+            bytes += size.bytes;
         }
         Weight::of(
             looks.saturating_sub(BULK_COST_PER_EDIT * contents.len().saturating_sub(1) as u64),

@@ -69,9 +69,8 @@ impl Transaction {
                 privacy
                     .is_some_and(|privacy| privacy.readers_for(&others, registry).contains(holder))
             };
-            let readers = BTreeSet::from_iter(
-                private.readers.iter().chain(private.holders.iter().filter(would_read)),
-            );
+            let readers: BTreeSet<_> =
+                private.readers.iter().chain(private.holders.iter().filter(would_read)).collect();
             for (book, holder) in private
                 .books(registry)
                 .into_iter()
@@ -123,7 +122,7 @@ impl Transaction {
         let Some(Decision { transactions, refused, extracts, .. }) = self.decision() else {
             return Ok(());
         };
-        let refused = BTreeSet::from_iter(refused);
+        let refused: BTreeSet<_> = refused.iter().collect();
         let mut expected = ExtractReaders::new();
         decided
             .iter()
@@ -136,7 +135,7 @@ impl Transaction {
             Err(malformed("it decides a transaction of which its author is not the keeper"))
         } else if !extracts
             .iter()
-            .map(|one| ((&one.book, &one.organisation), Vec::from_iter(&one.readers)))
+            .map(|one| ((&one.book, &one.organisation), one.readers.iter().collect::<Vec<_>>()))
             .eq(expected)
         {
             Err(malformed("its extracts are not those of the transactions that it accepts"))

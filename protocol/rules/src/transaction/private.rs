@@ -187,10 +187,11 @@ impl Transaction {
                 let extracts = decision.records(self.id, &self.author.organisation);
                 extracts.map(|(record, private)| ContentId { record, root: private.root }).collect()
             }
-            _ => Vec::from_iter(
-                self.documents()
-                    .and_then(|it| Some(ContentId { record: self.id, root: it.root().ok()? })),
-            ),
+            _ => self
+                .documents()
+                .and_then(|it| Some(ContentId { record: self.id, root: it.root().ok()? }))
+                .into_iter()
+                .collect::<Vec<_>>(),
         }
     }
 

@@ -57,8 +57,9 @@ impl NamedVersions {
         let versions = named.map(|(_, terms)| {
             terms.and_then(|terms| registry.type_version(name, terms)).unwrap_or(current)
         });
-        let costs = BTreeMap::from_iter(versions.map(|version| (version.terms, looks(version))));
-        let mut costs = Vec::from_iter(costs.into_values());
+        let costs: BTreeMap<_, _> =
+            versions.map(|version| (version.terms, looks(version))).collect();
+        let mut costs: Vec<_> = costs.into_values().collect();
         costs.sort_unstable();
         costs
             .into_iter()

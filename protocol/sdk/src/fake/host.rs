@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::limits::{
-    MAX_EVENT_BYTES, MAX_EVENTS, MAX_KEY_BYTES, MAX_NAME_CHARS, MAX_OUTPUT_BYTES, MAX_RANGE,
+    MAX_EVENTS, MAX_EVENT_BYTES, MAX_KEY_BYTES, MAX_NAME_CHARS, MAX_OUTPUT_BYTES, MAX_RANGE,
     MAX_REASON_BYTES, MAX_RECORD_KEY_BYTES, MAX_RECORD_LOOKS, MAX_VALUE_BYTES, MAX_WRITES,
     MAX_WRITTEN_BYTES,
 };
@@ -105,7 +105,11 @@ fn give(bytes: &[u8], room: &mut [u8]) -> Result<i32, String> {
 }
 
 fn at_most(bytes: &[u8], limit: usize, what: &str) -> Result<(), String> {
-    if bytes.len() > limit { Err(format!("{what} of more than {limit} bytes")) } else { Ok(()) }
+    if bytes.len() > limit {
+        Err(format!("{what} of more than {limit} bytes"))
+    } else {
+        Ok(())
+    }
 }
 
 fn text(bytes: &[u8], limit: usize, what: &str) -> Result<String, String> {
@@ -195,7 +199,11 @@ pub fn put(key: &[u8], value: &[u8]) {
 pub fn delete(key: &[u8]) {
     with(|call| {
         check_key(key)?;
-        if call.state.contains_key(key) { call.write(key, None) } else { call.check_writing() }
+        if call.state.contains_key(key) {
+            call.write(key, None)
+        } else {
+            call.check_writing()
+        }
     })
 }
 

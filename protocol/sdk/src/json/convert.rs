@@ -3,10 +3,10 @@
 use alloc::{borrow::Cow, collections::BTreeMap, format, string::String, vec::Vec};
 
 use super::{
-    FromJson, Reader, ToJson,
     number::{scaled, text_of_units},
     read::within,
     write::{write_fields, write_list, write_string},
+    FromJson, Reader, ToJson,
 };
 use crate::failure::Result;
 
@@ -112,7 +112,11 @@ const fn is_before(one: &[u8], other: &[u8]) -> bool {
 
 /// The position after `r#`, if the name begins with it.
 const fn begin_of(name: &[u8]) -> usize {
-    if name.len() > 2 && name[1] == b'#' { 2 } else { 0 }
+    if name.len() > 2 && name[1] == b'#' {
+        2
+    } else {
+        0
+    }
 }
 
 /// The name of a field in JSON.
@@ -123,7 +127,11 @@ pub fn field_name(name: &str) -> &str {
 
 impl FromJson for () {
     fn read_json(reader: &mut Reader<'_>) -> Result<Self> {
-        if reader.null() { Ok(()) } else { Err(reader.expected("null")) }
+        if reader.null() {
+            Ok(())
+        } else {
+            Err(reader.expected("null"))
+        }
     }
 }
 
@@ -171,7 +179,11 @@ impl<T: ToJson + ?Sized> ToJson for &T {
 
 impl<T: FromJson> FromJson for Option<T> {
     fn read_json(reader: &mut Reader<'_>) -> Result<Self> {
-        if reader.null() { Ok(None) } else { T::read_json(reader).map(Some) }
+        if reader.null() {
+            Ok(None)
+        } else {
+            T::read_json(reader).map(Some)
+        }
     }
 
     fn missing() -> Option<Self> {
@@ -272,7 +284,7 @@ mod tests {
     use crate::{
         amount::Amount,
         json,
-        json::{Json, text_of},
+        json::{text_of, Json},
     };
 
     object! {

@@ -7,7 +7,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Json, Number, Object, number, write::escaped};
+use super::{number, write::escaped, Json, Number, Object};
 use crate::{
     failure::{Failure, Result},
     scan::find,
@@ -258,7 +258,11 @@ impl<'a> Reader<'a> {
             return Err(self.wrong("a name"));
         }
         let name = self.text()?;
-        if self.skip(b':') { Ok(Some(name)) } else { Err(self.wrong("':'")) }
+        if self.skip(b':') {
+            Ok(Some(name))
+        } else {
+            Err(self.wrong("':'"))
+        }
     }
 
     #[inline(never)]
@@ -268,7 +272,11 @@ impl<'a> Reader<'a> {
             self.depth -= 1;
             return Ok(false);
         }
-        if is_first || self.skip(b',') { Ok(true) } else { Err(self.wrong(expected)) }
+        if is_first || self.skip(b',') {
+            Ok(true)
+        } else {
+            Err(self.wrong(expected))
+        }
     }
 
     /// Skips the value of an unknown field. `first` keeps the name of the first one.

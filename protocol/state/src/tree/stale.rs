@@ -183,7 +183,7 @@ mod tests {
                     let before = written.insert(key.clone(), has_leaf.then_some(version)).flatten();
                     replaced.extend(before.map(|before| (page::hash(key), before)));
                 }
-                prop_assert_eq!(leaves, Vec::from_iter(replaced));
+                prop_assert_eq!(leaves, replaced.into_iter().collect::<Vec<_>>());
             }
         }
     }

@@ -184,9 +184,12 @@ fn busy_account_commits_to_all_its_movements_and_lists_are_paged() {
         assert_eq!(frontier, id.frontier(state, moment.height).unwrap());
     }
     let list = |account: Option<&str>, after: Option<&BalanceId>| {
-        Vec::from_iter(
-            table.list(&id.book, account, after, 3).unwrap().into_iter().map(|(id, _)| id.account),
-        )
+        table
+            .list(&id.book, account, after, 3)
+            .unwrap()
+            .into_iter()
+            .map(|(id, _)| id.account)
+            .collect::<Vec<_>>()
     };
     assert_eq!(list(None, None), ["Org01", "Org02", "Org02/a"]);
     assert_eq!(list(None, Some(&id)), ["Org02", "Org02/a", "Org02/a/"]);

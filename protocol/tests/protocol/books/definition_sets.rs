@@ -46,7 +46,7 @@ fn ring_member(number: usize) -> Value {
 }
 
 fn application() -> Value {
-    json!({"books": [points()], "record_types": Vec::from_iter((0..5).map(ring_member))})
+    json!({"books": [points()], "record_types": (0..5).map(ring_member).collect::<Vec<_>>()})
 }
 
 fn changed(number: usize) -> Value {
@@ -78,7 +78,7 @@ fn each_type_gets_one_version_that_pins_the_old_ones() {
     let registry = &food.ledger.registry;
     for number in 0..5 {
         let [reader, target] = [number, (number + 1) % 5].map(|number| name(&format!("t{number}")));
-        assert_eq!(Vec::from_iter(registry.type_versions(&reader)), [0, 1]);
+        assert_eq!(registry.type_versions(&reader).collect::<Vec<_>>(), [0, 1]);
         assert_eq!(registry.pinned_version(&reader, 0, &target), Some(0));
     }
     assert_eq!(registry.record_types[&name("t2")].indexes, ["next"]);
@@ -107,8 +107,8 @@ fn one_refused_part_changes_nothing() {
     ] {
         let lists = with(json!({"record_types": [changed(0)]}), further);
         let Operation::Change(change) = together(lists) else { unreachable!() };
-        let signers =
-            Vec::from_iter(signers.iter().map(|signer| crate::common::identity(signer.0)));
+        let signers: Vec<_> =
+            signers.iter().map(|signer| crate::common::identity(signer.0)).collect();
         let mut registry = (*before).clone();
         let result = governance::permit(&change, &signers, &before)
             .and_then(|()| governance::apply(&change, &mut registry, NOW));
@@ -127,7 +127,9 @@ fn form_is_bounded_and_hides_no_adoption() {
         (json!({"books": [points(), points()]}), "twice"),
         (json!({"policies": [policy("rules.6".into())]}), "adopts rules"),
         (
-            json!({"policies": Vec::from_iter((0..65).map(|number| policy(format!("p{number}"))))}),
+            json!({
+                "policies": (0..65).map(|number| policy(format!("p{number}"))).collect::<Vec<_>>(),
+            }),
             "sets 65",
         ),
     ] {
@@ -153,7 +155,7 @@ fn types_share_the_budget_for_compiling() {
     for costly in [in_schema, in_check] {
         let copies = |count| {
             let named = |number| with(costly.clone(), json!({"name": format!("t{number}")}));
-            json!({"record_types": Vec::from_iter((0..count).map(named))})
+            json!({"record_types": (0..count).map(named).collect::<Vec<_>>()})
         };
         food.check(MAJORITY, together(copies(2))).unwrap();
         let said = refusal(&food, copies(64));

@@ -119,7 +119,7 @@ fn preview_tells_consent_funds_and_shortfall() {
     let flour = json!({"id": "F", "at": "Org01", "kg": 1, "inputs": [{"lot": "L", "kg": 2}]});
     let funds = load(&market, SELLER, "lot", flour).1.funds;
     assert_eq!(
-        Vec::from_iter(funds.iter().map(|it| format!("{} {}", it.asset, it.change))),
+        funds.iter().map(|it| format!("{} {}", it.asset, it.change)).collect::<Vec<_>>(),
         ["F@Org01 1", "L@Org01 -2"]
     );
 }

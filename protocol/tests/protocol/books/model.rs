@@ -34,7 +34,7 @@ fn balances_agree_with_a_model_at_every_height() {
     let mut past = Vec::new();
     let mut all = Vec::new();
     for block in 0..30 {
-        let mut untouched = Vec::from_iter(model.keys().cloned());
+        let mut untouched: Vec<_> = model.keys().cloned().collect();
         let mut transactions = vec![];
         let mut expected = vec![];
         for number in 0..4 {
@@ -81,7 +81,7 @@ fn balances_agree_with_a_model_at_every_height() {
         let kinds = outcomes.iter().map(|it| {
             if it.contains("available in book") { "available in book" } else { it.as_str() }
         });
-        assert_eq!(Vec::from_iter(kinds), expected, "block {block}");
+        assert_eq!(kinds.into_iter().collect::<Vec<_>>(), expected, "block {block}");
         all.extend(expected);
         past.push((market.0.now(), sums(&model)));
     }

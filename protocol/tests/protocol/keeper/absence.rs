@@ -36,13 +36,14 @@ fn step(depot: &mut Depot) -> Row {
 }
 
 fn peers(of: &[usize]) -> Option<Policy> {
-    let all = Vec::from_iter(of.iter().map(|at| json!({"organisation": org(*at), "role": "peer"})));
+    let all: Vec<_> =
+        of.iter().map(|at| json!({"organisation": org(*at), "role": "peer"})).collect();
     serde_json::from_value(json!({ "all": all })).unwrap()
 }
 
 /// What validators and execution say if only the admins and peers of these sign.
 fn verdict(depot: &Depot, private: &PrivateRecord, present: &[usize]) -> String {
-    let signers = Vec::from_iter(present.iter().flat_map(|at| [ADMINS[*at], PEERS[*at]]));
+    let signers: Vec<_> = present.iter().flat_map(|at| [ADMINS[*at], PEERS[*at]]).collect();
     let ledger = &depot.food.ledger;
     let refusal = match depot.food.check(&signers, Operation::Private(private.clone().into())) {
         Ok(valid) => valid.conflict(&*ledger.state, &ledger.registry, ledger.head.created).unwrap(),

@@ -23,9 +23,8 @@ const ALL: [usize; 4] = [SELLER, BUYER, READER, KEEPER];
 fn lost_payment(status: &str, nodes: &[usize], extracts: &[usize]) -> (Depot, LostContents) {
     let mut depot = Depot::with_rules(RulesVersion::FIFTH);
     assert_eq!(depot.submit(SELLER, "payment", payment("A", 30, status)), "ok");
-    let ids = Vec::from_iter(
-        extracts.iter().map(|of| depot.last_extract(*of)).chain([depot.last_record().id]),
-    );
+    let ids: Vec<_> =
+        extracts.iter().map(|of| depot.last_extract(*of)).chain([depot.last_record().id]).collect();
     let lost = depot.lose(nodes, &ids);
     (depot, lost)
 }

@@ -242,8 +242,8 @@ impl Depot {
     /// Signs it as the admins and peers of all holders, and gives them and the readers its content.
     pub fn sign(&mut self, by: usize, Row { private, content }: &Row) -> SharedTransaction {
         let others = (0..4).filter(|at| *at != by && private.holders.contains(&org(*at)));
-        let signers =
-            Vec::from_iter([by].into_iter().chain(others).flat_map(|at| [ADMINS[at], PEERS[at]]));
+        let signers: Vec<_> =
+            [by].into_iter().chain(others).flat_map(|at| [ADMINS[at], PEERS[at]]).collect();
         let signed = self
             .food
             .network
@@ -332,7 +332,7 @@ impl Depot {
             .zip(&results)
             .filter(|(_, result)| *result == "ok")
             .map(|(one, _)| one.clone());
-        let accepted = Vec::from_iter(accepted);
+        let accepted: Vec<_> = accepted.into_iter().collect();
         for ((record, private), content) in
             decision.records(block[0].id, &org(KEEPER)).zip(extracts)
         {

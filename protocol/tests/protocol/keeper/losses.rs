@@ -86,8 +86,10 @@ fn books_are_the_same_in_whatever_order_the_contents_come_back() {
     for at in ALL {
         let whole = rows(&depot, at);
         for turn in 0..8 {
-            let mut lost = depot
-                .lose(&[at], &Vec::from_iter(depot.nodes[at].contents.keys().map(|id| id.record)));
+            let mut lost = depot.lose(
+                &[at],
+                &depot.nodes[at].contents.keys().map(|id| id.record).collect::<Vec<_>>(),
+            );
             assert_ne!(depot.blocked(at), "");
             lost.sort_by_key(|(id, _)| id.root.as_bytes()[turn]);
             lost.chunks(1).for_each(|content| depot.regain(at, content));
@@ -281,8 +283,8 @@ fn whoever_has_or_gets_the_lost_extract_finds_a_false_restatement_until_it_is_co
     assert_eq!(depot.restate(&with_own_issue(sheet.clone(), "7000")), "ok");
     assert_eq!(depot.differences("cash"), [None, None, Some(Movements), None]);
     assert_eq!(depot.submit(SELLER, "deposit", deposit("E", "Org01", 5)), "ok");
-    let extract =
-        Vec::from_iter(lost.into_iter().filter(|(_, content)| Extract::of(content).is_some()));
+    let extract: Vec<_> =
+        lost.into_iter().filter(|(_, content)| Extract::of(content).is_some()).collect();
     depot.regain(KEEPER, &extract);
     assert_eq!(depot.differences("cash")[KEEPER], Some(Movements));
 

@@ -100,7 +100,7 @@ impl Depot {
     pub fn blocked(&self, at: usize) -> String {
         let blocked =
             self.books(at, |books| books.blocked(&name("cash"), &BookView::Whole).unwrap());
-        Vec::from_iter(blocked.iter().map(|gap| gap.organisation.as_str())).join(" ")
+        blocked.iter().map(|gap| gap.organisation.as_str()).collect::<Vec<_>>().join(" ")
     }
 
     /// The records that a node lacks, for each decision on `cash` that it has not checked.
@@ -126,7 +126,7 @@ impl Depot {
         }
         if results[0] == "ok" {
             let accepted = block.iter().zip(&results).skip(1).filter(|(_, result)| *result == "ok");
-            let accepted = Vec::from_iter(accepted.map(|(transaction, _)| transaction.clone()));
+            let accepted: Vec<_> = accepted.map(|(transaction, _)| transaction.clone()).collect();
             accepted.iter().for_each(|transaction| self.index(transaction));
             self.decisions.push((block[0].clone(), accepted));
         }
@@ -212,7 +212,7 @@ impl Depot {
         let owner = (0..KEEPER).filter(|at| org(*at) == sheet.organisation).map(|at| ADMINS[at]);
         self.restate_by(
             sheet,
-            &Vec::from_iter([ADMINS[KEEPER], PEERS[KEEPER]].into_iter().chain(owner)),
+            &[ADMINS[KEEPER], PEERS[KEEPER]].into_iter().chain(owner).collect::<Vec<_>>(),
         )
     }
 }

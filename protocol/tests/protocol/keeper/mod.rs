@@ -161,7 +161,10 @@ fn pool_gives_a_decision_only_with_its_transactions() {
     let picked = |pool: &Mempool| {
         (
             pool.has_work(now, registry),
-            Vec::from_iter(pool.pick(BlockBudget::UNLIMITED, now, registry).iter().map(|it| it.id)),
+            pool.pick(BlockBudget::UNLIMITED, now, registry)
+                .iter()
+                .map(|it| it.id)
+                .collect::<Vec<_>>(),
         )
     };
     pool.set_follows(org(KEEPER), decision.follows);
@@ -288,8 +291,8 @@ fn purge_needs_a_current_revision_that_reserves_nothing_and_books_are_rebuilt_wi
         assert_eq!((books.len(), depot.has(at, "Org01")), (before.len(), "70/0".into()));
         assert_eq!(depot.books(at, |books| books.audit(&name("cash")).unwrap().from_extracts), 2);
         let stored = [
-            codec::encode(&Vec::from_iter(contents.values())),
-            Vec::from_iter(books.values().flatten().flatten().copied()),
+            codec::encode(&contents.values().collect::<Vec<_>>()),
+            books.values().flatten().flatten().copied().collect::<Vec<_>>(),
         ];
         assert!(!stored.concat().windows(10).any(|bytes| bytes == b"SECRET-KEY"));
     }

@@ -223,7 +223,7 @@ fn each_transaction_has_its_own_fuel() {
     let large = create("lot", json!({"number": "big", "kg": 1, "text": "x".repeat(60_000)}));
     assert_eq!(food.commit(FARM, vec![large]), "ok");
     let many = |count: u32, lot: &str| {
-        Vec::from_iter((0..count).map(|n| order(json!({"number": n, "lot": lot}))))
+        (0..count).map(|n| order(json!({"number": n, "lot": lot}))).collect::<Vec<_>>()
     };
     assert_eq!(code(&food, many(1_000, "L-1")), "ok");
     assert_eq!(refusal(&food, many(40, "big")).unwrap().kind(), "oversized-transaction");

@@ -249,12 +249,12 @@ fn failure_is_stored_as_data_from_rules_4_on_and_reads_the_same() {
 fn many_edits_find_the_one_key_that_is_taken() {
     let mut food = stocked();
     let lots = |numbers: std::ops::Range<u32>| {
-        (FARM, Vec::from_iter(numbers.map(|at| lot(&format!("M-{at}"), 1))))
+        (FARM, numbers.map(|at| lot(&format!("M-{at}"), 1)).collect::<Vec<_>>())
     };
     assert_eq!(food.block(vec![lots(150..151)]), ["ok"]);
     let outcomes = food.block(vec![lots(100..151), lots(150..200), lots(200..250), lots(249..299)]);
     assert_eq!(
-        Vec::from_iter(outcomes.iter().map(|it| it.contains("the key is taken"))),
+        outcomes.iter().map(|it| it.contains("the key is taken")).collect::<Vec<_>>(),
         [true, true, false, true]
     );
 }

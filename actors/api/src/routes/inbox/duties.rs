@@ -156,7 +156,7 @@ impl<'a> Duties<'a> {
             }
             _ => return policy.parts().iter().flat_map(|part| self.scopes_of(part)).collect(),
         };
-        Vec::from_iter(self.registry.has_role(self.user, *role).then_some(scope))
+        self.registry.has_role(self.user, *role).then_some(scope).into_iter().collect()
     }
 
     fn is_unmatched(&self, rules: &KeyRules, record: &Record) -> bool {

@@ -101,7 +101,7 @@ async fn round(state: &web::Data<State>, mailer: &Arc<Mailer>) -> Duration {
         // The next round tries again.
         let Ok(inbox) = found.map(|found| found.answer) else { continue };
         let ids = inbox.proposals.iter().chain(inbox.steps.iter().map(|step| &step.id));
-        let mut waiting = BTreeSet::from_iter(ids.map(fingerprint));
+        let mut waiting: BTreeSet<_> = ids.map(fingerprint).collect();
         // Arrivals beyond the limit are not seen, so each day counts as one.
         waiting.extend(inbox.more.then(|| day(now())));
         if !subscription.wants(&waiting) {

@@ -74,7 +74,8 @@ impl Search {
         queries: &BTreeSet<Query>,
         private: Option<&PrivateSource<'_>>,
     ) -> Result<Inbox, Problem> {
-        let mut open = VecDeque::from_iter(queries.iter().map(|query| self.cursor(query, duties)));
+        let mut open: VecDeque<_> =
+            queries.iter().map(|query| self.cursor(query, duties)).collect();
         let mut found = BTreeMap::new();
         let mut bytes = 0;
         let mut pages_left = open.len() + INBOX_PAGES;
@@ -112,7 +113,8 @@ impl Search {
         duties: &Duties<'_>,
     ) -> Cursor {
         // A condition that cannot be written only leaves the search wider.
-        let mut conditions = Vec::from_iter(conditions.iter().filter_map(|text| text.parse().ok()));
+        let mut conditions: Vec<_> =
+            conditions.iter().filter_map(|text| text.parse().ok()).collect();
         apply_type(&mut conditions, Some(record_type), duties.registry);
         let query = RecordQuery {
             record_type: record_type.clone(),

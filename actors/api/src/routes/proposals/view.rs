@@ -176,9 +176,8 @@ impl Viewer {
             |node: &&Identity| **node == api.me || api.members.programs().known_by(node).is_some();
         let holders =
             transaction.holders().filter(|_| api.serves(&transaction.author.organisation))?;
-        let reached = Vec::from_iter(
-            registry.nodes.keys().filter(is_connected).map(|node| &node.organisation),
-        );
+        let reached: Vec<_> =
+            registry.nodes.keys().filter(is_connected).map(|node| &node.organisation).collect();
         let holder = holders
             .iter()
             .find(|one| registry.is_active(one) && !reached.contains(&registry.host_of(one)))?;

@@ -138,7 +138,7 @@ fn page(
         }
         let Some(found) = history.revision(subject, done + 1)? else {
             before = None;
-            bytes = bytes + REVISION_BYTES;
+            bytes += REVISION_BYTES;
             continue;
         };
         let content = json(&found);

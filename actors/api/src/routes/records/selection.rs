@@ -49,7 +49,7 @@ pub fn with_own(caller: &Identity, named: Vec<Name>) -> Result<Vec<Name>, Proble
             holders.len()
         )));
     }
-    Ok(Vec::from_iter(holders))
+    Ok(holders.into_iter().collect::<Vec<_>>())
 }
 
 impl Selection {

@@ -116,13 +116,13 @@ fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) ->
             let page = index.records(&query, Option::as_ref(&begin), 20, Some(&private)).unwrap();
             found.extend(page.records.into_iter().map(|one| one.id.key));
             next = page.next.map(Some);
-            looked_at = looked_at + page.looked_at;
+            looked_at += page.looked_at;
         }
         let expected = model
             .iter()
             .filter(|(_, price)| prices.contains(*price))
             .map(|(number, _)| key(*number));
-        assert_eq!(found, Vec::from_iter(expected), "prices {prices:?}");
+        assert_eq!(found, expected.into_iter().collect::<Vec<_>>(), "prices {prices:?}");
     }
     let record = RecordId { record_type: deal(), key: key(0), owner: Some(own.clone()) };
     let query =
@@ -134,8 +134,8 @@ fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) ->
         .into_iter()
         .map(|link| link.id.key);
     assert_eq!(
-        Vec::from_iter(found),
-        Vec::from_iter(model.keys().copied().filter(|number| number % 5 == 1).map(key))
+        found.into_iter().collect::<Vec<_>>(),
+        model.keys().copied().filter(|number| number % 5 == 1).map(key).collect::<Vec<_>>()
     );
     assert_eq!(
         contents.locate(&deal(), &key(1)).unwrap().len(),
@@ -243,7 +243,7 @@ fn purge_continues_over_several_steps() {
     };
     revise(&mut world, vec![(PrivateEdit::Secret, content(0, 0))]);
     // These have 20,000 indexed values, and a step reads 16,384 entries.
-    let values = Vec::from_iter(0..50);
+    let values: Vec<_> = (0..50).collect();
     let rows = (0..200).map(|number| {
         let record = Content::from_json(&json!({"n": key(number), "a": values, "b": values}));
         (PrivateEdit::Create { tag: Hash::from_bytes([number; 32]) }, record)

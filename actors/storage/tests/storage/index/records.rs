@@ -435,7 +435,7 @@ fn list(index: &Index, query: &RecordQuery, limit: usize) -> (Vec<(RecordId, u64
         let page = index.records(query, begin.as_ref(), limit, None).unwrap();
         assert!(page.records.len() <= limit && page.looked_at <= COST);
         all.extend(page.records.into_iter().map(|found| (found.id, found.revision.revision)));
-        looked_at = looked_at + page.looked_at;
+        looked_at += page.looked_at;
         begin = page.next;
         if begin.is_none() {
             return (all, looked_at);

@@ -117,7 +117,8 @@ impl<'a> Auditor<'a> {
     pub fn refutes(&self, extract: &Extract, stated: &Effect) -> bool {
         let (known, absent): (Vec<_>, Vec<_>) =
             extract.entries.iter().partition(|entry| self.knows(entry));
-        let known_assets = Vec::from_iter(known.iter().filter_map(|entry| extract.asset_of(entry)));
+        let known_assets: Vec<_> =
+            known.iter().filter_map(|entry| extract.asset_of(entry)).collect();
         known.iter().any(|entry| stated.of(entry).ne(extract.truth.of(entry)))
             || stated.all().any(|(account, _)| !extract.has(account))
             || stated

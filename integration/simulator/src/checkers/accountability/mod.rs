@@ -131,7 +131,7 @@ impl Accountability {
         world: &World,
         model: &Model,
     ) -> Result<Vec<Violation>> {
-        let mut violations = Vec::from_iter(self.note_action(action, world));
+        let mut violations: Vec<_> = self.note_action(action, world).into_iter().collect();
         self.terms.note_action(action);
         let is_auditing = |node: &Org| {
             model.has_honest_node(*node) && world.network.node_of(&node.name()).is_ok()

@@ -185,8 +185,8 @@ impl<'a> Auditor<'a> {
                 .max(*restated_by);
             let is_skipped = *restated_by > extract.number
                 && skipped.iter().any(|roots| roots.organisation == owner.name());
-            let mut found =
-                Vec::from_iter(self.offence_in_contents(extract).filter(|_| !is_undefined));
+            let mut found: Vec<_> =
+                self.offence_in_contents(extract).filter(|_| !is_undefined).into_iter().collect();
             if !obscured.contains(&owner) {
                 found.extend(replay.breaches.get(&(extract.number, owner)));
                 found.extend(
@@ -238,7 +238,7 @@ impl<'a> Auditor<'a> {
 
     /// An extract of the first decision whose accounts gain more or less than it issues.
     fn imbalance(&self) -> Option<&'a Extract> {
-        let extracts = Vec::from_iter(self.extracts().filter(|_| self.is_whole));
+        let extracts: Vec<_> = self.extracts().filter(|_| self.is_whole).collect();
         let mut decisions = extracts.chunk_by(|extract, next| extract.number == next.number);
         decisions.find(|sides| self.is_unbalanced(sides)).map(|sides| sides[0])
     }
@@ -251,7 +251,7 @@ impl<'a> Auditor<'a> {
         {
             return false;
         }
-        let Some(effects) = Option::<Vec<_>>::from_iter(sides.iter().map(|side| self.sees(side)))
+        let Some(effects) = sides.iter().map(|side| self.sees(side)).collect::<Option<Vec<_>>>()
         else {
             return false;
         };

@@ -53,8 +53,8 @@ pub(super) fn check_commit(commit: &Commit, model: &Model) -> Option<Violation> 
 pub(super) fn check_failed(transaction: &Transaction, world: &World) -> Option<Violation> {
     let restatement = transaction.restatement()?;
     let extracts = restatement.decision.records(transaction.id, &transaction.author.organisation);
-    let ids =
-        Vec::from_iter(extracts.map(|(record, private)| ContentId { record, root: private.root }));
+    let ids: Vec<_> =
+        extracts.map(|(record, private)| ContentId { record, root: private.root }).collect();
     let (name, _) =
         world.network.nodes.iter().find(|(_, node)| ids.iter().any(|id| node.vault.is_held(id)))?;
     Some(
@@ -88,7 +88,8 @@ pub(super) fn check_review(keeper: &Auditor<'_>, id: &str) -> Option<Violation> 
         extract.replacement.as_ref().unwrap_or(&extract.original).transaction == id
     };
     let is_refuted = |extract: &Extract| {
-        let sides = Vec::from_iter(keeper.extracts().filter(|side| side.number == extract.number));
+        let sides: Vec<_> =
+            keeper.extracts().filter(|side| side.number == extract.number).collect();
         // Two wrong sides are corrected in turn, so only originals are binding.
         let has_originals = sides.iter().all(|side| is_new(side) || side.replacement.is_none());
         if extract.is_release {

@@ -134,9 +134,8 @@ impl Forecast {
             let record = &self.model.records[entry.record];
             for book in record.books() {
                 let flows = entry.flows.iter().filter(|(route, _)| route.book == *book);
-                let mut needed = Vec::from_iter(
-                    flows.flat_map(|(route, change)| route.owners(*change, self.keeper)),
-                );
+                let mut needed: Vec<_> =
+                    flows.flat_map(|(route, change)| route.owners(*change, self.keeper)).collect();
                 needed.extend(entry.asset.as_ref().map(|_| self.keeper));
                 if self.model.rules < 5 {
                     needed.extend(record.holders().iter().chain(&entry.earlier_holders));

@@ -13,7 +13,7 @@ use crate::{
 pub(super) fn check(liar: Org, keeper: Org, world: &World) -> Option<Violation> {
     let decision = world.network.draft_decision(&keeper.name()).ok()??.decision;
     let decided = decision.transactions.iter().filter_map(|id| world.network.mempool.get(id));
-    let decided = Vec::from_iter(decided.map(|shared| &***shared));
+    let decided: Vec<_> = decided.map(|shared| &***shared).collect();
     let mut network = world.network.clone();
     let signed = network
         .sign(&liar.member(Role::Peer).identity(), Operation::Decide(decision.into()).into())

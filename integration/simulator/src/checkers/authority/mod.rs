@@ -95,8 +95,8 @@ impl Authority {
 
     fn recover(&mut self, predecessor: &Predecessor) -> Verdict {
         self.recoveries += 1;
-        let signers =
-            Vec::from_iter(predecessor.signatures.iter().map(|consent| consent.user.to_string()));
+        let signers: Vec<_> =
+            predecessor.signatures.iter().map(|consent| consent.user.to_string()).collect();
         let approves = |policy| self.directory.approves(policy, &signers);
         let is_approved =
             approves("organisations") && (predecessor.without.is_empty() || approves("orderers"));
@@ -113,7 +113,7 @@ impl Authority {
 
     fn judge(&mut self, case: &Case<'_>) -> Verdict {
         let Case { transaction, before_block, rules, .. } = *case;
-        let all = Vec::from_iter(transaction.signed_by().map(ToString::to_string));
+        let all: Vec<_> = transaction.signed_by().map(ToString::to_string).collect();
         let of_record =
             Signatures { directory: before_block, author: &all[0], signers: &all, rules };
         if matches!(transaction.effect, Effect::Records { .. } | Effect::Revise { .. }) {
@@ -125,9 +125,11 @@ impl Authority {
         let Some((group, content)) = variant(&case.operation) else { return Ok(()) };
         // For all but records, the earlier transactions of the block count, too.
         let directory = &self.directory.clone();
-        let signers = &Vec::from_iter(
-            all.iter().filter(|signer| directory.key(signer) == before_block.key(signer)).cloned(),
-        );
+        let signers = &all
+            .iter()
+            .filter(|signer| directory.key(signer) == before_block.key(signer))
+            .cloned()
+            .collect::<Vec<_>>();
         let signatures = Signatures { directory, signers, ..of_record };
         let has_author =
             require(signers.contains(&all[0]), "a key signs after its block has ended it");

@@ -162,8 +162,8 @@ impl Signatures<'_> {
         let own = organisation_of(self.author);
         let votes = self.directory.organisations.get(own).is_some_and(|own| own.votes);
         require(own != organisation && votes, "an admin is replaced without another voter")?;
-        let signers =
-            Vec::from_iter(self.directory.members_of(organisation).chain(self.signers).cloned());
+        let signers: Vec<_> =
+            self.directory.members_of(organisation).chain(self.signers).cloned().collect();
         Signatures { signers: &signers, ..*self }.approve("organisations")
     }
 
@@ -190,7 +190,7 @@ impl Signatures<'_> {
             .organisations
             .keys()
             .map(|name| json!({"organisation": name, "role": "peer"}));
-        let policy = json!({"at_least": 2, "of": Vec::from_iter(peers)});
+        let policy = json!({"at_least": 2, "of": peers.into_iter().collect::<Vec<_>>()});
         self.meet(&policy, &Value::Null).or(Err("too few peers hold a document"))
     }
 }

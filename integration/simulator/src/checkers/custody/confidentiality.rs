@@ -41,11 +41,10 @@ impl Confidentiality {
     /// A former host keeps what it had for a member.
     pub fn check_disks(&self, census: &Census<'_>) -> Option<Violation> {
         for site in &census.sites {
-            let served = Vec::from_iter(
-                Org::ALL
-                    .into_iter()
-                    .filter(|member| census.model.inventory.has_served(site.owner, *member)),
-            );
+            let served: Vec<_> = Org::ALL
+                .into_iter()
+                .filter(|member| census.model.inventory.has_served(site.owner, *member))
+                .collect();
             for position in (0..census.ids.len()).filter(|position| census.has(*position, site)) {
                 if served.iter().any(|member| census.is_for(position, *member)) {
                     continue;

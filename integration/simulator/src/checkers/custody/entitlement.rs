@@ -47,7 +47,8 @@ impl Lists<'_> {
         let endorsers =
             holders.iter().filter(|holder| !self.model.may_be_absent(**holder, self.record));
         let mut hosts = endorsers.filter_map(|holder| agreed.hosts.get(holder));
-        if BTreeSet::from_iter(entitled) != BTreeSet::from_iter(readers) {
+        if entitled.into_iter().collect::<BTreeSet<_>>() != readers.iter().collect::<BTreeSet<_>>()
+        {
             Some("a record has other readers than its type")
         } else if previous
             .is_some_and(|previous| without(&previous.holders, &previous.leaving) != present)
@@ -101,9 +102,10 @@ impl Lists<'_> {
         let certain = |names: &[(&str, Org)]| {
             let original =
                 names.iter().filter(|(entry, _)| !agreed.is_addition(record_type, entry));
-            Vec::from_iter(
-                original.map(|(_, named)| *named).filter(|named| agreed.hosts.contains_key(named)),
-            )
+            original
+                .map(|(_, named)| *named)
+                .filter(|named| agreed.hosts.contains_key(named))
+                .collect::<Vec<_>>()
         };
         let after = without(holders, leaving);
         let arriving = if self.record.previous().is_some() { joining } else { holders };

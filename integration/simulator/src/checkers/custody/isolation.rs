@@ -46,11 +46,11 @@ struct RefusedEdit<'a> {
 impl<'a> RefusedEdit<'a> {
     fn new(row: &'a Row, author: Org, census: &'a Census<'a>) -> Self {
         let records = census.model.records.iter();
-        let namesakes = Vec::from_iter(
-            records.filter(|record| has_key(record, &row.record.record_type, &row.record.key)),
-        );
+        let namesakes: Vec<_> = records
+            .filter(|record| has_key(record, &row.record.record_type, &row.record.key))
+            .collect();
         let revisions = namesakes.iter().flat_map(|record| &record.revisions);
-        let mut contents = Vec::from_iter(revisions.map(|revision| &revision.content));
+        let mut contents: Vec<_> = revisions.map(|revision| &revision.content).collect();
         if let RowChange::Create(fields) | RowChange::Set(fields) = &row.change {
             contents.push(fields);
         }
@@ -153,7 +153,7 @@ impl<'a> RefusedEdit<'a> {
             .definitions
             .versions(&self.row.record.record_type)
             .flat_map(|version| &version.keyed.moves);
-        let moves = Vec::from_iter(moves.filter(|rule| rule.book == *book));
+        let moves: Vec<_> = moves.filter(|rule| rule.book == *book).collect();
         if moves.is_empty() || !self.census.lacks(position, keeper) {
             return false;
         }
@@ -161,7 +161,7 @@ impl<'a> RefusedEdit<'a> {
             .contents
             .iter()
             .flat_map(|content| ["from", "to", "lines"].map(|field| content.0.get(field)));
-        let accounts = BTreeSet::from_iter(accounts.map(|account| json!(account).to_string()));
+        let accounts: BTreeSet<_> = accounts.map(|account| json!(account).to_string()).collect();
         model.rules < 5
             || accounts.iter().any(|account| account.contains(party.as_str()))
             || moves

@@ -53,7 +53,7 @@ impl CustodyCheckers {
         let revisions = revised
             .iter()
             .filter_map(|position| entitlement::check_revision(&model.records[*position], model));
-        let mut violations = Vec::from_iter(revisions);
+        let mut violations: Vec<_> = revisions.into_iter().collect();
         violations.extend(entitlement::check_share(commit, model));
         violations.extend(confidentiality::check_chain(commit));
         violations.extend(self.purges.check(commit, model));
@@ -114,7 +114,7 @@ impl CustodyCheckers {
 
     pub fn at_end(&mut self, world: &World, model: &Model) -> Result<Vec<Violation>> {
         let census = Census::new(world, model, &self.ids);
-        let mut violations = Vec::from_iter(self.durability.check(&census));
+        let mut violations: Vec<_> = self.durability.check(&census).into_iter().collect();
         violations.extend(durability::check_bytes(&census));
         violations.extend(self.confidentiality.check_disks(&census));
         violations.extend(confidentiality::check_views(&census)?);

@@ -61,8 +61,10 @@ impl PurgeConsent {
         } else {
             None
         };
-        let mut violations =
-            Vec::from_iter(flaw.map(|flaw| Durability.violation(flaw, describe(item, model))));
+        let mut violations: Vec<_> = flaw
+            .map(|flaw| Durability.violation(flaw, describe(item, model)))
+            .into_iter()
+            .collect();
 
         let mut losers = BTreeSet::new();
         for position in subject {

@@ -42,8 +42,8 @@ enum Ending {
 
 impl OneMeaning {
     pub fn new(world: &World, model: &Model) -> Result<Self> {
-        let keepers =
-            Vec::from_iter(model.definitions.books.values().filter_map(|book| book.keeper));
+        let keepers: Vec<_> =
+            model.definitions.books.values().filter_map(|book| book.keeper).collect();
         let is_promised =
             !keepers.is_empty() && keepers.iter().all(|keeper| model.has_honest_node(*keeper));
         Ok(Self {
@@ -96,7 +96,7 @@ fn follow(
     for (position, block) in blocks.iter().enumerate() {
         let accepted =
             block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok());
-        let accepted = Vec::from_iter(accepted.map(|(transaction, _)| &***transaction));
+        let accepted: Vec<_> = accepted.map(|(transaction, _)| &***transaction).collect();
         let mut rest = accepted.iter().copied().peekable();
         let may_be_netted = block.header.rules.get() >= 5
             && accepted.iter().filter(|other| other.needs_decision()).count() > 1;
@@ -131,7 +131,7 @@ fn follow(
                 {
                     let ring = iter::once(transaction)
                         .chain(iter::from_fn(|| rest.next_if(|next| next.needs_decision())));
-                    if !follow_netted(twin, &Vec::from_iter(ring), block, model)? {
+                    if !follow_netted(twin, &ring.into_iter().collect::<Vec<_>>(), block, model)? {
                         return Ok(Some(Ending::CannotFollow));
                     }
                 }
@@ -175,9 +175,10 @@ fn follow_netted(
     block: &CommittedBlock,
     model: &Model,
 ) -> Result<bool> {
-    let revised = Vec::from_iter(
-        ring.iter().flat_map(|transaction| revised_by(&transaction.id.to_string(), model)),
-    );
+    let revised: Vec<_> = ring
+        .iter()
+        .flat_map(|transaction| revised_by(&transaction.id.to_string(), model))
+        .collect();
     if revised.iter().any(|(_, revision)| revision.replaces == 0) {
         return Ok(false);
     }

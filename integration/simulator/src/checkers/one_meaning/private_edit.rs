@@ -27,7 +27,7 @@ impl PrivateEdit {
         let record = edited(row, transaction, model)?;
         let privacy = record.type_in(&model.definitions).keyed.private.as_ref()?;
         let named = |content: &Fields| {
-            BTreeSet::from_iter(privacy.holders.iter().filter_map(|entry| content.party(entry)))
+            privacy.holders.iter().filter_map(|entry| content.party(entry)).collect::<BTreeSet<_>>()
         };
         let after = named(&record.current().content);
         let before = named(&record.previous().unwrap_or(record.current()).content);
@@ -39,7 +39,7 @@ impl PrivateEdit {
             .moves(record.current())
             .into_iter()
             .flat_map(|(route, _)| [route.from, route.to]);
-        let all = Vec::from_iter(holders.iter().copied());
+        let all: Vec<_> = holders.iter().copied().collect();
         let mut agreements = model.inventory.agreements.clone();
         agreements.hosts.clone_from(&model.hosts);
         let is_accepted = |entry: &String| {

@@ -73,7 +73,7 @@ impl Twin {
         let mut submission =
             network.sign(&originals[0].author, Operation::revising(edits, vec![]).into())?;
         let signers = originals.iter().flat_map(|original| original.signed_by().cloned());
-        network.endorse(&mut submission, &Vec::from_iter(signers))?;
+        network.endorse(&mut submission, &signers.into_iter().collect::<Vec<_>>())?;
         let transaction = network.verify(&submission)?;
         network.chain.append(vec![transaction], network.chain.registry.rules, time)?;
         network.result_of(&submission.id)

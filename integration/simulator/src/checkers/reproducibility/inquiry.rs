@@ -157,7 +157,7 @@ impl<'a> Inquiry<'a> {
             nodes.find(|(_, node)| is_provable && node.vault.get(&held.last.content()).is_some())
         {
             let head = self.prover().certified_head().map_err(unproven)?;
-            let fields = Vec::from_iter(content.0.keys().cloned());
+            let fields: Vec<_> = content.0.keys().cloned().collect();
             let proof = RecordProof::of_private(
                 &*self.prover().chain.state,
                 head,
@@ -222,8 +222,8 @@ impl<'a> Inquiry<'a> {
         let statement = StatementSource::public(self.prover())
             .write(|source| Writer::period(source, account, (None, None), &[]));
         let shown = self.verify(Proof::Statement(statement.map_err(unproven)?))?;
-        let listed =
-            BTreeSet::from_iter(lines(&shown).filter_map(|line| line["transaction"].as_str()));
+        let listed: BTreeSet<_> =
+            lines(&shown).filter_map(|line| line["transaction"].as_str()).collect();
         let mut unknown = listed.clone();
         for record in
             self.model.records.iter().filter(|record| record.name.record_type == name.record_type)

@@ -16,7 +16,7 @@ impl Generator {
         let count = self.random.u32(1..=2);
         let contents = (0..count)
             .map(|_| json!({"to": self.one_of(Org::FOUNDERS), "amount": self.random.i32(-6..97)}));
-        let mut record = json!({"contents": Vec::from_iter(contents)});
+        let mut record = json!({"contents": contents.into_iter().collect::<Vec<_>>()});
         record["type"] = json!(self.chance(85).then_some(TYPE));
         let record = self.with_options(record, json!({"documents": ["$document scan.pdf"]}), 40);
         Some(Command::new(self.person(founder), json!({"record": record})))

@@ -86,9 +86,12 @@ impl World {
         is_stored: bool,
     ) -> Result<Vec<SharedTransaction>> {
         let network = &mut self.network;
-        let mut block = Vec::from_iter(
-            draft.decision.transactions.iter().filter_map(|id| network.mempool.get(id).cloned()),
-        );
+        let mut block: Vec<_> = draft
+            .decision
+            .transactions
+            .iter()
+            .filter_map(|id| network.mempool.get(id).cloned())
+            .collect();
         let submission = if is_stored {
             network.sign_decision(&author.identity(), draft)?
         } else {

@@ -61,7 +61,8 @@ pub fn read_all(path: &Path) -> Result<Vec<Scenario>, Mistakes> {
     if !files.is_empty() {
         folder.check_nodes(&mut mistakes);
     }
-    let scenarios = Vec::from_iter(files.into_iter().map(|file| folder.read(file, &mut mistakes)));
+    let scenarios: Vec<_> =
+        files.into_iter().map(|file| folder.read(file, &mut mistakes)).collect();
     mistakes.or(scenarios.into_iter().collect())
 }
 

@@ -102,9 +102,8 @@ impl Author<'_, '_> {
             )));
         }
         let content = assign(&fields, json!(record.content), &cells)?;
-        let named = Vec::from_iter(
-            rules.key.iter().chain(cells.keys()).map(|name| path_of(name, &fields)[0]),
-        );
+        let named: Vec<_> =
+            rules.key.iter().chain(cells.keys()).map(|name| path_of(name, &fields)[0]).collect();
         let mut row = Value::from_iter(
             named.iter().filter_map(|field| Some((*field, content.get(field)?.clone()))),
         );
@@ -167,7 +166,7 @@ impl Author<'_, '_> {
         let (removed, given): (Cells, Cells) =
             cells.clone().into_iter().partition(|(_, cell)| cell == "");
         let set = assign(&fields_of(&self.ledger.record_type(record_type)?), json!({}), &given)?;
-        let remove = Vec::from_iter(removed.keys());
+        let remove: Vec<_> = removed.keys().collect();
         let task = json!({
             "upgrade": {"where": conditions, "set": set, "remove": remove, "consent": true},
         });
@@ -225,7 +224,7 @@ fn check_rows(TaskRun { result, .. }: &TaskRun) -> Result<()> {
         Ok(report) => (&report["errors"], report),
         Err(failure) => (&failure["rows"], &failure["unsent"]),
     };
-    let mut causes = Vec::from_iter(items(rows).iter().map(cause_of));
+    let mut causes: Vec<_> = items(rows).iter().map(cause_of).collect();
     causes.extend(
         items(requests).iter().filter_map(|part| Some(result.refusal_of(part)?.detail.clone())),
     );

@@ -148,7 +148,7 @@ pub fn balance(
     let path = format!("/v1/books/{book}/balances?zero=true");
     let mut rows: Vec<AccountBalance> = ledger.list(&reader, &path, "balances")?;
     let asset = whole_asset(expected, &rows)?;
-    let own = Vec::from_iter(rows.iter().filter(|row| row.account == *account));
+    let own: Vec<_> = rows.iter().filter(|row| row.account == *account).collect();
     // Each organisation has its main account from the start.
     if own.is_empty() && account.contains('/') {
         let accounts = listed(rows.iter().map(|row| &row.account), ", ");
@@ -189,10 +189,10 @@ fn whole_asset(
     BalanceExpectation { book, asset, .. }: &BalanceExpectation,
     rows: &[AccountBalance],
 ) -> Result<String> {
-    let assets =
-        BTreeSet::from_iter(rows.iter().map(|row| &row.asset).filter(|asset| !asset.is_empty()));
+    let assets: BTreeSet<_> =
+        rows.iter().map(|row| &row.asset).filter(|asset| !asset.is_empty()).collect();
     let has_key = |name: &&String| name.rsplit_once('@').is_some_and(|(key, _)| key == asset);
-    match Vec::from_iter(assets.iter().copied().filter(has_key))[..] {
+    match assets.iter().copied().filter(has_key).collect::<Vec<_>>()[..] {
         _ if assets.contains(asset) => Ok(asset.clone()),
         [only] => Ok(only.clone()),
         _ => Err(format!(

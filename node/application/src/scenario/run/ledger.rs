@@ -68,9 +68,10 @@ impl<'a> Ledger<'a> {
         });
         let mut proposals = Vec::new();
         let result = run_task(start, &mut |calls| {
-            let proposes = Vec::from_iter(
-                calls.iter().map(|call| matches!(call, Call::Propose(_) | Call::Sign { .. })),
-            );
+            let proposes: Vec<_> = calls
+                .iter()
+                .map(|call| matches!(call, Call::Propose(_) | Call::Sign { .. }))
+                .collect();
             let replies = self.backend.perform(user, calls)?;
             for (reply, proposes) in replies.iter().zip(proposes) {
                 if proposes && let Reply::Text(id) = reply {

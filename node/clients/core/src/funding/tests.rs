@@ -69,7 +69,7 @@ fn forced_rows_share_no_transaction_with_rows_that_may_use_credit() {
     let batches = by_parties(
         [forced(-60), forced(-40), ordinary(-50)].into_iter().enumerate().map(change).collect(),
     );
-    assert_eq!(Vec::from_iter(batches.iter().map(Vec::len)), [2, 1]);
+    assert_eq!(batches.iter().map(Vec::len).collect::<Vec<_>>(), [2, 1]);
 }
 
 #[test]

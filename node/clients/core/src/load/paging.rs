@@ -40,7 +40,7 @@ fn order<E>(backlog: &Backlog<E>) -> Option<Vec<Vec<usize>>> {
     if plan.links.is_empty() && plan.audiences.0.len() > 1 {
         // Batches are full only if the rows of a page have the same holders.
         let holders = plan.holders();
-        let mut rows = Vec::from_iter((0..plan.open.len()).filter(|row| backlog.is_due(*row)));
+        let mut rows: Vec<_> = (0..plan.open.len()).filter(|row| backlog.is_due(*row)).collect();
         rows.sort_by_key(|row| holders[*row]);
         return Some(rows.into_iter().map(|row| vec![row]).collect());
     }
@@ -55,7 +55,8 @@ fn order<E>(backlog: &Backlog<E>) -> Option<Vec<Vec<usize>>> {
 impl Section {
     /// Its rows, or only the error if the file cannot be read.
     pub fn pick<E>(self, all: InputRows<'_, E>) -> Vec<Result<InputRow, E>> {
-        let mut slots = BTreeMap::from_iter(self.groups.iter().flatten().map(|row| (*row, None)));
+        let mut slots: BTreeMap<_, _> =
+            self.groups.iter().flatten().map(|row| (*row, None)).collect();
         for row in all {
             let Ok(row) = row else { return vec![row] };
             if let Some(slot) = slots.get_mut(&row.number) {

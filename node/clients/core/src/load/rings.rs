@@ -30,7 +30,7 @@ pub(super) async fn send_rings<T, E>(
     report: impl Fn(&[Change], Result<T, E>),
 ) {
     let rings = parts.iter().flat_map(|part| part.split_inclusive(|change| !change.is_tied));
-    let groups = Vec::from_iter(rings.map(transactions));
+    let groups: Vec<_> = rings.map(transactions).collect();
     let largest = groups.iter().map(Vec::len).max().unwrap_or(1);
 
     let send_member = async |changes: Vec<Change>| report(&changes, send(&changes).await);

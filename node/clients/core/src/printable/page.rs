@@ -57,7 +57,7 @@ impl Facts {
 
     pub fn add_names(&mut self, label: &str, names: &[Name]) {
         if !names.is_empty() {
-            self.add(label, Vec::from_iter(names.iter().map(Name::as_str)).join(", "));
+            self.add(label, names.iter().map(Name::as_str).collect::<Vec<_>>().join(", "));
         }
     }
 
@@ -155,7 +155,7 @@ fn fraction(number: f64) -> String {
 
 /// Lists come last.
 fn object(members: &Map<String, Value>) -> String {
-    let mut members = Vec::from_iter(members);
+    let mut members: Vec<_> = members.into_iter().collect();
     members.sort_by_key(|(name, member)| (member.is_array(), *name));
     let mut facts = Facts::default();
     members.into_iter().for_each(|(name, member)| facts.add_html(name, &value(member)));
@@ -164,18 +164,24 @@ fn object(members: &Map<String, Value>) -> String {
 
 /// In a table, texts come before numbers.
 fn list(items: &[Value]) -> String {
-    let names = BTreeSet::from_iter(items.iter().filter_map(Value::as_object).flat_map(Map::keys));
+    let names: BTreeSet<_> =
+        items.iter().filter_map(Value::as_object).flat_map(Map::keys).collect();
     if names.len() > MAX_COLUMNS || !items.iter().all(Value::is_object) {
         return format!(
             "<ol>{}</ol>",
-            Vec::from_iter(items.iter().map(|item| format!("<li>{}</li>", value(item)))).concat()
+            items
+                .iter()
+                .map(|item| format!("<li>{}</li>", value(item)))
+                .collect::<Vec<_>>()
+                .concat()
         );
     }
     let is_number =
         |name: &str| items.iter().filter_map(|item| item.get(name)).all(Value::is_number);
-    let mut columns = Vec::from_iter(
-        names.into_iter().map(|name| Column { heading: name, is_number: is_number(name) }),
-    );
+    let mut columns: Vec<_> = names
+        .into_iter()
+        .map(|name| Column { heading: name, is_number: is_number(name) })
+        .collect();
     columns.sort_by_key(|column| column.is_number);
     let row = |item: &Value| {
         columns

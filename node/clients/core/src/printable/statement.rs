@@ -156,7 +156,7 @@ fn account(summary: &BalanceSummary, movements: &[AccountMovement], basis: &Basi
             ["Reserved", "Change", "Afterwards"].map(|heading| Column { heading, is_number: true });
         page.heading("Movements");
         page.table(
-            &Vec::from_iter(texts.into_iter().chain(numbers)),
+            &texts.into_iter().chain(numbers).collect::<Vec<_>>(),
             movements.iter().map(|line| row(line, summary, decimals)),
         );
     }

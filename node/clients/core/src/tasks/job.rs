@@ -182,7 +182,7 @@ impl Job {
             (Operation::Record { contents, .. }, _) => to_value(contents.first()),
             (_, []) => to_value(operation),
             (_, [only]) => to_value(&only.record),
-            (_, all) => to_value(Vec::from_iter(all.iter().map(|content| &content.record))),
+            (_, all) => to_value(all.iter().map(|content| &content.record).collect::<Vec<_>>()),
         };
         let record = record.map_err(Error::unfit)?;
         let first = operation.private_records().first();

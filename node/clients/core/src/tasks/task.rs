@@ -183,7 +183,7 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
         }
         Task::Upgrade(run) => job.upgrade(&run).await,
         Task::Breaks {} => {
-            let unmatched = BTreeSet::from_iter(job.sheet.all_rules().flat_map(unmatched));
+            let unmatched: BTreeSet<_> = job.sheet.all_rules().flat_map(unmatched).collect();
             Ok(json!({
                 "breaks": breaks(&job, &job.sheet.record_type, &types).await?,
                 "unmatched": unmatched,
@@ -417,7 +417,7 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
     load.run(sending(false), &commit, &committed).await?;
     propose(cut(&batches_of(load.take_breaks(), true).await?, COMPARED_ROWS), false, &send).await?;
     check_sent(load)?;
-    Ok(update(Value::Null, &Vec::from_iter(ids.take().into_values())))
+    Ok(update(Value::Null, &ids.take().into_values().collect::<Vec<_>>()))
 }
 
 fn check_sent(load: &Load<'_, Job>) -> Result<(), Failure> {
@@ -491,7 +491,7 @@ async fn propose_all(
             "type {name} has a key: use records(type).load with propose"
         )));
     }
-    let mut changes = Vec::from_iter(batches.into_iter().flatten());
+    let mut changes: Vec<_> = batches.into_iter().flatten().collect();
     let mut offers = Vec::new();
     if let Some(own) = &job.sheet.options.signer {
         offers = take_offered((job, &job.sheet, own), &mut changes, false).await?;

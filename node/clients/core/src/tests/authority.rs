@@ -102,7 +102,10 @@ fn acts_of_an_authority_are_shown_as_such_to_every_signer() {
     let types = at_once(TypeCatalog::fetch(&Listing { issuer: None }));
     let shown = |edit: &Edit, to: &str| {
         let payments = types.payments([edit], &name("Firm"), &name(to)).unwrap();
-        Vec::from_iter(payments.iter().map(|payment| payment.text.replace(" (book cash) now", "")))
+        payments
+            .iter()
+            .map(|payment| payment.text.replace(" (book cash) now", ""))
+            .collect::<Vec<_>>()
     };
     for (kind, states, expected) in [
         ("limit", ["new", "done"], "the credit limit of Firm rises by 5 of EUR"),
@@ -144,7 +147,11 @@ fn run_signs_as_authority_or_issuer_only_what_it_knows() {
             }));
             guard.objection(&edit, &types.edit_moves(&edit, &name(own)).unwrap(), &record).is_some()
         };
-        Vec::from_iter(["limit", "freeze", "levy", "use"].into_iter().filter(is_skipped)).join(" ")
+        ["limit", "freeze", "levy", "use"]
+            .into_iter()
+            .filter(is_skipped)
+            .collect::<Vec<_>>()
+            .join(" ")
     };
     assert_eq!(skipped("Centre", None, "Firm", "new"), "limit freeze levy use");
     assert_eq!(skipped("Centre", None, "Firm", "held"), "limit freeze use");

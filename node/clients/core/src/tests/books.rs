@@ -176,7 +176,7 @@ impl Node {
             return Ok(whole.cloned().unwrap_or(json!({
                 "record_types": [{"name": "lot", "keyed": rules()}], "proposals": self.proposals,
                 "value": {"schema": {"properties": {"sum": {"format": "decimal"}}}},
-                "records": Vec::from_iter(self.records.values().map(record)),
+                "records": self.records.values().map(record).collect::<Vec<_>>(),
             })));
         }
         self.signed.extend(request["sign"].get("proposal").cloned());
@@ -287,9 +287,10 @@ fn older_row_does_not_keep_later_ones_from_netting() {
 
 #[test]
 fn single_edits_get_consent_and_fund_each_other() {
-    let edits = Vec::from_iter(
-        transfers("settled").iter().map(|it| json!({"edit": {"type": "lot", "content": it}})),
-    );
+    let edits: Vec<_> = transfers("settled")
+        .iter()
+        .map(|it| json!({"edit": {"type": "lot", "content": it}}))
+        .collect();
     let apply =
         |edits: &[Value]| Node::default().run(json!({"apply": {"edits": edits}}), &json!([]));
     assert_eq!(apply(&edits[6..])["failed"]["refused"]["kind"], "shortfall");
@@ -397,7 +398,7 @@ fn signer_is_told_what_is_paid_and_when() {
         let edit: Edit = read(&amendment(&trade("a", 600, from), &trade("a", 600, to)));
         let own = read(&json!(own));
         let all = payments([&edit, &edit], &own, &own, &read(&json!({"lot": rules()}))).unwrap();
-        Vec::from_iter(all.into_iter().map(|payment| payment.text))
+        all.into_iter().map(|payment| payment.text).collect::<Vec<_>>()
     };
     assert_eq!(
         told("reported", "matched", "Org01"),

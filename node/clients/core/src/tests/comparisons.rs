@@ -47,7 +47,7 @@ fn rules() -> KeyRules {
 }
 
 fn sheet(columns: &[&str]) -> Sheet {
-    let columns = Vec::from_iter(columns.iter().map(|name| read(&json!({"path": [name]}))));
+    let columns: Vec<_> = columns.iter().map(|name| read(&json!({"path": [name]}))).collect();
     let options = Options {
         rules: rules(),
         fields: fields(&columns),
@@ -80,7 +80,7 @@ impl Host for Depository {
     const PRIVATE_AT_ONCE: usize = 1;
 
     async fn get(&self, _: &str) -> Result<Value, ()> {
-        Ok(json!({"records": Vec::from_iter(self.records.borrow().values())}))
+        Ok(json!({"records": self.records.borrow().values().collect::<Vec<_>>()}))
     }
 
     async fn compare(&self, _: &Name, asked: &Rows) -> Result<ComparedRows, ()> {

@@ -31,7 +31,7 @@ impl Host for Echo {
         self.0.set(self.0.get() + asked.rows.len());
         Ok(read(&json!({
             "height": 1,
-            "rows": Vec::from_iter(asked.rows.iter().map(|row| &row.content)),
+            "rows": asked.rows.iter().map(|row| &row.content).collect::<Vec<_>>(),
         })))
     }
 

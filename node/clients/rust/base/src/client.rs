@@ -131,16 +131,15 @@ impl Client {
     /// already.
     pub async fn revise(&self, requests: &[Request]) -> Result<Option<Commit>, ClientError> {
         let mut session = self.session.clone();
-        let types = Vec::from_iter(requests.iter().map(|one| &one.record_type));
+        let types: Vec<_> = requests.iter().map(|one| &one.record_type).collect();
         let node = session.node_for(self.node.clone(), &types).await?;
         let edits = Request::held_edits(requests, &node, Some(true)).await?;
         if edits.is_empty() {
             return Ok(None);
         }
         let (changes, node) = changes_of(&edits, (&mut session, node), true).await?;
-        let public = Vec::from_iter(
-            changes.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()),
-        );
+        let public: Vec<_> =
+            changes.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()).collect();
         if !public.is_empty() {
             // Any other error is left to the submission, which can try other nodes.
             node.check_edits(&public)

@@ -190,9 +190,11 @@ impl Session {
     pub async fn only_of(&mut self, organisations: &[Name]) -> Result<(), ClientError> {
         let own = &self.user.identity.organisation;
         let home = self.user.home();
-        let organisations = &Vec::from_iter(
-            organisations.iter().map(|one| if one == own { home } else { one }).cloned(),
-        );
+        let organisations = &organisations
+            .iter()
+            .map(|one| if one == own { home } else { one })
+            .cloned()
+            .collect::<Vec<_>>();
         let answers = join_all(self.nodes.iter().map(status_once_trusted)).await;
         let unproven = self.prove(organisations, &answers).await;
         let failed = answers.into_iter().find_map(Result::err).or(unproven);

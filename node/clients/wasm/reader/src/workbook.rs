@@ -35,7 +35,7 @@ impl Workbook {
         let fields = lines.into_iter().try_fold(Fields::of(schema), Fields::with_lines)?;
         let writer = RowWriter::new(
             &fields,
-            &Vec::from_iter(wanted.iter().map(|column| column.field.clone())),
+            &wanted.iter().map(|column| column.field.clone()).collect::<Vec<_>>(),
         );
         let mut columns = Vec::new();
         let mut headings = Vec::new();

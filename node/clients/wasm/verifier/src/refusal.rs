@@ -26,7 +26,7 @@ macro_rules! with_code {
         impl From<$error> for Refusal {
             fn from(error: $error) -> Self {
                 let code = if let $pattern = &error { $header.code() } else { None };
-                Self { errors: Vec::from_iter(code.map(|code| ErrorDetail::new(code, &error))), error: error.to_string() }
+                Self { errors: code.map(|code| ErrorDetail::new(code, &error)).into_iter().collect::<Vec<_>>(), error: error.to_string() }
             }
         }
     )*};

@@ -99,8 +99,11 @@ fn clock(millis: i64) -> String {
     let hours = millis / 3_600_000;
     let minutes = millis / 60_000 % 60;
     let seconds = millis / 1_000 % 60;
-    let fraction =
-        if millis % 1_000 == 0 { String::new() } else { format!(".{:03}", millis % 1_000) };
+    let fraction = if millis.is_multiple_of(1_000) {
+        String::new()
+    } else {
+        format!(".{:03}", millis % 1_000)
+    };
     format!("{sign}{hours:02}:{minutes:02}:{seconds:02}{fraction}")
 }
 

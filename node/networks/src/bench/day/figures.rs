@@ -62,7 +62,7 @@ impl Period {
 /// The totals come last, where a terminal shows them.
 pub fn add_figures(report: &mut Report, market: &Market, phases: &[Period], tail: &Period) {
     let periods = || phases.iter().chain([tail]);
-    let nodes = Vec::from_iter(market.organisations().iter().map(|name| name.to_lowercase()));
+    let nodes: Vec<_> = market.organisations().iter().map(|name| name.to_lowercase()).collect();
     report.add("firms", json!(market.firms));
     report.add("trades", json!(market.trades));
     report.add("private", json!(market.private));

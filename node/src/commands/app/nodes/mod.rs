@@ -93,9 +93,12 @@ fn on_this_machine(mut layout: Network, base_port: u16) -> Result<Network, Clien
         node.port = ports.next().ok_or_else(unfit)?;
     }
     for user in &mut layout.users {
-        user.gateways = Vec::from_iter(
-            layout.nodes.iter().position(|node| node.organisation == user.organisation),
-        );
+        user.gateways = layout
+            .nodes
+            .iter()
+            .position(|node| node.organisation == user.organisation)
+            .into_iter()
+            .collect::<Vec<_>>();
     }
     Ok(layout)
 }

@@ -56,7 +56,7 @@ pub fn commit(books: &mut Books, time: &str, operations: Vec<Operation>) {
         };
         network.shared(&SignedTransaction::sign(&body, &key(TRADER.1)))
     };
-    let transactions = Vec::from_iter(operations.into_iter().map(sign));
+    let transactions: Vec<_> = operations.into_iter().map(sign).collect();
     let second_before = Head { created: now.minus_millis(1_000), ..ledger.head.clone() };
     chain.push(network.certified(&second_before, &transactions, &[0, 1, 2, 3]));
     for outcome in ledger.take(network, chain.last().unwrap()).outcomes {

@@ -47,7 +47,7 @@ pub fn listed(books: &Books, moment: Moment, select: impl Fn(&mut BalanceList<'_
         let pages = std::iter::successors(Some(page(None)), |last| {
             last.next.clone().map(|next| page(Some(next)))
         });
-        Vec::from_iter(pages.flat_map(|page| page.rows).map(|row| text(&row)))
+        pages.flat_map(|page| page.rows).map(|row| text(&row)).collect::<Vec<_>>()
     });
     divided.iter().for_each(|rows| assert_eq!(*rows, whole));
     whole
@@ -76,13 +76,12 @@ pub fn statement(books: &Books, account: &str, since: &str, through: &str) -> Ve
         let pages = statement_pages(books, account, since, through, limits);
         let first = pages.iter().find(|page| !page.is_summing).unwrap();
         let lines = pages.iter().flat_map(|page| &page.movements).map(|line| line.after.balance);
-        Vec::from_iter(
-            [first.opening]
-                .into_iter()
-                .chain(lines)
-                .chain([first.closing])
-                .map(|sum| sum.to_string()),
-        )
+        [first.opening]
+            .into_iter()
+            .chain(lines)
+            .chain([first.closing])
+            .map(|sum| sum.to_string())
+            .collect::<Vec<_>>()
     });
     divided.iter().for_each(|balances| assert_eq!(*balances, whole));
     whole

@@ -106,7 +106,7 @@ fn lists_statements_and_proofs_agree_with_the_records_for_every_period() {
             }
             received.push(sum);
             // Org01 also has a reservation, which is no line.
-            let paid = Vec::from_iter(received.iter().map(|balance| (-balance).to_string()));
+            let paid: Vec<_> = received.iter().map(|balance| (-balance).to_string()).collect();
             assert_eq!(statement(&books, "Org01", since, through), paid, "{since} {through}");
             assert_eq!(
                 proven_balances(&books, &prove(&books, "Org01", Some(since), through)),

@@ -219,13 +219,13 @@ fn false_statements_are_refused_and_equal_the_shared_vectors() {
     }
     assert_eq!(bad.len(), FALSE_STATEMENTS);
     assert_eq!(
-        BTreeSet::from_iter(bad.iter().map(|line| line.split(':').next())).len(),
+        bad.iter().map(|line| line.split(':').next()).collect::<BTreeSet<_>>().len(),
         7,
         "of all kinds"
     );
 
     let genesis = json!(books.genesis()).to_string();
-    let parts = Vec::from_iter(pool.iter().map(|one| STANDARD.encode(one)));
+    let parts: Vec<_> = pool.iter().map(|one| STANDARD.encode(one)).collect();
     let good = good.iter().map(ToString::to_string).collect::<Vec<_>>().join(",\n  ");
     let genesis = json!(genesis);
     let parts = json!(parts);

@@ -81,7 +81,7 @@ impl OpenBalance {
     fn postings(&self) -> impl Iterator<Item = (Vec<u8>, Balance)> {
         self.movements.chunks(MAX_POSTING_MOVEMENTS).map(|chunk| {
             let encoded = codec::encode_sized(
-                &Vec::from_iter(chunk.iter().map(|(movement, _)| movement)),
+                &chunk.iter().map(|(movement, _)| movement).collect::<Vec<_>>(),
                 MOVEMENT_BYTES * chunk.len(),
             );
             (encoded, chunk.last().map(|(_, after)| *after).unwrap_or_default())

@@ -252,7 +252,7 @@ impl Moves {
             own.map(|it| it.amount).reduce(|sum, amount| sum.checked_add(amount).unwrap_or(sum))
         };
         let issues = before.transfers.iter().filter(|transfer| transfer.is_issue());
-        let books = BTreeSet::from_iter(issues.map(|transfer| &transfer.book));
+        let books: BTreeSet<_> = issues.map(|transfer| &transfer.book).collect();
         books.into_iter().any(|name| {
             let book = registry.books.get(name).filter(|book| book.issue.is_none());
             book.is_some_and(|book| book.assets.as_ref() == Some(&id.record_type))

@@ -40,7 +40,7 @@ impl RecordTransfers {
 
     /// If it issues such an asset: the others that it pays or consumes.
     pub fn inputs(&self, registry: &Registry) -> impl Iterator<Item = (&Name, &String)> {
-        let issued = BTreeSet::from_iter(self.issued_records(registry));
+        let issued: BTreeSet<_> = self.issued_records(registry).collect();
         let payments = self.of_records(registry).filter(|transfer| transfer.from.is_some());
         let assets = payments.map(|payment| (&payment.book, &payment.asset));
         assets.filter(move |asset| !issued.is_empty() && !issued.contains(asset))
@@ -164,12 +164,12 @@ pub fn made_of_itself<'a>(
     let mut users = BTreeMap::<usize, Vec<usize>>::new();
     for &at in issuers.values() {
         let sources = records[at].inputs(registry).filter_map(|asset| issuers.get(&asset).copied());
-        let sources = BTreeSet::from_iter(sources.filter(|source| *source != at));
+        let sources: BTreeSet<_> = sources.filter(|source| *source != at).collect();
         sources.iter().for_each(|source| users.entry(*source).or_default().push(at));
         inputs.insert(at, sources);
     }
-    let mut sound =
-        Vec::from_iter(inputs.iter().filter(|(_, sources)| sources.is_empty()).map(|(at, _)| *at));
+    let mut sound: Vec<_> =
+        inputs.iter().filter(|(_, sources)| sources.is_empty()).map(|(at, _)| *at).collect();
     while let Some(source) = sound.pop() {
         for user in users.remove(&source).unwrap_or_default() {
             let is_last = inputs

@@ -51,8 +51,8 @@ pub(super) fn allow_cancellation(
         |leaf: &Policy| leaf.organisation().is_none_or(|organisation| organisation == author);
     let authorities =
         changes.iter().filter_map(|change| registry.books.get(&change.book)?.authority());
-    let mut authorities =
-        Vec::from_iter(authorities.filter(|authority| authority.has_leaf(&names_author)));
+    let mut authorities: Vec<_> =
+        authorities.filter(|authority| authority.has_leaf(&names_author)).collect();
     authorities.dedup();
     for demand in demands
         .iter_mut()

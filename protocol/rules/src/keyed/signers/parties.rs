@@ -149,7 +149,7 @@ pub(super) fn replace_removed(
     {
         let [before, _] = derivation.moves()?;
         let remaining = before.parties().into_iter().filter(|party| registry.is_active(party));
-        let all = Vec::from_iter(remaining.map(|party| member(&party, Role::Submitter)));
+        let all: Vec<_> = remaining.map(|party| member(&party, Role::Submitter)).collect();
         if before.phase != Phase::Posted && !all.is_empty() {
             let parties = Policy::All { all };
             demand.policy = demand.policy.map_leaves(&|leaf| {

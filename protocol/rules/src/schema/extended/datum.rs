@@ -56,8 +56,8 @@ impl<'a> Datum<'a> {
             Item::Text(text) => Self::Text(text.into()),
             Item::Array(length) => Self::List((0..length).map(|_| Self::read(cursor)).collect()),
             Item::Map(length) => {
-                let mut members =
-                    Vec::from_iter((0..length).map(|_| (Self::read(cursor), Self::read(cursor))));
+                let mut members: Vec<_> =
+                    (0..length).map(|_| (Self::read(cursor), Self::read(cursor))).collect();
                 members.sort_unstable_by(|(name, _), (other, _)| name.text().cmp(other.text()));
                 Self::Object(members)
             }

@@ -44,8 +44,8 @@ impl Decimal {
             return Self { sign: 0, digits, exponent: 0 };
         }
         while digits.is_multiple_of(10) {
-            digits = digits / 10;
-            exponent = exponent + 1;
+            digits /= 10;
+            exponent += 1;
         }
         Self { sign: if is_negative { -1 } else { 1 }, digits, exponent }
     }

@@ -28,10 +28,12 @@ fn stored(error: &ErrorDetail, text: &str) -> String {
         panic!()
     };
     let values: BTreeMap<String, String> = serde_json::from_str(&reason).unwrap();
-    Vec::from_iter(
-        values.into_iter().filter(|(name, _)| name.starts_with(text)).map(|(_, value)| value),
-    )
-    .join(" ")
+    values
+        .into_iter()
+        .filter(|(name, _)| name.starts_with(text))
+        .map(|(_, value)| value)
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 fn admins(organisation: &str, count: usize) -> Value {
@@ -116,5 +118,5 @@ fn causes_of_contracts_keep_their_codes() {
         "contract-and-policy c organisations",
         "network",
     ];
-    assert_eq!(Vec::from_iter(codes), expected);
+    assert_eq!(codes.into_iter().collect::<Vec<_>>(), expected);
 }

@@ -68,7 +68,7 @@ fn revocations_only_grow_and_need_the_role_for_changing_the_member() {
     let mut registry = by_rules(RulesVersion::FOURTH);
     let clerk = [identity("clerk@Org01")];
     let revoke = |member, time, count: u8| {
-        let serials = Vec::from_iter((0..count).map(|n| format!("{n:x}")));
+        let serials: Vec<_> = (0..count).map(|n| format!("{n:x}")).collect();
         change(json!({
             "revoke_certificates": {
                 "member": member,

@@ -19,7 +19,7 @@ impl NodeClient {
         certificate: &str,
         ids: &[Hash],
     ) -> Result<Option<ArchivedContents>, ClientError> {
-        let listed = Vec::from_iter(ids.iter().map(Hash::to_string)).join(",");
+        let listed = ids.iter().map(Hash::to_string).collect::<Vec<_>>().join(",");
         let query = json!({"certificate": certificate, "ids": listed});
         match self.archived::<ArchivedContents>("contents", &query).await? {
             Some(page) if !(1..=ids.len()).contains(&page.contents.len()) => {

@@ -110,7 +110,7 @@ pub async fn is_any_private(
     genesis: &Genesis,
 ) -> Result<bool, ClientError> {
     let (list, foreign): (Value, _) = node.told("/v1/record-types").await?;
-    for name in BTreeSet::from_iter(names.iter().copied()) {
+    for name in names.iter().copied().collect::<BTreeSet<_>>() {
         let mut listed = list["record_types"].as_array().into_iter().flatten();
         if listed.any(|one| one["name"] == name.as_str() && one["keyed"]["private"].is_object())
             || (foreign.is_some() && is_provably_private(node, name, genesis).await?)

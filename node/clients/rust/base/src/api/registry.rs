@@ -12,8 +12,8 @@ impl NodeClient {
     /// The registry as this node tells it, without contracts and earlier versions of types.
     pub async fn registry(&self, mode: ConsensusMode) -> Result<Registry, ClientError> {
         let rules = self.status().await?.rules.version;
-        let mut entries =
-            Vec::from_iter(self.organisations().await?.into_iter().map(Entry::Organisation));
+        let mut entries: Vec<_> =
+            self.organisations().await?.into_iter().map(Entry::Organisation).collect();
         entries.extend(self.nodes().await?.into_iter().map(Entry::Node));
         entries.extend(self.users().await?.into_iter().map(Entry::User));
         entries.extend(

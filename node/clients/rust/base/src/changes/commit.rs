@@ -193,7 +193,7 @@ mod tests {
     }
 
     fn start(answers: Answers) -> NodeClient {
-        let left = Data::new(Mutex::new(VecDeque::from_iter(answers.iter().copied())));
+        let left = Data::new(Mutex::new(answers.iter().copied().collect::<VecDeque<_>>()));
         let server = HttpServer::new(move || {
             App::new().app_data(left.clone()).default_service(web::to(answer))
         });

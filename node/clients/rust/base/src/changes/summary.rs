@@ -45,7 +45,7 @@ pub fn advice(operation: &Operation) -> Option<String> {
             CustodyChange::Purge(purge) => Some(format!(
                 "this destroys the copies of {}; removed members keep theirs and, from rules \
                  version 5 on, so do former holders",
-                Vec::from_iter(purge.holders.iter().map(ToString::to_string)).join(", ")
+                purge.holders.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
             )),
             CustodyChange::Share(_) => None,
         },
@@ -102,9 +102,11 @@ pub fn advice(operation: &Operation) -> Option<String> {
                 close.name, close.through
             )),
             #[cfg(feature = "unstable-types")]
-            Change::SetDefinitions(set) => joined(&Vec::from_iter(
-                set.parts().filter_map(|part| advice(&Operation::Change(part.into()))),
-            )),
+            Change::SetDefinitions(set) => joined(
+                &set.parts()
+                    .filter_map(|part| advice(&Operation::Change(part.into())))
+                    .collect::<Vec<_>>(),
+            ),
             Change::SetRecordType(set) => {
                 joined(&move_options::describe(&set.keyed.as_ref()?.moves))
             }
@@ -114,7 +116,7 @@ pub fn advice(operation: &Operation) -> Option<String> {
                     .iter()
                     .cloned()
                     .chain(accept.readers.iter().map(ToString::to_string));
-                let added = Vec::from_iter(added).join(", ");
+                let added = added.into_iter().collect::<Vec<_>>().join(", ");
                 let name = &accept.name;
                 Some(format!(
                     "this lets {added} see new revisions of type {name} that {} holds",
@@ -302,9 +304,10 @@ impl From<&Change> for Summary {
                 (format!("book {}: the period through {}", close.name, close.through), "closed")
             }
             #[cfg(feature = "unstable-types")]
-            Change::SetDefinitions(set) => {
-                (Vec::from_iter(set.parts().map(|part| Self::from(&part).whom)).join(", "), "set")
-            }
+            Change::SetDefinitions(set) => (
+                set.parts().map(|part| Self::from(&part).whom).collect::<Vec<_>>().join(", "),
+                "set",
+            ),
             Change::SetRecordType(SetRecordType { name, standing, .. }) => {
                 let what = match standing {
                     Some(MemberStatus::Suspended) => "suspended",

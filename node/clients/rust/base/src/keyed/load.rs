@@ -171,13 +171,12 @@ impl<'a> Load<'a> {
             let what = if *is_refused { "refused" } else { "not sent" };
             format!("{count} for {} {what} ({places}): {cause}", audience::listed(holders))
         };
-        let reason = Vec::from_iter(
-            unsent
-                .iter()
-                .map(describe)
-                .chain(listed(deferred.iter().map(describe_deferred), NAMED_ROWS)),
-        )
-        .join("; ");
+        let reason = unsent
+            .iter()
+            .map(describe)
+            .chain(listed(deferred.iter().map(describe_deferred), NAMED_ROWS))
+            .collect::<Vec<_>>()
+            .join("; ");
         Err(LoadError::Conflict { place: self.places[*first], reason })
     }
 
@@ -293,8 +292,12 @@ impl<'a> Load<'a> {
             if error.is_conflict() {
                 let place =
                     places[detail.index.and_then(|at| part.get(at)).unwrap_or(&part[0]).row];
-                let reason =
-                    Vec::from_iter(detail.record.into_iter().chain([detail.message])).join(": ");
+                let reason = detail
+                    .record
+                    .into_iter()
+                    .chain([detail.message])
+                    .collect::<Vec<_>>()
+                    .join(": ");
                 conflict.replace(Some(LoadError::Conflict { place, reason }));
             }
             Err(error)

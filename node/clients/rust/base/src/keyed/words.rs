@@ -122,10 +122,11 @@ pub fn differences(changes: &[FieldChange]) -> String {
     };
     let lines =
         |change: &FieldChange| Some(listed(changed_lines(change)?.iter().map(one), LINE_CHANGES));
-    Vec::from_iter(
-        changes.iter().flat_map(|change| lines(change).unwrap_or_else(|| vec![one(change)])),
-    )
-    .join(", ")
+    changes
+        .iter()
+        .flat_map(|change| lines(change).unwrap_or_else(|| vec![one(change)]))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 /// The changes within a list of objects that is too long to be shown whole.
@@ -174,7 +175,7 @@ mod tests {
 
     #[test]
     fn change_in_long_lines_is_not_cut_off() {
-        let before = json!({"lines": Vec::from_iter((0..40).map(|kg| json!({"kg": kg})))});
+        let before = json!({"lines": (0..40).map(|kg| json!({"kg": kg})).collect::<Vec<_>>()});
         let mut after = before.clone();
         after["lines"][30]["kg"] = json!(7);
         assert_eq!(differences(&changes(&before, &after)), "lines[30].kg 30 → 7");

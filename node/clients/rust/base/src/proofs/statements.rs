@@ -75,7 +75,9 @@ impl Question {
     }
 
     fn is_answered(&self, by: &Summary, own: &Name, is_private: bool) -> bool {
-        let names = |list: &Option<String>| BTreeSet::from_iter(of_parameter(list.as_deref()));
+        let names = |list: &Option<String>| {
+            of_parameter(list.as_deref()).into_iter().collect::<BTreeSet<_>>()
+        };
         match (self, &by.subject) {
             (
                 Self::Period(asked),

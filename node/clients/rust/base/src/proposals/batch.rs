@@ -101,7 +101,7 @@ impl Batch<'_> {
         };
         let (changes, places): (_, Vec<_>) = rows.iter().cloned().enumerate().map(change).unzip();
         let sign = |part: &[Change]| {
-            sign(&Vec::from_iter(part.iter().map(|change| rows[change.row].clone())))
+            sign(&part.iter().map(|change| rows[change.row].clone()).collect::<Vec<_>>())
         };
         self.propose_changes((changes, &places), sign, report).await
     }

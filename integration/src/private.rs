@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use minidlt_protocol::{
+    advice::PrivateFields,
     codec,
     private::{PrivateContent, PrivateContents, PrivateEdit, WithContent},
-    tagged::PrivateFields,
     transaction::{Content, Operation, SignedTransaction, TransactionBytes},
 };
 use serde_json::{Value, json};

@@ -34,11 +34,38 @@ pub use minidlt_core::{
 pub use minidlt_proofs::{
     membership, receipt, record_proof, state_proof, statement, validator_history, value_dates,
 };
+#[doc(hidden)]
+pub use minidlt_rules::{advice, private_keyed};
 pub use minidlt_rules::{
-    block, books, day, decision, detail, draft, evidence, failure, governance, inventory, keyed,
-    load, netting, record_type, registry, restatement, rows, tagged, tally, transaction, values,
-    withdrawal,
+    advice::values,
+    api::{draft, rows},
+    block, books, day, decision, detail, evidence, failure, governance, inventory, load, netting,
+    record_type, registry, restatement, tally, transaction, withdrawal,
 };
+
+/// Records with a key: their edits, and the comparison of rows with them.
+pub mod keyed {
+    /// The name in release 0.3.0.
+    pub use minidlt_rules::advice::RowToCompare as Row;
+    pub use minidlt_rules::{
+        advice::{
+            Calculator, Comparison, Compute, ComputedValue, Formula, MAX_COMPARED_BYTES, Matching,
+            Preview, PrivateBalances, Revisions, RowOutcome, RowToCompare, Sheet, Verdict,
+            matching_of, matching_row, merged, with_first_state,
+        },
+        books,
+        edits::*,
+        keyed::*,
+    };
+}
+
+/// Private records with a key, which the ledger knows only by a tag.
+pub mod tagged {
+    pub use minidlt_rules::{
+        advice::{PrivateFields, PrivateRevision, RecordView, ViewedRecord},
+        private_keyed::*,
+    };
+}
 
 /// Private records: their content, what the ledger holds of it, and the proof of single fields.
 pub mod private {

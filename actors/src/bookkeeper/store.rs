@@ -6,9 +6,9 @@ use minidlt_protocol::{
     bookkeeping::AuditStore,
     contract::SharedReader,
     custody::VaultNotes as _,
+    private_keyed::Contents,
     registry::Registry,
     state::StateError,
-    tagged::Contents,
     types::{Hash, Height, Name},
 };
 use minidlt_storage::{

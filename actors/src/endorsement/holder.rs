@@ -10,8 +10,8 @@ use minidlt_protocol::{
     endorsement::Reason,
     keyed::Moment,
     private::{ContentId, CustodyChange, PrivateContents, PrivateRecord, PrivateRefused, Purge},
+    private_keyed::TagTable,
     registry::Registry,
-    tagged::TagTable,
     transaction::{Effect, Refusal, Transaction},
     types::{Hash, Identity},
 };

@@ -1,7 +1,7 @@
 //! Why something has no effect.
 
 use minidlt_protocol::{
-    rows::Objection, state::StateError, tagged::HoldingsError, transaction::Refusal,
+    private_keyed::HoldingsError, rows::Objection, state::StateError, transaction::Refusal,
 };
 
 pub type Result<T> = std::result::Result<T, Error>;

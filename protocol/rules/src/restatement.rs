@@ -17,8 +17,8 @@ use crate::{
     decision::{Decision, DecisionEntry, ExtractRoots, KeeperEntry, balances_key},
     postings::latest,
     private::{ContentId, PrivateRecord},
+    private_keyed::{Scope, Standing, TagTable},
     registry::{NodeRole, Policy, Registry, Role, SignerRole},
-    tagged::{Scope, Standing, TagTable},
 };
 use minidlt_core::{
     codec,

@@ -75,8 +75,9 @@ pub use self::{
 };
 use crate::{
     contract::{self, ContractRefused},
+    edits::{Consent, KeptPlan},
     governance::{self, Change, ChangeRefused, JoinRefusal, JoinRequest},
-    keyed::{self, Consent, EditRefused, KeptPlan},
+    keyed::{self, EditRefused},
     record_type,
     registry::{Ambiguities, Book, Check, EntryKey, Privacy, RecordType, Registry, User},
 };

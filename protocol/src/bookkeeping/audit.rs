@@ -27,8 +27,8 @@ use crate::{
     decision::{Decision, ExtractRoots, KeeperEntry},
     keyed::Moment,
     private::ContentId,
+    private_keyed::{Contents as _, TagTable},
     state::StateError,
-    tagged::{Contents as _, TagTable},
     types::Name,
 };
 

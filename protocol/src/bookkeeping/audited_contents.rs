@@ -8,8 +8,8 @@ use std::{
 use super::visit::AuditStore;
 use crate::{
     private::{ContentId, PrivateContent},
+    private_keyed::{Contents, HoldingsError, Location},
     state::StateError,
-    tagged::{Contents, HoldingsError, Location},
     types::Name,
 };
 

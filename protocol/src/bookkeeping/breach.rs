@@ -7,8 +7,8 @@ use super::recheck::CheckOutcome;
 use crate::{
     keyed::Demand,
     private::{PrivateRecord, PrivateRefused},
+    private_keyed::{CheckReport, needs},
     registry::{NodeRole, Policy, Registry},
-    tagged::{CheckReport, needs},
     transaction::{Refusal, Transaction},
 };
 

@@ -7,8 +7,8 @@ use crate::{
     books::{RecordTransfers, made_of_itself},
     keyed::{Derivation, Edit, EditRefusal, Moment, RecordId, keyed_type},
     private::{ContentId, PrivateContent, PrivateEdit, PrivateRecord},
+    private_keyed::{Scope, Standing, TagEntry, TagTable},
     state::StateError,
-    tagged::{Scope, Standing, TagEntry, TagTable},
     transaction::Transaction,
     types::{Hash, Name},
 };

@@ -20,11 +20,11 @@ use crate::{
     genesis::Genesis,
     limits::MAX_BULK_TRANSACTION_BYTES,
     private::{ContentId, MAX_DISCLOSURE_BYTES, PrivateContent, PrivateRecord},
+    private_keyed::{Contents, HoldingsError, Location, Scope, Standing, TagEntry},
     receipt::{Receipt, ReceiptError},
     registry::{EntryKey, Registry},
     state::{Memory, StateError, Table, encode_row},
     state_proof::{Base64, ProvenEntry, ProvenError},
-    tagged::{Contents, HoldingsError, Location, Scope, Standing, TagEntry},
     transaction::Transaction,
     types::{Hash, Name, RulesVersion},
 };

@@ -16,11 +16,11 @@ use crate::{
     genesis::Genesis,
     keyed::Moment,
     private::{ContentId, PrivateContent},
+    private_keyed::{Scope, TagTable},
     receipt::Receipt,
     registry::EntryKey,
     state::{self, StateError, StateReader},
     state_proof::{Base64, ProvenEntry},
-    tagged::{Scope, TagTable},
     types::{Hash, Height},
 };
 

@@ -27,9 +27,9 @@ use super::{
 use crate::{
     decision::Basis,
     private::ContentId,
+    private_keyed::{Contents as _, HoldingsError},
     registry::{PolicyContext, Registry},
     state::StateError,
-    tagged::{Contents as _, HoldingsError},
     transaction::Transaction,
     types::{Height, Name},
 };

@@ -25,8 +25,8 @@ use crate::{
     load::{BLOCK, BlockUsage},
     netting,
     private::{ContentId, PrivateContent},
+    private_keyed::Contents,
     state::{StateError, Writes},
-    tagged::Contents,
     transaction::Transaction,
     types::{Hash, Identity, Timestamp},
 };

@@ -9,12 +9,12 @@ use crate::{
     decision::{Basis, DecisionEntry},
     keyed::{EditRefusal, Moment, Origin, RecordId},
     private::{ContentId, PrivateContent, PrivateEdit, PrivateRecord, PrivateRefused},
-    registry::Registry,
-    state::{Entry, StateError, StateReader, StateRow, Table, Writes, encode_row},
-    tagged::{
+    private_keyed::{
         CheckReport, Contents, Holdings, HoldingsError, Location, Occasion, Scope, Standing,
         TagTable,
     },
+    registry::Registry,
+    state::{Entry, StateError, StateReader, StateRow, Table, Writes, encode_row},
     transaction::{Refusal, Transaction},
     types::{Hash, Height, Name},
 };

@@ -19,9 +19,9 @@ use crate::{
     decision::DecisionEntry,
     keyed::Moment,
     private::private_id,
+    private_keyed::{Standing, TagEntry, TagTable},
     restatement::{Release, Restatement},
     state::StateError,
-    tagged::{Standing, TagEntry, TagTable},
     tally::PostingLog,
     types::{Hash, Height, Name},
 };

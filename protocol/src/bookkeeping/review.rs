@@ -19,9 +19,9 @@ use crate::{
     decision::{ExtractRoots, KeeperEntry},
     keyed::Moment,
     private::{ContentId, PrivateContent},
+    private_keyed::{Scope, TagTable},
     restatement::{Release, Replacement, Restatement},
     state::{RecordReader, ReplacedDecision, StateError},
-    tagged::{Scope, TagTable},
     transaction::{Transaction, open},
     types::{Hash, Name},
 };

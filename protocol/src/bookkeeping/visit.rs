@@ -7,9 +7,9 @@ use crate::{
     books::BalanceId,
     decision::{Decision, DecisionEntry},
     private::{ContentId, PrivateContent},
+    private_keyed::Contents,
     registry::Registry,
     state::{StateError, Writes},
-    tagged::Contents,
     transaction::Transaction,
     types::{Hash, Height, Identity, Name},
 };

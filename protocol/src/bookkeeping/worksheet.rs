@@ -23,10 +23,10 @@ use crate::{
     decision::{Decision, ExtractRoots},
     keyed::{Moment, RecordId, check_key, digest},
     private::{ContentId, PrivateContent},
+    private_keyed::TagTable,
     registry::Book,
     restatement::Release,
     state::StateError,
-    tagged::TagTable,
     transaction::{Content, ExtractReaders, Transaction},
     types::{Hash, Identity, Name},
 };

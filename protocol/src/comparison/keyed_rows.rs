@@ -18,6 +18,7 @@ use super::{
     verdicts::{objection, private_objection, refused, shown, with_moves},
 };
 use crate::{
+    advice::{PrivateRevision, RecordView},
     books::{Balance, BalanceId, BookTable},
     decimal::Decimal,
     keyed::{
@@ -25,10 +26,10 @@ use crate::{
         RowOutcome, RowToCompare, Sheet, TypeVersion, Verdict, terms_of,
     },
     private::{Attachment, PrivateRefused},
+    private_keyed::{HoldingsError, Scope, Standing},
     registry::{KeyRules, RecordType},
     rows::{ComparedRow, ComparedRows, Objection, SheetRow},
     state::{StateError, StateReader},
-    tagged::{HoldingsError, PrivateRevision, RecordView, Scope, Standing},
     types::{Hash, Name},
     values::Formats,
 };

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_rules::lookalikes::{damage, is_digits, plain};
+use minidlt_rules::advice::lookalikes::{damage, is_digits, plain};
 use unicode_normalization::UnicodeNormalization as _;
 
 use crate::{keyed::RecordId, registry::KeyRules};
@@ -86,7 +86,7 @@ fn forms(part: &str, plain: &str) -> impl Iterator<Item = String> {
 
 #[cfg(test)]
 mod tests {
-    use minidlt_rules::lookalikes::HOMOGLYPHS;
+    use minidlt_rules::advice::lookalikes::HOMOGLYPHS;
 
     use super::*;
 

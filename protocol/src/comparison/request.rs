@@ -1,12 +1,13 @@
 //! What a comparison needs besides the records.
 
 use crate::{
+    advice::ViewedRecord,
     books::{Balance, BalanceId},
     detail::ErrorDetail,
+    private_keyed::HoldingsError,
     registry::Registry,
     rows::Rows,
     state::StateError,
-    tagged::{HoldingsError, ViewedRecord},
     types::{Height, Identity, Name, RulesVersion, Timestamp},
 };
 

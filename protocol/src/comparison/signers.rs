@@ -8,12 +8,12 @@ use super::{
 };
 use crate::{
     keyed::{Calculator, Demand},
+    private_keyed::needs,
     registry::{
         Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole,
         waits_for,
     },
     rows::{ComparedRow, ComparedRows, NeededSigner, PrivateFields, RowStatus},
-    tagged::needs,
     transaction::Content,
     types::{Hash, Identity, Name, Timestamp},
 };

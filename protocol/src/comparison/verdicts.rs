@@ -2,11 +2,11 @@
 
 use super::new_keys::NewKeys;
 use crate::{
+    advice::{PrivateRevision, ViewedRecord},
     detail::ErrorDetail,
     keyed::{Comparison, Demand, Preview, RecordId, Verdict},
     private::PrivateRefused,
     rows::{ComparedRow, NeededSigner, Objection, PrivateFields, Record, RowStatus},
-    tagged::{PrivateRevision, ViewedRecord},
 };
 
 /// Who must sign a row besides the caller, and its fields if it is private.

@@ -5,9 +5,9 @@ use super::notes::{Note, VaultNotes};
 use crate::{
     keyed::Moment,
     private::{CustodyChange, PrivateRecord, PrivateRefused, Share},
+    private_keyed::TagTable,
     registry::Registry,
     state::{StateError, StateReader},
-    tagged::TagTable,
     types::{Identity, Timestamp},
 };
 

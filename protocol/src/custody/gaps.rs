@@ -3,8 +3,8 @@
 use crate::{
     keyed::Moment,
     private::ContentId,
+    private_keyed::{HoldingsError, Location, MAX_LOOKBACK, Scope, Standing, TagEntry, TagTable},
     state::StateReader,
-    tagged::{HoldingsError, Location, MAX_LOOKBACK, Scope, Standing, TagEntry, TagTable},
     types::Name,
 };
 

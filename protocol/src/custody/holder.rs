@@ -6,10 +6,10 @@ use crate::{
     decision::KeeperEntry,
     limits::MAX_PROPOSED_BYTES,
     private::{ContentId, PrivateContent, PrivateRefused},
+    private_keyed::{Contents, Holdings},
     registry::Tenants,
     restatement::Restatement,
     state::{RecordReader, StateError},
-    tagged::{Contents, Holdings},
     transaction::{Refusal, Transaction},
     types::Name,
 };

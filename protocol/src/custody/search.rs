@@ -7,9 +7,9 @@ use crate::{
     inventory::{Commitment, InventoryChange, Purges},
     keyed::Moment,
     private::{ContentId, PrivateEdit, PrivateRecord, Purge, Share},
+    private_keyed::{Scope, TagTable},
     registry::Registry,
     state::{RecordReader, StateError},
-    tagged::{Scope, TagTable},
     transaction::open,
     types::{Hash, Name, Timestamp},
 };

@@ -5,7 +5,7 @@ use minidlt_protocol::{
     custody::VaultNotes as _,
     keyed::{Edit, Moment, keyed_type},
     private::{PrivateEdit, PrivateRecord},
-    tagged::{Scope, TagEntry, TagTable},
+    private_keyed::{Scope, TagEntry, TagTable},
     transaction::{Content, open},
     types::{Hash, Name},
     view::TransactionView,

@@ -6,7 +6,7 @@ use minidlt_protocol::{
     inventory::{InventoryChange, Purges},
     keyed::Moment,
     private::PrivateEdit,
-    tagged::{Scope, TagTable},
+    private_keyed::{Scope, TagTable},
     transaction::open,
     types::{Hash, Name},
 };

@@ -10,8 +10,8 @@ use actix_web::{
 };
 use minidlt_protocol::{
     private::PrivateRefused,
+    private_keyed::HoldingsError,
     state::StateError,
-    tagged::HoldingsError,
     transaction::Refusal,
     types::{Hash, Height, Identity},
 };

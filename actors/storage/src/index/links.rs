@@ -14,8 +14,8 @@ use std::{
 };
 
 use minidlt_protocol::{
+    advice::{PrivateRevision, ViewedRecord},
     keyed::{RecordId, RecordTable, Revision},
-    tagged::{PrivateRevision, ViewedRecord},
     types::Height,
 };
 

@@ -1,6 +1,6 @@
 //! What the pages of all queries share: the bounds of their work, and why one is not made.
 
-use minidlt_protocol::{private::PrivateRefused, tagged::HoldingsError, types::Height};
+use minidlt_protocol::{private::PrivateRefused, private_keyed::HoldingsError, types::Height};
 use thiserror::Error;
 
 use super::table::IndexError;

@@ -3,12 +3,13 @@
 use std::cell::Cell;
 
 use minidlt_protocol::{
+    advice::{RecordView, ViewedRecord},
     contract::SharedReader,
     inventory::Gaps,
     keyed::{EditRefusal, RecordId},
     private::PrivateRefused,
+    private_keyed::HoldingsError,
     state::RECORDS,
-    tagged::{HoldingsError, RecordView, ViewedRecord},
     types::Name,
 };
 

@@ -19,9 +19,9 @@ use minidlt_protocol::{
     inventory::InventoryChange,
     keyed::{Edit, Moment, references},
     private::{ContentId, PrivateRecord, Purge},
+    private_keyed::{Location, Scope, Standing, TagTable},
     registry::{RecordType, Registry},
     state::StateError,
-    tagged::{Location, Scope, Standing, TagTable},
     transaction::Content,
     types::{Hash, Height, Name},
 };

@@ -10,10 +10,11 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use minidlt_protocol::{
+    advice::ViewedRecord,
     calendar::{in_utc, numbers},
     keyed::{Moment, RecordId, RecordTable, Revision},
+    private_keyed::MAX_LOOKBACK,
     state::RecordReader,
-    tagged::{MAX_LOOKBACK, ViewedRecord},
     types::{Height, Name},
 };
 use minidlt_wire::conditions::{Condition, Scalar, Test, bounds, equalities, meets};

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use minidlt_protocol::{state::Table, tagged::Scope};
+use minidlt_protocol::{private_keyed::Scope, state::Table};
 use quick_cache::{
     DefaultHashBuilder, OptionsBuilder, Weighter,
     sync::{Cache, DefaultLifecycle},

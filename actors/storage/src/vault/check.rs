@@ -11,9 +11,9 @@ use minidlt_protocol::{
     contract::SharedReader,
     custody::{ContentCheck, HolderStore, checked_for},
     private::{ContentId, PrivateContent, PrivateRecord, PrivateRefused},
+    private_keyed::{Contents, check_purge},
     registry::{Registry, Tenants},
     state::StateError,
-    tagged::{Contents, check_purge},
     transaction::{Refusal, Transaction},
     types::{Hash, Name},
 };

@@ -7,7 +7,7 @@ use minidlt_protocol::{
     contract::SharedReader,
     keyed::Moment,
     private::{ContentId, PrivateRecord, PrivateRefused},
-    tagged::{Scope, TagTable},
+    private_keyed::{Scope, TagTable},
     transaction::{Refusal, Transaction},
 };
 

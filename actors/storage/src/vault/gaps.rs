@@ -7,8 +7,8 @@ use minidlt_protocol::{
     inventory::{Gap, Gaps},
     keyed::Moment,
     private::ContentId,
+    private_keyed::{HoldingsError, Scope, TagEntry, TagTable},
     state::StateError,
-    tagged::{HoldingsError, Scope, TagEntry, TagTable},
     types::{Hash, Name},
 };
 

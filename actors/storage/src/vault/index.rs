@@ -33,8 +33,8 @@ use minidlt_protocol::{
     custody::VaultNotes as _,
     inventory::Gap,
     private::{ContentId, PrivateContent, PrivateRefused},
+    private_keyed::{Contents, HoldingsError, Location, Scope},
     state::StateError,
-    tagged::{Contents, HoldingsError, Location, Scope},
     types::{Hash, Height, Name},
 };
 

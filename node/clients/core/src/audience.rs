@@ -7,10 +7,10 @@ use std::{
 
 use minidlt_core::types::Name;
 use minidlt_rules::{
+    api::rows::PrivateFields,
     keyed::FieldChange,
     private::PrivateRecord,
     registry::{KeyRules, Policy, organisation_of},
-    rows::PrivateFields,
     transaction::Operation,
 };
 use serde::Serialize;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::types::Name;
 use minidlt_rules::{
-    lookalikes::plain,
+    advice::lookalikes::plain,
     registry::{Control, organisation_of},
 };
 use serde::Deserialize as _;

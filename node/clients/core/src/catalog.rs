@@ -8,10 +8,10 @@ use std::{
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
+    api::rows::TypeVersions,
     books::Moves,
     keyed::{Edit, EditRefusal, RecordConsent, RecordId, terms_of},
     registry::KeyRules,
-    rows::TypeVersions,
     transaction::Operation,
 };
 use serde::Deserialize;

@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, btree_map::Entry};
 
 use minidlt_core::types::Name;
 use minidlt_rules::{
-    keyed::{Compute, ComputedValue, terms_of},
+    advice::{Compute, ComputedValue},
+    api::rows::{ComparedRow, RowStatus, Rows, SheetRow},
+    keyed::terms_of,
     registry::{Check, ComputedField},
-    rows::{ComparedRow, RowStatus, Rows, SheetRow},
 };
 use serde::Deserialize as _;
 use serde_json::Value;

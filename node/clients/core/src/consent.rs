@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 
 use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
+    api::rows::Record,
     books::Transfer,
     keyed::Edit,
     registry::{Control, Phase, Policy, organisation_of},
-    rows::Record,
 };
 use serde_json::Value;
 

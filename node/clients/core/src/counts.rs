@@ -1,6 +1,6 @@
 //! Counts the rows of a sheet by what becomes of them.
 
-use minidlt_rules::{keyed::Matching, rows::RowStatus};
+use minidlt_rules::{advice::Matching, api::rows::RowStatus};
 use serde::Serialize;
 
 use crate::sheet::waits_for_party;

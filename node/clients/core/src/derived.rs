@@ -5,10 +5,10 @@ use std::cell::OnceCell;
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
+    advice::{ComputedValue, Matching, matching_row, values::Formats},
+    api::rows::{ComparedRow, Record, RowStatus, SheetRow},
     books::Moves,
-    keyed::{ComputedValue, Edit, EditRefusal, Matching, matching_row},
-    rows::{ComparedRow, Record, RowStatus, SheetRow},
-    values::Formats,
+    keyed::{Edit, EditRefusal},
 };
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use minidlt_core::private::{Attachment, PrivateContent};
 use minidlt_rules::{
-    draft::Draft,
+    api::draft::Draft,
     keyed::{FieldChange, changes, whole},
     transaction::Operation,
 };

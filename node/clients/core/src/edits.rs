@@ -4,12 +4,13 @@ use std::slice;
 
 use minidlt_core::types::Name;
 #[cfg(feature = "unstable-types")]
-use minidlt_rules::keyed::Compute;
+use minidlt_rules::advice::Compute;
 use minidlt_rules::{
+    advice::ComputedValue,
+    api::rows::{ComparedRow, RowStatus, Rows, SheetRow},
     detail::ErrorDetail,
-    keyed::{ComputedValue, Edit},
+    keyed::Edit,
     registry::Control,
-    rows::{ComparedRow, RowStatus, Rows, SheetRow},
 };
 use serde::Deserialize;
 

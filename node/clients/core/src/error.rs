@@ -1,8 +1,8 @@
 //! Errors as data. Each front end words them with the names of its own options.
 
 use minidlt_rules::{
+    api::rows::{ComparedRow, Objection},
     keyed::FieldChange,
-    rows::{ComparedRow, Objection},
 };
 use serde::Serialize;
 

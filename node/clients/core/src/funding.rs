@@ -11,10 +11,10 @@ use std::{
 
 use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
+    api::rows::{COMPARED_ROWS, Objection},
     books::{BalanceId, Funds, Transfer},
     detail::ErrorDetail,
     netting::MAX_GROUP_TRANSACTIONS,
-    rows::{COMPARED_ROWS, Objection},
 };
 
 use self::account::{Account, Leg, add, plus};

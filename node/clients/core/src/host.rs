@@ -5,9 +5,9 @@ use std::{collections::BTreeMap, mem};
 
 use minidlt_core::types::{Hash, Name};
 use minidlt_rules::{
+    api::rows::{COMPARED_ROWS, ComparedRow, ComparedRows, Record, Rows},
     inventory::Gaps,
     registry::KeyRules,
-    rows::{COMPARED_ROWS, ComparedRow, ComparedRows, Record, Rows},
 };
 use serde::Deserialize;
 use serde_json::Value;

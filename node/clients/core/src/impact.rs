@@ -3,8 +3,8 @@
 
 use minidlt_core::types::{Name, Timestamp};
 use minidlt_rules::{
+    api::rows::Record,
     registry::{Check, RecordType, States},
-    rows::Record,
 };
 use serde::Serialize;
 use serde_json::Value;

@@ -12,13 +12,12 @@ use minidlt_core::{
     types::{Hash, Identity, Name},
 };
 use minidlt_rules::{
-    draft::Draft,
-    keyed::{Edit, FieldChange, Matching, changes, matching_of, matching_row},
+    advice::{Matching, matching_of, matching_row, values::Formats},
+    api::{draft::Draft, rows::PrivateFields},
+    keyed::{Edit, FieldChange, changes},
     private::{PrivateEdit, PrivateRecord},
     registry::KeyRules,
-    rows::PrivateFields,
     transaction::{Body, Operation},
-    values::Formats,
     withdrawal::Withdrawal,
 };
 use serde::{Deserialize as _, Serialize};

@@ -5,8 +5,9 @@ use std::fmt;
 
 use minidlt_core::codec;
 use minidlt_rules::{
-    keyed::{Edit, Matching},
-    rows::{ComparedRow, NeededSigner, PrivateFields},
+    advice::Matching,
+    api::rows::{ComparedRow, NeededSigner, PrivateFields},
+    keyed::Edit,
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};

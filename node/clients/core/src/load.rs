@@ -32,7 +32,7 @@ use std::{cell::RefCell, collections::BTreeMap, mem};
 
 use futures_util::{StreamExt as _, stream};
 use minidlt_core::types::Name;
-use minidlt_rules::{rows::ComparedRow, tagged::TagSecret};
+use minidlt_rules::{api::rows::ComparedRow, private_keyed::TagSecret};
 
 pub use self::backlog::Unsent;
 use self::{

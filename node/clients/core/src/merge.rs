@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_rules::keyed::{is_same, merged};
+use minidlt_rules::{advice::merged, keyed::is_same};
 use serde::Deserialize;
 use serde_json::Value;
 

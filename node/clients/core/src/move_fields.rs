@@ -2,12 +2,12 @@
 
 use minidlt_core::{content::Content, decimal::Decimal};
 use minidlt_rules::{
+    api::rows::Objection,
     books::Moves,
     day::Day,
     detail::ErrorDetail,
     keyed::{EditRefusal, RecordId},
     registry::{KeyRules, Move},
-    rows::Objection,
 };
 use serde_json::{Value, json};
 

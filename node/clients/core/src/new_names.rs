@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::{content::Content, decimal::Decimal, types::Name};
 use minidlt_rules::{
-    books::Funds, detail::ErrorDetail, lookalikes::damage, registry::KeyRules, rows::Objection,
+    advice::lookalikes::damage, api::rows::Objection, books::Funds, detail::ErrorDetail,
+    registry::KeyRules,
 };
 
 use crate::{

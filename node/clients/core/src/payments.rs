@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
-    draft::Draft,
+    api::draft::Draft,
     keyed::{Edit, EditRefusal},
     registry::{KeyRules, Phase},
 };

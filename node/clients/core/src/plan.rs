@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::types::Name;
-use minidlt_rules::rows::ComparedRow;
+use minidlt_rules::api::rows::ComparedRow;
 
 use crate::{
     audience::{Audience, Audiences},

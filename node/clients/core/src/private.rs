@@ -9,11 +9,11 @@ use minidlt_core::{
     types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_rules::{
+    api::rows::{ComparedRow, PrivateFields, Rows, SheetRow},
     keyed::{Edit, EditConsent, RecordId},
     private::{PrivateEdit, PrivateRecord},
+    private_keyed::TagSecret,
     registry::KeyRules,
-    rows::{ComparedRow, PrivateFields, Rows, SheetRow},
-    tagged::TagSecret,
     transaction::Operation,
 };
 use serde_json::json;

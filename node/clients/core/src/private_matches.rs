@@ -1,7 +1,7 @@
 //! Rows without holders that have the key of a private record, in a type that is not private.
 
 use minidlt_core::types::Name;
-use minidlt_rules::rows::{ComparedRow, Objection, RowStatus};
+use minidlt_rules::api::rows::{ComparedRow, Objection, RowStatus};
 use serde::Deserialize;
 
 use crate::error::{Error, Result};

@@ -2,11 +2,11 @@
 
 use minidlt_core::types::Name;
 use minidlt_rules::{
+    api::rows::{COMPARED_ROWS, Record},
     books::{Moves, Transfer},
     inventory::Gaps,
     keyed::RecordId,
     registry::{KeyRules, organisation_of},
-    rows::{COMPARED_ROWS, Record},
 };
 
 use crate::{

@@ -9,14 +9,15 @@ use minidlt_core::{
     types::{Hash, Name},
 };
 use minidlt_rules::{
-    books::Funds,
-    keyed::{Compute, ComputedValue, Edit, FieldChange, Matching, terms_of},
-    netting::GroupLabel,
-    registry::KeyRules,
-    rows::{
+    advice::{Compute, ComputedValue, Matching},
+    api::rows::{
         COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow,
         TypeVersions,
     },
+    books::Funds,
+    keyed::{Edit, FieldChange, terms_of},
+    netting::GroupLabel,
+    registry::KeyRules,
 };
 use serde::Deserialize;
 use serde_json::Value;

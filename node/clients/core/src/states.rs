@@ -2,11 +2,11 @@
 //! their steps.
 
 use minidlt_core::content::Content;
-pub use minidlt_rules::keyed::with_first_state;
+pub use minidlt_rules::advice::with_first_state;
 use minidlt_rules::{
+    api::rows::ComparedRow,
     keyed::Edit,
     registry::{KeyRules, States},
-    rows::ComparedRow,
 };
 use serde_json::Value;
 

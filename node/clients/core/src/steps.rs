@@ -13,9 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
+    api::rows::{Record, SheetRow},
     inventory::Gaps,
     registry::{KeyRules, Policy, Step},
-    rows::{Record, SheetRow},
 };
 use serde::Deserialize;
 use serde_json::{Map, Value};

@@ -10,7 +10,7 @@
 use std::{collections::BTreeMap, mem};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use minidlt_rules::rows::{COMPARED_ROWS, ComparedRow, RowStatus};
+use minidlt_rules::api::rows::{COMPARED_ROWS, ComparedRow, RowStatus};
 
 use crate::{
     audience::outsiders,

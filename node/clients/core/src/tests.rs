@@ -14,8 +14,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_core::{codec, crypto::Signature, private::PrivateContents, types::Hash};
 use minidlt_rules::{
-    draft::Draft,
-    keyed::{changes, merged},
+    advice::merged,
+    api::draft::Draft,
+    keyed::changes,
     transaction::{Operation, SignedTransaction},
 };
 use serde::de::DeserializeOwned;

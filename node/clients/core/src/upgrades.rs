@@ -8,10 +8,11 @@ use minidlt_core::{
     types::{Hash, Identity, Name},
 };
 use minidlt_rules::{
+    advice::Compute,
+    api::rows::{COMPARED_ROWS, ComparedRow, Record, RowStatus, SheetRow},
     inventory::Gaps,
-    keyed::{Compute, Edit, EditConsent, RecordConsent, terms_of},
+    keyed::{Edit, EditConsent, RecordConsent, terms_of},
     registry::KeyRules,
-    rows::{COMPARED_ROWS, ComparedRow, Record, RowStatus, SheetRow},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};

@@ -1,8 +1,8 @@
 //! What a verdict says about the edit of its row.
 
 use minidlt_rules::{
-    keyed::Matching,
-    rows::{ComparedRow, RowStatus},
+    advice::Matching,
+    api::rows::{ComparedRow, RowStatus},
 };
 
 pub(crate) fn takes_step(matching: Option<Matching>) -> bool {

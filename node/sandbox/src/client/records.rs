@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use minidlt_protocol::{
     keyed::{Edit, RecordId, keyed_type},
     private::ContentId,
+    private_keyed::{HoldingsError, Standing},
     rows::Record,
-    tagged::{HoldingsError, Standing},
     transaction::Refusal,
     types::Name,
     values::Formats,

@@ -1,15 +1,16 @@
 //! What a member's node tells it about rows and records.
 
 use minidlt_protocol::{
+    advice::RecordView,
     books::{Balance, BalanceId, BookTable},
     comparison::{ComparingNode, Request, compare_keyed, compare_unkeyed},
     detail::ErrorDetail,
     keyed::{Moment, keyed_type},
     private::PrivateRefused,
+    private_keyed::Holdings,
     record_type,
     rows::{ComparedRows, Rows},
     state::StateError,
-    tagged::{Holdings, RecordView},
     transaction::Refusal,
     types::{Identity, Name},
 };

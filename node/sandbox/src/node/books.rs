@@ -12,9 +12,9 @@ use minidlt_protocol::{
     },
     decision::{DecisionEntry, KeeperEntry},
     private::ContentId,
+    private_keyed::Contents,
     registry::Registry,
     state::{Entry, StateError, StateReader, Table, encode_row},
-    tagged::Contents,
     transaction::Effect,
     types::{Hash, Height, Name},
 };

@@ -4,8 +4,8 @@ use minidlt_protocol::{
     custody::{ChangeCheck, ContentCheck, HolderStore, LedgerHistory as _, checked_for},
     endorsement::Reason,
     private::{ContentId, CustodyChange, PrivateContent, PrivateRefused, check_attachments},
+    private_keyed::{Contents, check_purge},
     registry::Tenants,
-    tagged::{Contents, check_purge},
     transaction::{Effect, Refusal, Transaction},
     types::{Name, Timestamp},
 };

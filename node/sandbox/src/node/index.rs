@@ -10,9 +10,9 @@ use minidlt_protocol::{
     inventory::InventoryChange,
     keyed::{Edit, Moment, keyed_type},
     private::{ContentId, PrivateContent, PrivateRecord},
+    private_keyed::{HoldingsError, Location, Scope, TagTable},
     registry::Tenants,
     state::StateError,
-    tagged::{HoldingsError, Location, Scope, TagTable},
     types::Name,
 };
 

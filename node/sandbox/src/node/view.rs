@@ -6,8 +6,8 @@ use minidlt_protocol::{
     custody::VaultNotes as _,
     inventory::{Gap, Gaps},
     private::{ContentId, PrivateContent},
+    private_keyed::{Contents, HoldingsError, Location, Scope},
     state::StateError,
-    tagged::{Contents, HoldingsError, Location, Scope},
     types::Name,
 };
 

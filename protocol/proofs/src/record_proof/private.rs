@@ -21,8 +21,8 @@ use minidlt_core::{
 };
 use minidlt_rules::{
     keyed::{Document, RecordId, Revision, key_of},
+    private_keyed::{Contents, HeldRecord, Scope, Standing, TagEntry, TagTable},
     registry::EntryKey,
-    tagged::{Contents, HeldRecord, Scope, Standing, TagEntry, TagTable},
 };
 use minidlt_state::{RECORDS_ROOT, RecordPath, StateError, StateReader};
 

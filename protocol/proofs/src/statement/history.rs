@@ -18,7 +18,7 @@ use minidlt_core::{
 };
 use minidlt_rules::{
     keyed::{Document, RecordId, Revision, check_key, digest, entry_of},
-    tagged::{Scope, Standing, TagEntry},
+    private_keyed::{Scope, Standing, TagEntry},
 };
 use minidlt_state::RecordPath;
 

@@ -21,8 +21,8 @@ use minidlt_core::{
 use minidlt_rules::{
     keyed::Edit,
     private::{PrivateEdit, PrivateRecord},
+    private_keyed::Scope,
     registry::{EntryKey, KeyRules, Policy},
-    tagged::Scope,
     tally::{Account, Excerpt, Posting, PostingDigest, Tally, purge_key},
     transaction::Operation,
 };

@@ -21,8 +21,8 @@ use minidlt_rules::{
     day::Day,
     keyed::{Moment, RecordId, RecordTable, Revision},
     private::PrivateRecord,
+    private_keyed::{Scope, TagTable},
     registry::EntryKey,
-    tagged::{Scope, TagTable},
     tally::{Account, Excerpt, Place, Tally, purge_key},
     transaction::{Operation, id_of, open},
 };

@@ -21,7 +21,7 @@ pub use crate::private::Purges;
 use crate::{
     decision::Decision,
     private::{ContentId, CustodyChange, PrivateRecord, Purge, Share},
-    tagged::Scope,
+    private_keyed::Scope,
     transaction::{Body, Effect, Operation, Transaction},
 };
 use minidlt_core::types::{Hash, Name};

@@ -119,7 +119,7 @@ impl Edit {
     }
 }
 
-pub(super) fn key(rules: &KeyRules, content: Json<'_>) -> Result<String, EditRefusal> {
+pub(crate) fn key(rules: &KeyRules, content: Json<'_>) -> Result<String, EditRefusal> {
     key_of(rules, content)
         .map_err(|(field, reason)| EditRefusal::Key { field: field.into(), reason })
 }
@@ -133,7 +133,7 @@ pub(crate) fn check_size(content: &Content) -> Result<(), EditRefusal> {
     }
 }
 
-pub(super) fn in_place(content: &Content) -> Result<Json<'_>, EditRefusal> {
+pub(crate) fn in_place(content: &Content) -> Result<Json<'_>, EditRefusal> {
     content.in_place().map_err(|error| EditRefusal::Misfit(error.to_string()))
 }
 

@@ -21,14 +21,14 @@ const INLINE_BYTES: usize = 2 << 10;
 const STUB: u8 = 0xa6;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Entry {
+pub(crate) enum Entry {
     Whole(Revision),
     Stub(Stub),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Stub {
+pub(crate) struct Stub {
     pub revision: u64,
     pub cancelled: bool,
     pub height: Height,

@@ -74,7 +74,7 @@ impl RecordId {
     }
 
     /// The key in the state under which one of its replaced revisions is.
-    pub(super) fn revision_key(&self, revision: u64) -> Vec<u8> {
+    pub(crate) fn revision_key(&self, revision: u64) -> Vec<u8> {
         [self.under(REVISIONS), format!("\0{revision}").into_bytes()].concat()
     }
 
@@ -141,7 +141,7 @@ pub(super) fn escaped(part: &str) -> Cow<'_, str> {
 
 /// A value as a key has it. The number 42 and the text `"42"` are the same: sheets do not keep them
 /// apart.
-pub(super) fn text_of(value: Json<'_>) -> Result<String, KeyError> {
+pub(crate) fn text_of(value: Json<'_>) -> Result<String, KeyError> {
     borrowed_text(value).map(Cow::into_owned)
 }
 

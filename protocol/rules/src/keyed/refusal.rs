@@ -527,7 +527,7 @@ impl EditRefusal {
     }
 
     /// Adds that the row of a sheet may mean the record of one of these organisations.
-    pub(super) fn with_owners(self, owners: &[Name]) -> Self {
+    pub(crate) fn with_owners(self, owners: &[Name]) -> Self {
         match owners.iter().map(Name::as_str).collect::<Vec<_>>().join(" or ") {
             none if none.is_empty() => self,
             owners => Self::Namesake { owners, reason: self.into() },

@@ -73,7 +73,7 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         Ok(self.entry(id)?.map(|entry| (entry.revision(), entry.is_cancelled())))
     }
 
-    pub(super) fn entry(&self, id: &RecordId) -> Result<Option<Entry>, StateError> {
+    pub(crate) fn entry(&self, id: &RecordId) -> Result<Option<Entry>, StateError> {
         let key = id.state_key();
         match self.written(&key) {
             Some(bytes) => decode(id, bytes).map(Some),
@@ -82,7 +82,7 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
         }
     }
 
-    pub(super) fn whole(&self, id: &RecordId, entry: Entry) -> Result<Revision, StateError> {
+    pub(crate) fn whole(&self, id: &RecordId, entry: Entry) -> Result<Revision, StateError> {
         match entry {
             Entry::Whole(revision) => Ok(revision),
             Entry::Stub(stub) => self.replaced(id, stub.revision),
@@ -210,7 +210,7 @@ impl<'a, R: StateReader + ?Sized> RecordTable<'a, R> {
             .collect()
     }
 
-    pub(super) fn entries_of(
+    pub(crate) fn entries_of(
         &self,
         bare: &RecordId,
     ) -> Result<BTreeMap<RecordId, Entry>, StateError> {

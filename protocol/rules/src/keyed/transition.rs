@@ -17,7 +17,7 @@ use minidlt_core::{
 };
 
 /// Empty if it has none.
-pub(super) fn state_of<'a>(record: Json<'a>, field: &str) -> Cow<'a, str> {
+pub(crate) fn state_of<'a>(record: Json<'a>, field: &str) -> Cow<'a, str> {
     record.member(field).and_then(|state| borrowed_text(state).ok()).unwrap_or_default()
 }
 
@@ -37,13 +37,13 @@ pub fn keeps_terms(rules: &KeyRules, step: &Step, edit: &Edit) -> bool {
 }
 
 /// The value in a content's field for states.
-pub(super) fn state_value(states: &States, content: &Content) -> Option<Value> {
+pub(crate) fn state_value(states: &States, content: &Content) -> Option<Value> {
     content.in_place().ok()?.member(&states.field)?.decode().ok()
 }
 
 /// The steps behind a record whose policies name other organisations in its new content, each with
 /// that policy. None if it starts over.
-pub(super) fn steps_with_other_parties(
+pub(crate) fn steps_with_other_parties(
     states: &States,
     before: &Value,
     content: &Value,
@@ -83,7 +83,7 @@ pub fn check_parties(
 
 /// A member named `terms.price` goes before the `price` in `terms`. Beside that, it would hide it
 /// from the rules.
-pub(super) fn check_paths(rules: &KeyRules, content: &Content) -> Result<(), EditRefusal> {
+pub(crate) fn check_paths(rules: &KeyRules, content: &Content) -> Result<(), EditRefusal> {
     let fields = rules.key.iter().chain(&rules.fixed).chain(rules.references.keys());
     let mut paths = fields.filter_map(|field| Some((field, field.split_once('.')?.0))).peekable();
     if paths.peek().is_none() {
@@ -95,7 +95,7 @@ pub(super) fn check_paths(rules: &KeyRules, content: &Content) -> Result<(), Edi
     shadowed.map_or(Ok(()), |(field, _)| Err(EditRefusal::Shadowed(field.clone())))
 }
 
-pub(super) fn check_fixed(
+pub(crate) fn check_fixed(
     rules: &KeyRules,
     before: &Content,
     content: &Content,
@@ -111,7 +111,7 @@ pub(super) fn check_fixed(
     rules.fixed.iter().find(differs).map_or(Ok(()), |field| Err(EditRefusal::Fixed(field.clone())))
 }
 
-pub(super) fn check_first(
+pub(crate) fn check_first(
     States { field, first, .. }: &States,
     state: Option<&Value>,
 ) -> Result<(), EditRefusal> {
@@ -125,7 +125,7 @@ pub(super) fn check_first(
     }
 }
 
-pub(super) fn check_known_state(states: &States, content: &Content) -> Result<(), EditRefusal> {
+pub(crate) fn check_known_state(states: &States, content: &Content) -> Result<(), EditRefusal> {
     match state_value(states, content).as_ref() {
         Some(Value::String(state)) if states.names().any(|known| known == state) => Ok(()),
         found => {
@@ -136,7 +136,7 @@ pub(super) fn check_known_state(states: &States, content: &Content) -> Result<()
 }
 
 /// The step from one state to the other. `None` if the state stays.
-pub(super) fn step<'a>(
+pub(crate) fn step<'a>(
     states: &'a States,
     from: Option<&Value>,
     to: Option<&Value>,
@@ -162,7 +162,7 @@ pub(super) fn step<'a>(
     })
 }
 
-pub(super) fn step_between<'a>(
+pub(crate) fn step_between<'a>(
     states: &'a States,
     before: &Content,
     content: &Content,

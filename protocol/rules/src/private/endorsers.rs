@@ -4,7 +4,7 @@
 
 use super::PrivateRecord;
 use crate::{
-    keyed::requires,
+    edits::requires,
     registry::{Move, NodeRole, Policy, Privacy, Registry},
 };
 use minidlt_core::types::{Name, RulesVersion};

@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    keyed::{Edit, EditVersions, books::Moves},
+    books::Moves,
+    keyed::{Edit, EditVersions},
     registry::{Policy, RecordType, Registry, party_at},
     transaction::{Batch, Body, Endorsement, Operation},
 };

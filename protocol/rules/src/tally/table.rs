@@ -11,8 +11,8 @@ use crate::{
     keyed::TAGS,
     postings::{Posting, PostingLog, decode},
     private::PrivateRecord,
+    private_keyed::Scope,
     registry::Registry,
-    tagged::Scope,
 };
 use minidlt_core::{
     codec,

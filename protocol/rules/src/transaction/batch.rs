@@ -5,11 +5,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    keyed::{Edit, MAX_DEMANDS},
-    private::PrivateRecord,
-    tagged::Scope,
-};
+use crate::{edits::MAX_DEMANDS, keyed::Edit, private::PrivateRecord, private_keyed::Scope};
 use minidlt_core::limits::{MAX_BATCH_RECORDS, MAX_RECORDS};
 
 /// Revisions of private records with the same holders, and public edits: all of these, or none. Its

@@ -3,8 +3,8 @@
 use super::{Content, Effect, Refusal, Transaction};
 use crate::{
     contract,
+    edits::Demand,
     governance::{Change, ChangeRefused},
-    keyed::Demand,
     record_type::{MAX_BLOCK_CHECK_COST, Records, SCHEMA_CHECK_COST, Schema},
     registry::{MAX_CHECK_FUEL, MAX_CHECKS_COMPILE_COST, Policy, RecordType, Registry},
 };

@@ -10,9 +10,9 @@ use crate::{
     private::{
         ContentId, CustodyChange, PrivateRecord, PrivateRefused, Share, check_root, private_id,
     },
+    private_keyed::{Holdings, HoldingsError},
     record_type::TypeRefused,
     registry::{Privacy, Registry, Tenants},
-    tagged::{Holdings, HoldingsError},
 };
 use minidlt_core::{
     codec::{self, CodecError},

@@ -6,7 +6,7 @@
 
 use super::{Effect, Refusal, Transaction, without_key};
 use crate::{
-    keyed::{Candidate, NO_DEADLINE, Targets},
+    edits::{Candidate, NO_DEADLINE, Targets},
     record_type::{Schema, TypeRefused},
     registry::Registry,
 };

@@ -7,13 +7,12 @@ use super::{
     signed::{Body, body_in},
 };
 use crate::{
-    keyed::{
-        self, Consent, Edit, EditRefusal, EditRefused, EditVersions, Edits, KeptPlan, Moment,
-        Origin, Plan, Validation, books::Journal,
-    },
+    books::Journal,
+    edits::{Consent, KeptPlan, Origin, Plan, Validation},
+    keyed::{self, Edit, EditRefusal, EditRefused, EditVersions, Edits, Moment},
+    private_keyed::TagTable,
     record_type::{self, MAX_BLOCK_CHECK_COST},
     registry::{RecordType, Registry},
-    tagged::TagTable,
 };
 use minidlt_core::{limits::MAX_LIFETIME_MILLIS, types::Timestamp};
 use minidlt_state::{StateError, StateReader, StateRow, Writes};

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::{Content, Effect, Refusal, Transaction};
 use crate::{
     contract::{ContractChange, ContractRefused},
+    edits::Demand,
     governance::{Change, ChangeRefused, SetRecordType},
-    keyed::Demand,
     registry::{OWN_ROLES_SINCE, Policy, Registry, Role},
 };
 

@@ -7,9 +7,9 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
     draft::Draft,
     private::{PrivateContent, PrivateRecord},
+    private_keyed::HoldingsError,
     proposals::{NotKept, NoteKind, Outcome, Proposal},
     registry::{MemberStatus, Registry},
-    tagged::HoldingsError,
     transaction::{Readable, Transaction, open},
     types::{Hash, Identity, Timestamp},
 };

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
+    advice::ViewedRecord,
     books::{Balance, BalanceId},
     comparison::{ComparingNode, Request, compare_keyed, compare_unkeyed},
     detail::ErrorDetail,
@@ -12,7 +13,6 @@ use minidlt_protocol::{
     record_type,
     registry::RecordType,
     state::StateError,
-    tagged::ViewedRecord,
     transaction::Refusal,
     types::{Hash, Identity, Name},
 };

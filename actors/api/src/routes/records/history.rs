@@ -3,10 +3,11 @@
 use actix_web::{HttpRequest, HttpResponse, web};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
+    advice::ViewedRecord,
     keyed::{Edit, Moment, RecordTable, Revision, changes, keyed_type},
     private::{PrivateRecord, PrivateRefused},
+    private_keyed::{HeldRecord, HoldingsError, Scope, Standing, TagTable},
     receipt::Receipt,
-    tagged::{HeldRecord, HoldingsError, Scope, Standing, TagTable, ViewedRecord},
     transaction::{Body, open},
     types::{Height, Identity},
 };

@@ -1,7 +1,7 @@
 //! The records of a type, and those that the links of one lead to.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_protocol::{registry::Registry, tagged::ViewedRecord, types::Name};
+use minidlt_protocol::{advice::ViewedRecord, registry::Registry, types::Name};
 use minidlt_storage::index::{
     PrivateSource,
     links::{self, Link, LinkQuery},

@@ -10,14 +10,15 @@ pub mod selection;
 
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{
+    advice::ViewedRecord,
     keyed::{
         Lookup, Moment, RecordId, Revisions as _, check_key, check_spelling, keyed_type, split_name,
     },
     private::PrivateRefused,
+    private_keyed::{HeldRecord, HoldingsError, Scope, Standing},
     record_proof::{MAX_PROVEN_OWNERS, ProveError, RecordProof},
     registry::{KeyRules, RecordType, Registry},
     statement::RecordName,
-    tagged::{HeldRecord, HoldingsError, Scope, Standing, ViewedRecord},
     transaction::Refusal,
     types::{Height, Identity, Name},
 };

@@ -4,12 +4,13 @@
 use std::collections::BTreeSet;
 
 use minidlt_protocol::{
+    advice::{RecordView, ViewedRecord},
     contract::SharedReader,
     keyed::Moment,
     limits::MAX_HOLDERS,
     private::PrivateRefused,
+    private_keyed::{Holdings, HoldingsError, Scope},
     registry::{KeyRules, Registry},
-    tagged::{Holdings, HoldingsError, RecordView, Scope, ViewedRecord},
     types::{Identity, Name},
 };
 use minidlt_services::private_records::Access;

@@ -2,10 +2,11 @@
 //! balances that are not blocked.
 
 use minidlt_protocol::{
+    advice::{RecordView, ViewedRecord},
     bookkeeping::BookView,
     keyed::Moment,
     private::PrivateRefused,
-    tagged::{Contents as _, Holdings, HoldingsError, RecordView, ViewedRecord},
+    private_keyed::{Contents as _, Holdings, HoldingsError},
     types::Name,
 };
 use minidlt_sandbox::Result;

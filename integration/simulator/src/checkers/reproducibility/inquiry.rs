@@ -5,10 +5,10 @@ use std::{collections::BTreeSet, fmt::Debug};
 use minidlt_protocol::{
     day::Day,
     keyed::{Moment, RecordId},
+    private_keyed::{HeldRecord, Scope, TagTable},
     record_proof::RecordProof,
     state::RecordReader as _,
     statement::{BalanceSpan, RecordName, Writer},
-    tagged::{HeldRecord, Scope, TagTable},
     tally,
     types::{Hash, Timestamp},
 };

@@ -1,7 +1,7 @@
 //! Plans with credit limits, forced moves, and rings.
 
 use minidlt_core::content::Content;
-use minidlt_rules::{keyed::Edit, rows::ComparedRow};
+use minidlt_rules::{api::rows::ComparedRow, keyed::Edit};
 use serde_json::json;
 
 use super::*;

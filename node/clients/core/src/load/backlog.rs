@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::types::Name;
-use minidlt_rules::{keyed::Matching, registry::KeyRules, rows::RowStatus, tagged::TagSecret};
+use minidlt_rules::{
+    advice::Matching, api::rows::RowStatus, private_keyed::TagSecret, registry::KeyRules,
+};
 
 use crate::{
     inbox::Offer,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use minidlt_core::types::Name;
-use minidlt_rules::rows::{COMPARED_ROWS, ComparedRow};
+use minidlt_rules::api::rows::{COMPARED_ROWS, ComparedRow};
 
 use super::StepReport;
 use crate::{

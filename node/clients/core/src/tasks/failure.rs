@@ -1,6 +1,6 @@
 //! Why a task failed, in the words of the client libraries.
 
-use minidlt_rules::rows::Objection;
+use minidlt_rules::api::rows::Objection;
 use serde::Serialize;
 use serde_json::{Value, json};
 

@@ -10,8 +10,8 @@ use minidlt_core::{
     types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_rules::{
+    api::rows::{ComparedRows, Rows},
     private::{PrivateEdit, PrivateRecord},
-    rows::{ComparedRows, Rows},
     transaction::Operation,
 };
 use serde::de::DeserializeOwned;

@@ -13,9 +13,11 @@ use minidlt_core::{
     types::{Hash, Identity, Name},
 };
 use minidlt_rules::{
-    draft::Draft,
+    api::{
+        draft::Draft,
+        rows::{COMPARED_ROWS, ComparedRow},
+    },
     keyed::Edit,
-    rows::{COMPARED_ROWS, ComparedRow},
 };
 use serde::Deserialize;
 use serde_json::{Value, json};

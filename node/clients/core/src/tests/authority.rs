@@ -6,10 +6,10 @@ use minidlt_core::{
     types::{Hash, Name},
 };
 use minidlt_rules::{
+    api::rows::{ComparedRows, Objection, Rows},
     books::Moves,
     keyed::Edit,
     registry::KeyRules,
-    rows::{ComparedRows, Objection, Rows},
 };
 use serde_json::{Value, json};
 

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_core::{codec, crypto::Signature, types::Hash};
 use minidlt_rules::{
-    draft::Draft,
-    keyed::{Edit, changes, matching_row, merged},
+    advice::{matching_row, merged},
+    api::draft::Draft,
+    keyed::{Edit, changes},
     transaction::{Body, Operation, SignedTransaction},
 };
 use serde_json::{Value, json};

@@ -11,10 +11,11 @@ use minidlt_core::{
     types::{Hash, Name},
 };
 use minidlt_rules::{
-    keyed::{changes, matching_row, merged},
+    advice::{matching_row, merged},
+    api::rows::{ComparedRows, Rows, SheetRow},
+    keyed::changes,
+    private_keyed::TagSecret,
     registry::KeyRules,
-    rows::{ComparedRows, Rows, SheetRow},
-    tagged::TagSecret,
 };
 use serde_json::{Value, json};
 

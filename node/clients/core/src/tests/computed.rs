@@ -8,9 +8,9 @@ use minidlt_core::{
     types::{Hash, Name},
 };
 use minidlt_rules::{
-    keyed::Compute,
+    advice::Compute,
+    api::rows::{ComparedRows, Rows},
     registry::ComputedField,
-    rows::{ComparedRows, Rows},
 };
 use serde_json::{Value, json};
 

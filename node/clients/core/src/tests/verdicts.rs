@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use futures_util::FutureExt as _;
 use minidlt_core::{content::Content, types::Name};
-use minidlt_rules::rows::{ComparedRows, Rows};
+use minidlt_rules::api::rows::{ComparedRows, Rows};
 use serde_json::{Value, json};
 
 use super::read;

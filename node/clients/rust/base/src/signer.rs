@@ -12,9 +12,9 @@ use minidlt_protocol::{
     keyed::Edit,
     limits::MAX_BULK_TRANSACTION_BYTES,
     private::{Attachment, PrivateContent, PrivateContents, PrivateRecord, WithContent},
+    private_keyed::needs,
     record_type::RecordType,
     registry::Book,
-    tagged::needs,
     transaction::{
         Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes,
     },

@@ -14,12 +14,12 @@ use minidlt_import::{
     RefusedCell, SiftedRecords, exact, look,
 };
 use minidlt_rules::{
+    advice::Calculator,
+    api::rows::Record,
     detail::ErrorDetail,
     governance::Change,
-    keyed::Calculator,
     record_type::{Fit, RecordType, Schema, Unfit},
     registry::{Check, KeyRules},
-    rows::Record,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

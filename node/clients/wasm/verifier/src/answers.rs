@@ -23,7 +23,7 @@ use minidlt_proofs::{
     state_proof::StateProof,
 };
 use minidlt_rules::{
-    rows::TypeVersions,
+    api::rows::TypeVersions,
     transaction::{TransactionBytes, open},
 };
 use serde::Deserialize;

@@ -11,7 +11,7 @@ use minidlt_core::{
     types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_rules::{
-    draft::Draft,
+    api::draft::Draft,
     governance::{AddOrganisation, Change, ChangeOrganisation, ChangeRefused, ca},
     transaction::{Endorsement, Operation, TransactionBytes},
 };

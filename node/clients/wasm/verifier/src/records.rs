@@ -5,7 +5,7 @@ use minidlt_proofs::{
     genesis::Genesis,
     record_proof::{ProvenPrivacy, ProvenRecord, RecordProof},
 };
-use minidlt_rules::{keyed::RecordId, rows::Record};
+use minidlt_rules::{api::rows::Record, keyed::RecordId};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -144,7 +144,7 @@ impl<'a> Compiler<'a> {
                 Ok(Keyword::Assertion(assertion)) => part.assertions.push(assertion),
                 Ok(Keyword::Count(count)) => drop(siblings.counts.insert(name, count)),
                 Ok(Keyword::Schema) => {
-                    drop(siblings.single.insert(name, self.part(value, at, base)))
+                    siblings.single.insert(name, self.part(value, at, base));
                 }
                 Ok(Keyword::ListOfSchemas) => {
                     let parts = items

@@ -1,0 +1,382 @@
+//! One view of the public records and of the private ones that a caller may read.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::source::Revisions;
+use crate::{
+    edits::Targets,
+    keyed::{
+        Document, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Revision,
+        TypeVersion, keyed_type, references,
+    },
+    private::PrivateRefused,
+    private_keyed::{
+        HeldRecord, Holdings, HoldingsError, MAX_LOOKBACK, Referrer, Standing, TagEntry, back_from,
+        last_and_first,
+    },
+    registry::Registry,
+};
+use minidlt_core::{
+    limits::MAX_ATTACHMENTS,
+    private::{Attachment, PrivateContent},
+    types::Name,
+};
+use minidlt_state::StateReader;
+
+/// The records at one moment. If a name fits both, it means the public record.
+pub struct RecordView<'a, R: ?Sized> {
+    pub reader: &'a R,
+    pub registry: &'a Registry,
+    pub moment: Moment,
+    /// `None`: only public records.
+    pub private: Option<&'a Holdings<'a, R>>,
+    /// In order. Unless it is empty, names find only private records, as in
+    /// [`Holdings::namesakes`].
+    pub holders: &'a [Name],
+}
+
+/// One revision of a public or a private record.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ViewedRecord {
+    pub id: RecordId,
+    /// A private one has links and documents only after [`RecordView::complete`].
+    pub revision: Revision,
+    pub private: Option<PrivateRevision>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PrivateRevision {
+    pub record: HeldRecord,
+    pub entry: TagEntry,
+    /// The ledger's latest revision, if this is the latest that the organisation gets, and an
+    /// earlier one.
+    pub superseded_by: Option<u64>,
+}
+
+impl ViewedRecord {
+    pub fn public(id: RecordId, revision: Revision) -> Self {
+        Self { id, revision, private: None }
+    }
+
+    fn private(
+        held: &HeldRecord,
+        (entry, content): (TagEntry, PrivateContent),
+        is_latest: bool,
+    ) -> Self {
+        let TagEntry {
+            revision,
+            owner,
+            standing,
+            author,
+            transaction,
+            height,
+            created,
+            consent,
+            ..
+        } = entry.clone();
+        // A purge has a number, but is no revision.
+        let last = held.last.revision - u64::from(held.last.standing == Standing::Purged);
+        let superseded_by = Some(last).filter(|last| is_latest && *last > revision);
+        let cancelled = standing == Standing::Cancelled;
+        let content = content.record;
+        let (links, documents, previous) = Default::default();
+        let revision = Revision {
+            revision,
+            owner,
+            cancelled,
+            content,
+            links,
+            documents,
+            author,
+            transaction,
+            height,
+            created,
+            previous,
+            consent: consent.map(Box::new),
+        };
+        Self {
+            id: held.id.clone(),
+            revision,
+            private: Some(PrivateRevision { record: held.clone(), entry, superseded_by }),
+        }
+    }
+}
+
+impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
+    pub fn public(&self) -> RecordTable<'a, R> {
+        RecordTable::at(self.reader, self.moment)
+    }
+
+    /// The private records of all owners with the key of this one. No content is read.
+    pub fn namesakes(&self, id: &RecordId) -> Result<Vec<HeldRecord>, HoldingsError> {
+        self.private.map_or(Ok(vec![]), |it| {
+            it.namesakes((&id.record_type, &id.key), self.holders, self.moment)
+        })
+    }
+
+    /// The private record that an id means. No content is read.
+    pub fn held(&self, id: &RecordId) -> Result<Option<HeldRecord>, HoldingsError> {
+        let Some(holdings) = self.private else { return Ok(None) };
+        if self.holders.is_empty() && self.public().standing(id)?.is_some() {
+            return Ok(None);
+        }
+        Ok(holdings
+            .choose(self.namesakes(id)?.into_iter().filter(|held| held.id == *id).collect())?)
+    }
+
+    /// The latest revision of a private record that this organisation gets. `None` if it got none
+    /// until then. Only the last and the first [`MAX_LOOKBACK`] are searched.
+    pub fn latest(&self, held: &HeldRecord) -> Result<Option<ViewedRecord>, HoldingsError> {
+        let Some(holdings) = self.private else { return Ok(None) };
+        for revision in last_and_first(held.last.revision) {
+            if let Some(found) = holdings.shown(held, revision)? {
+                return Ok(Some(ViewedRecord::private(held, found, true)));
+            }
+        }
+        if held.last.revision > 2 * MAX_LOOKBACK {
+            Err(PrivateRefused::NotHere.into())
+        } else {
+            Ok(None)
+        }
+    }
+
+    pub fn get(&self, id: &RecordId) -> Result<Option<ViewedRecord>, HoldingsError> {
+        match self.held(id)? {
+            Some(held) => self.latest(&held),
+            None if self.holders.is_empty() => {
+                Ok(self.public().get(id)?.map(|it| ViewedRecord::public(id.clone(), it)))
+            }
+            None => Ok(None),
+        }
+    }
+
+    /// Which record a name means to the organisation `own`, as in [`RecordTable::find`]. It has a
+    /// [`HeldRecord`] if it is private. No private content is read, so with `holders` this also
+    /// finds a purged one.
+    pub fn identify(
+        &self,
+        record_type: &Name,
+        name: &str,
+        own: &Name,
+    ) -> Result<Lookup<Option<HeldRecord>>, HoldingsError> {
+        let Ok((_, rules)) = keyed_type(record_type, self.registry) else {
+            return Ok(Lookup::Missing);
+        };
+        let public = match self.holders {
+            [] => self.public().find((record_type, rules), name, own, self.registry)?,
+            _ => Lookup::Missing,
+        };
+        match self.private.filter(|_| public == Lookup::Missing) {
+            Some(holdings) => holdings
+                .lookup((record_type, name, own), (self.holders, self.moment), |_| true)?
+                .try_map(|_, all| Ok(holdings.choose(all)?)),
+            None => public.try_map(|_, _| Ok(None)),
+        }
+    }
+
+    /// The same with its latest revision.
+    pub fn find(
+        &self,
+        record_type: &Name,
+        name: &str,
+        own: &Name,
+    ) -> Result<Lookup<ViewedRecord>, HoldingsError> {
+        let found = match self.identify(record_type, name, own)? {
+            Lookup::Found(id, held) => {
+                held.map_or_else(|| self.get(&id), |held| self.latest(&held))?
+            }
+            Lookup::Missing => None,
+            Lookup::Ambiguous(ids) => return Ok(Lookup::Ambiguous(ids)),
+        };
+        Ok(found.map_or(Lookup::Missing, |found| Lookup::Found(found.id.clone(), found.into())))
+    }
+
+    /// A revision of a record, up to this one. `None` if it was not for this organisation.
+    pub fn revision(
+        &self,
+        of: &ViewedRecord,
+        revision: u64,
+    ) -> Result<Option<ViewedRecord>, HoldingsError> {
+        if !(1..of.revision.revision).contains(&revision) {
+            return Ok((revision == of.revision.revision).then(|| of.clone()));
+        }
+        Ok(match self.private.zip(of.private.as_ref()) {
+            Some((holdings, PrivateRevision { record, .. })) => holdings
+                .shown(record, revision)?
+                .map(|found| ViewedRecord::private(record, found, false)),
+            None => {
+                Some(ViewedRecord::public(of.id.clone(), self.public().replaced(&of.id, revision)?))
+            }
+        })
+    }
+
+    /// The same for a private record, even if its latest revision is missing.
+    pub fn revision_of(
+        &self,
+        held: &HeldRecord,
+        revision: u64,
+    ) -> Result<Option<ViewedRecord>, HoldingsError> {
+        let Some(holdings) = self.private.filter(|_| revision > 0) else { return Ok(None) };
+        Ok(holdings.shown(held, revision)?.map(|found| ViewedRecord::private(held, found, false)))
+    }
+
+    /// Fills in the links and the documents of a private revision. This reads up to
+    /// [`MAX_LOOKBACK`] revisions.
+    pub fn complete(&self, mut found: ViewedRecord) -> Result<ViewedRecord, HoldingsError> {
+        let Some((holdings, private)) = self.private.zip(found.private.as_ref()) else {
+            return Ok(found);
+        };
+        let version =
+            TypeVersion::of(&found.id.record_type, private.entry.consent.as_ref(), self.registry);
+        let Some(TypeVersion { rules, .. }) = version else { return Ok(found) };
+        let mut kept = references(rules, &found.revision.content).unwrap_or_default();
+        let mut since = BTreeMap::new();
+        let mut documents = Vec::<Document>::new();
+        let held = &private.record;
+        let mut has_joined = false;
+        let was_reader = |revision| {
+            let entry = holdings.table().get(&held.scope, Some(&held.tag), revision);
+            entry.map(|entry| entry.is_some_and(|it| it.readers.contains(holdings.own)))
+        };
+        let is_written_off = |revision| {
+            let entry = holdings.table().get(&held.scope, Some(&held.tag), revision)?;
+            entry.map_or(Ok(false), |entry| holdings.contents.is_written_off(&entry.content()))
+        };
+        for revision in back_from(private.entry.revision) {
+            let read = match holdings.revision(held, revision) {
+                // The join repeated the files, so a holder does not need what it missed as a
+                // reader.
+                Err(HoldingsError::Refused(PrivateRefused::NotHere))
+                    if has_joined && was_reader(revision)? =>
+                {
+                    None
+                }
+                Err(HoldingsError::Refused(PrivateRefused::NotHere))
+                    if is_written_off(revision)? =>
+                {
+                    None
+                }
+                read => read?,
+            };
+            let Some((entry, content)) = read else { continue };
+            has_joined |= entry.holders_in(&held.scope).contains(holdings.own);
+            if !kept.is_empty() {
+                kept = &kept & &references(rules, &content.record).unwrap_or_default();
+            }
+            since.extend(kept.iter().map(|reference| (reference.clone(), entry.moment())));
+            for Attachment { name, bytes, sha256 } in content.attachments.into_iter().rev() {
+                // A join repeats files.
+                if documents.len() < MAX_ATTACHMENTS
+                    && !documents.iter().any(|it| it.name == name && it.sha256 == sha256)
+                {
+                    documents.insert(
+                        0,
+                        Document { name, bytes, sha256, transaction: entry.content().record },
+                    );
+                }
+            }
+        }
+        let mut links = BTreeSet::new();
+        for (reference, moment) in since {
+            links.extend(holdings.link(
+                &reference,
+                &found.revision.owner,
+                (&[], moment),
+                |_| true,
+            )?);
+        }
+        found.revision.links = links.into_iter().collect::<Vec<_>>();
+        found.revision.documents = documents;
+        Ok(found)
+    }
+
+    /// Looks at the references of a private edit. `None` if it is public.
+    fn as_referrer<T>(
+        &self,
+        edit: &Edit,
+        look: impl FnOnce(&Holdings<'a, R>, &Referrer<'_>) -> Result<T, HoldingsError>,
+    ) -> Result<Option<T>, HoldingsError> {
+        let (Some(holdings), Ok((_, rules))) =
+            (self.private, keyed_type(&edit.record_type, self.registry))
+        else {
+            return Ok(None);
+        };
+        let id = edit.id(rules, holdings.own)?;
+        let held = self.held(&id)?;
+        let held = held.as_ref();
+        let batch = &BTreeMap::new();
+        let holders = held.map_or(self.holders, HeldRecord::holders);
+        let is_private = !holders.is_empty()
+            || (rules.private.is_some() && self.public().standing(&id)?.is_none());
+        let from = Referrer {
+            edit,
+            held,
+            author: holdings.own,
+            holders,
+            batch,
+            moment: self.moment,
+            sources: Default::default(),
+        };
+        is_private.then(|| look(holdings, &from)).transpose()
+    }
+}
+
+impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
+    type Error = HoldingsError;
+
+    fn current(&self, id: &RecordId) -> Result<Option<Revision>, HoldingsError> {
+        Ok(self.get(id)?.map(|found| found.revision))
+    }
+
+    fn earlier(&self, id: &RecordId, revision: u64) -> Result<Option<Revision>, HoldingsError> {
+        let Some((holdings, held)) = self.private.zip(self.held(id)?) else {
+            return Ok(self.public().earlier(id, revision)?);
+        };
+        Ok(holdings
+            .revision(&held, revision)?
+            .map(|found| ViewedRecord::private(&held, found, false).revision))
+    }
+
+    fn has_private(&self) -> bool {
+        self.private.is_some()
+    }
+
+    fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, HoldingsError> {
+        let public = if self.holders.is_empty() { self.public().other_owners(id)? } else { vec![] };
+        let private = self
+            .namesakes(id)?
+            .into_iter()
+            .filter(|held| held.id != *id)
+            .filter_map(|held| held.id.owner);
+        Ok(private.chain(public).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>())
+    }
+
+    fn check_references(
+        &self,
+        named: Vec<Reference<'_>>,
+        edit: &Edit,
+        of: (&Name, &[RecordId]),
+        registry: &Registry,
+    ) -> Result<Result<(), EditRefusal>, HoldingsError> {
+        if !named.is_empty()
+            && let Some(checked) =
+                self.as_referrer(edit, |holdings, from| holdings.check_targets(&named, from))?
+        {
+            return Ok(checked);
+        }
+        Ok(self.public().check_references(named, edit, of, registry)?)
+    }
+
+    fn targets(
+        &self,
+        named: &[Reference<'_>],
+        edit: &Edit,
+        of: (&Name, &[RecordId]),
+        registry: &Registry,
+        fuel: &mut u64,
+    ) -> Result<Targets, HoldingsError> {
+        let private =
+            self.as_referrer(edit, |holdings, from| holdings.targets(named, from, fuel))?;
+        Ok(private.map_or_else(|| self.public().targets(named, edit, of, registry, fuel), Ok)?)
+    }
+}

@@ -1,0 +1,327 @@
+//! Which records a private record may name, and which its checks read.
+
+use std::{
+    cell::OnceCell,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use super::{
+    holdings::{HeldRecord, Holdings, HoldingsError, back_from},
+    table::{Standing, TagEntry},
+};
+use crate::{
+    books::BalanceId,
+    edits::{REVISION_BYTES, Target, Targets, pay_for_reading},
+    keyed::{
+        EarlierLinks, Edit, EditRefusal, EditVersions, Lookup, Moment, RecordId, RecordTable,
+        Reference, keyed_type, references, resolve, split_name, terms_of,
+    },
+    registry::VERSIONS_SINCE,
+};
+use minidlt_core::{private::PrivateContent, types::Name};
+use minidlt_state::StateReader;
+
+/// Most bytes of earlier revisions that are read to find since when a record has had a reference.
+const HISTORY_BYTES: usize = 128 << 10;
+
+/// The balances from which a record pays before or after an edit, by their assets.
+pub(super) type Sources = BTreeMap<String, Vec<BalanceId>>;
+
+/// A private edit whose references are checked.
+pub(crate) struct Referrer<'a> {
+    pub edit: &'a Edit,
+    /// The record that it amends.
+    pub held: Option<&'a HeldRecord>,
+    pub author: &'a Name,
+    /// Unless its type is private, it names only private records with these holders.
+    pub holders: &'a [Name],
+    /// The edits of its transaction. Up to rules 4, without cancellations.
+    pub batch: &'a BTreeMap<RecordId, &'a Edit>,
+    pub moment: Moment,
+    pub sources: OnceCell<Sources>,
+}
+
+/// The revision since which a record has had a reference.
+pub(super) struct LinkOrigin {
+    pub revision: u64,
+    pub moment: Moment,
+    /// If not, earlier revisions could not be read.
+    pub is_exact: bool,
+}
+
+impl<R: StateReader + ?Sized> Holdings<'_, R> {
+    /// No links are stored, so what the replaced content named is not looked up again.
+    pub(crate) fn check_targets(
+        &self,
+        named: &[Reference<'_>],
+        from: &Referrer<'_>,
+    ) -> Result<Result<(), EditRefusal>, HoldingsError> {
+        let rules =
+            EditVersions::of(from.edit, self.registry).ok().map(|versions| versions.before.rules);
+        let kept = rules
+            .zip(from.edit.before.as_ref())
+            .and_then(|(rules, before)| references(rules, before).ok());
+        let kept = kept.unwrap_or_default();
+        let public = RecordTable::at(self.reader, from.moment);
+        let owner = from.edit.owner(from.author);
+        let none = EarlierLinks::default();
+        for reference in named.iter().filter(|reference| !kept.contains(reference)) {
+            let refusal =
+                match resolve(&public, [reference.clone()], owner, &none, None, self.registry)? {
+                    Ok(_) => continue,
+                    Err(refusal @ EditRefusal::ReferenceKey { .. }) => refusal,
+                    Err(refusal) => match (self.status_of(reference, from)?, refusal) {
+                        (Some(Standing::Active), _) => continue,
+                        (Some(Standing::Cancelled), EditRefusal::NoTarget { field, target }) => {
+                            EditRefusal::CancelledTarget { field, target }
+                        }
+                        (_, refusal) => refusal,
+                    },
+                };
+            return Ok(Err(refusal));
+        }
+        Ok(Ok(()))
+    }
+
+    /// The status of a private target. One that this holder need not have counts as active.
+    fn status_of(
+        &self,
+        reference @ (_, target, name): &Reference<'_>,
+        from: &Referrer<'_>,
+    ) -> Result<Option<Standing>, HoldingsError> {
+        let owner = from.edit.owner(from.author);
+        if let Some(id) =
+            [owner, from.author].into_iter().find_map(|owner| self.in_batch(reference, owner, from))
+        {
+            return Ok(Some(if from.batch[&id].content.is_some() {
+                Standing::Active
+            } else {
+                Standing::Cancelled
+            }));
+        }
+        if self.reads_as_keeper(&from.edit.record_type) {
+            return self.kept_status(reference, from);
+        }
+        let among = (self.target_holders(from), from.moment);
+        Ok(match self.lookup((target, name, owner), among, |held| self.is_shared(held, from))? {
+            Lookup::Found(_, all) => {
+                all.iter().map(|held| held.last.standing).min_by_key(|it| *it != Standing::Active)
+            }
+            Lookup::Missing | Lookup::Ambiguous(_) => {
+                let are_private = [&from.edit.record_type, *target]
+                    .iter()
+                    .all(|it| self.registry.privacy(it).is_some());
+                let is_trusted =
+                    self.own != from.author || self.has_bought(from.author, reference, from)?;
+                (is_trusted && are_private).then_some(Standing::Active)
+            }
+        })
+    }
+
+    pub(super) fn in_batch(
+        &self,
+        (_, target, name): &Reference<'_>,
+        owner: &Name,
+        from: &Referrer<'_>,
+    ) -> Option<RecordId> {
+        let (_, rules) = keyed_type(target, self.registry).ok()?;
+        let (key, named) = split_name(name, rules, self.registry);
+        Some(RecordId::new(target, rules, key.into(), named.as_ref().unwrap_or(owner)))
+            .filter(|id| from.batch.contains_key(id))
+    }
+
+    fn target_holders<'h>(&self, from: &Referrer<'h>) -> &'h [Name] {
+        if self.registry.privacy(&from.edit.record_type).is_some() { &[] } else { from.holders }
+    }
+
+    /// Only records that the author holds count. Otherwise it could probe those that this
+    /// organisation has with others.
+    fn is_shared(&self, held: &HeldRecord, from: &Referrer<'_>) -> bool {
+        // What a former holder keeps of a purged record is no target.
+        let is_remnant =
+            held.last.standing == Standing::Purged && self.target_holders(from).is_empty();
+        !is_remnant && (self.own == from.author || held.holders().contains(from.author))
+    }
+
+    /// The record that a reference meant at a moment. `None` if this organisation does not have it.
+    pub(crate) fn link(
+        &self,
+        (_, target, name): &Reference<'_>,
+        owner: &Name,
+        among @ (_, moment): (&[Name], Moment),
+        counts: impl Fn(&HeldRecord) -> bool,
+    ) -> Result<Option<RecordId>, HoldingsError> {
+        let Ok((_, rules)) = keyed_type(target, self.registry) else { return Ok(None) };
+        let cancelled = match RecordTable::at(self.reader, moment).find(
+            (target, rules),
+            name,
+            owner,
+            self.registry,
+        )? {
+            Lookup::Found(id, found) if !found.cancelled => return Ok(Some(id)),
+            Lookup::Found(id, _) => Some(id),
+            Lookup::Missing | Lookup::Ambiguous(_) => None,
+        };
+        let private = self.lookup((target, name, owner), among, counts)?;
+        Ok(if let Lookup::Found(id, _) = private { Some(id) } else { cancelled })
+    }
+
+    /// Reads those of these records that both this organisation and the author's have. The author
+    /// leaves existing links and bought assets that it lacks to a keeper.
+    pub(crate) fn targets(
+        &self,
+        named: &[Reference<'_>],
+        from: &Referrer<'_>,
+        fuel: &mut u64,
+    ) -> Result<Targets, HoldingsError> {
+        if self.reads_as_keeper(&from.edit.record_type) {
+            return Ok(self.kept_targets(named, from, fuel)?.targets);
+        }
+        let owner = from.edit.owner(from.author);
+        let holders = self.target_holders(from);
+        let origins = self.origins(named, from, fuel)?;
+        let mut targets = Targets::read(from.edit, named, self.registry, fuel, |at| {
+            let link = |moment| {
+                self.link(&named[at], owner, (holders, moment), |held| self.is_shared(held, from))
+            };
+            // A record that took the same key later must not redirect a reference.
+            let kept = origins.get(&at).map(|origin| link(origin.moment)).transpose()?.flatten();
+            let id = match kept.or_else(|| self.in_batch(&named[at], owner, from)) {
+                None => link(from.moment)?.or_else(|| self.in_batch(&named[at], from.author, from)),
+                found => found,
+            };
+            id.map_or(Ok(None), |id| self.target(id, from))
+        })?;
+        if self.own == from.author && self.checking_keeper(&from.edit.record_type).is_some() {
+            for (at, reference) in named.iter().enumerate() {
+                if !targets.has(reference)
+                    && (origins.contains_key(&at)
+                        || self.has_bought(from.author, reference, from)?)
+                {
+                    targets.skip(reference);
+                }
+            }
+        }
+        Ok(targets)
+    }
+
+    /// Since when the amended record has had each of these references, by their positions.
+    pub(super) fn origins(
+        &self,
+        named: &[Reference<'_>],
+        from: &Referrer<'_>,
+        fuel: &mut u64,
+    ) -> Result<BTreeMap<usize, LinkOrigin>, HoldingsError> {
+        let mut kept: BTreeSet<_> = (0..named.len()).collect();
+        let mut since = BTreeMap::new();
+        let mut bytes = 0;
+        let (Some(held), Ok(versions)) = (from.held, EditVersions::of(from.edit, self.registry))
+        else {
+            return Ok(since);
+        };
+        let mut revisions = back_from(held.last.revision);
+        while let Some(revision) =
+            revisions.next().filter(|_| !kept.is_empty() && bytes < HISTORY_BYTES)
+        {
+            let Some((entry, content)) = self.readable_revision(held, revision)? else { break };
+            let then = references(versions.before.rules, &content.record).unwrap_or_default();
+            kept.retain(|at| then.contains(&named[*at]));
+            since.extend(
+                kept.iter().map(|at| {
+                    (*at, LinkOrigin { revision, moment: entry.moment(), is_exact: true })
+                }),
+            );
+            bytes += REVISION_BYTES + content.size();
+        }
+        for (at, origin) in &mut since {
+            origin.is_exact = origin.revision == 1 || !kept.contains(at);
+        }
+        // Most references are from the first revision, which no number of amendments can hide.
+        if bytes >= HISTORY_BYTES
+            && !kept.is_empty()
+            && self.registry.rules >= VERSIONS_SINCE
+            && let Some((first, content)) = self.readable_revision(held, 1)?
+        {
+            let then = references(versions.before.rules, &content.record).unwrap_or_default();
+            kept.retain(|at| then.contains(&named[*at]));
+            since.extend(kept.iter().map(|at| {
+                (*at, LinkOrigin { revision: 1, moment: first.moment(), is_exact: true })
+            }));
+        }
+        pay_for_reading(bytes, fuel);
+        Ok(since)
+    }
+
+    /// A revision that was lost must not block the record.
+    fn readable_revision(
+        &self,
+        held: &HeldRecord,
+        revision: u64,
+    ) -> Result<Option<(TagEntry, PrivateContent)>, HoldingsError> {
+        match self.revision(held, revision) {
+            Err(HoldingsError::Refused(_)) => Ok(None),
+            found => found,
+        }
+    }
+
+    /// A record as the transaction leaves it.
+    pub(super) fn target(
+        &self,
+        id: RecordId,
+        from: &Referrer<'_>,
+    ) -> Result<Option<Target>, HoldingsError> {
+        let Some(edit) = from.batch.get(&id) else { return self.committed_target(&id, from) };
+        let content =
+            edit.content.as_ref().or(edit.before.as_ref()).ok_or(EditRefusal::Nothing)?.clone();
+        let terms = EditVersions::of(edit, self.registry)?.after.number();
+        let committed = if terms > 0 && edit.before.is_some() {
+            self.committed_target(&id, from)?
+        } else {
+            None
+        };
+        let first_terms = committed.map_or(terms, |committed| committed.first_terms);
+        let bytes = REVISION_BYTES + content.as_bytes().len();
+        Ok(Some(Target {
+            id,
+            content,
+            bytes,
+            is_cancelled: edit.content.is_none(),
+            terms,
+            first_terms,
+        }))
+    }
+
+    fn committed_target(
+        &self,
+        id: &RecordId,
+        from: &Referrer<'_>,
+    ) -> Result<Option<Target>, HoldingsError> {
+        let public = Target::public(&RecordTable::at(self.reader, from.moment), id, self.registry)?;
+        if public.as_ref().is_some_and(|found| !found.is_cancelled) {
+            return Ok(public);
+        }
+        let mut all =
+            self.namesakes((&id.record_type, &id.key), self.target_holders(from), from.moment)?;
+        all.retain(|held| {
+            held.id == *id && held.last.standing != Standing::Purged && self.is_shared(held, from)
+        });
+        self.choose(all)?.map_or(Ok(public), |held| self.private_target(held))
+    }
+
+    pub(super) fn private_target(&self, held: HeldRecord) -> Result<Option<Target>, HoldingsError> {
+        let Some((entry, content)) = self.revision(&held, held.last.revision)? else {
+            return Ok(None);
+        };
+        let terms = terms_of(entry.consent.as_ref());
+        let first =
+            if terms > 0 { self.table().get(&held.scope, Some(&held.tag), 1)? } else { None };
+        Ok(Some(Target {
+            id: held.id,
+            bytes: REVISION_BYTES + content.record.as_bytes().len(),
+            content: content.record,
+            is_cancelled: entry.standing == Standing::Cancelled,
+            terms,
+            first_terms: first.map_or(terms, |first| terms_of(first.consent.as_ref())),
+        }))
+    }
+}

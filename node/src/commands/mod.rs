@@ -1,67 +1,14 @@
-//! The commands, one file or folder each: the arguments as a `clap::Args`, with a `run` that
-//! returns how it ended. To add a command, add its file, its `mod` line, and its line in
+//! The commands, in a folder for each heading of `--help`. A command is a `clap::Args` with a `run`
+//! that returns how it ended. To add one, add its file, its `mod` line, and its line in
 //! [`commands!`].
 
-mod app;
-mod archive;
-mod balance;
-mod balance_proof;
-mod bench;
-mod blocks;
-mod book;
-mod book_check;
-mod book_restate;
-mod check_config;
-mod compare;
-mod console;
-mod contract;
-mod default_user;
-mod deliver;
-mod demo;
-mod documents;
-mod encrypt_key;
-mod endorse;
-mod export;
-mod genesis;
-mod inbox;
-mod init;
-mod join;
-mod keygen;
-mod membership_proof;
-mod mirror;
-mod new_admin;
-mod node;
-mod offline_formulas;
-mod organisation;
-mod policy;
-mod private;
-mod private_copies;
-mod production;
-mod proposals;
-mod purge_policy;
-mod receipt;
-mod record;
-mod record_type;
-mod recover;
-mod recovery_key;
-mod renew;
-mod restore;
-mod rules;
-mod send;
-mod sql;
-mod start;
-mod state_proof;
-mod statement;
-mod status;
-mod submit;
-mod template;
-mod transactions;
-mod type_check;
-mod user;
-mod verify;
-mod verify_receipt;
-mod watch;
-mod write_off;
+mod administration;
+mod applications;
+mod audit;
+mod getting_started;
+mod operation;
+mod records;
+mod reports;
 
 use crate::failure::Failure;
 
@@ -88,65 +35,65 @@ macro_rules! commands {
 
 commands! {
     "Getting started" {
-        Demo(demo::Demo),
-        Use(default_user::DefaultUser),
-        Console(console::ConsoleCommand),
+        Demo(getting_started::demo::Demo),
+        Use(getting_started::default_user::DefaultUser),
+        Console(getting_started::console::ConsoleCommand),
     }
     "Working with records" {
-        Submit(submit::flags::Submit),
-        Inbox(inbox::InboxCommand),
-        Record(record::RecordCommand),
-        Proposals(proposals::ProposalsCommand),
-        Documents(documents::Documents),
-        Private(private::PrivateCommand),
-        Endorse(endorse::Endorse),
-        Send(send::Send),
+        Submit(records::submit::flags::Submit),
+        Inbox(records::inbox::InboxCommand),
+        Record(records::record::RecordCommand),
+        Proposals(records::proposals::ProposalsCommand),
+        Documents(records::documents::Documents),
+        Private(records::private::PrivateCommand),
+        Endorse(records::endorse::Endorse),
+        Send(records::send::Send),
     }
     "Queries and reports" {
-        Balance(balance::BalanceCommand),
-        Sql(sql::SqlCommand),
-        Transactions(transactions::Transactions),
-        Export(export::ExportCommand),
-        Blocks(blocks::Blocks),
-        Watch(watch::Watch),
+        Balance(reports::balance::BalanceCommand),
+        Sql(reports::sql::SqlCommand),
+        Transactions(reports::transactions::Transactions),
+        Export(reports::export::ExportCommand),
+        Blocks(reports::blocks::Blocks),
+        Watch(reports::watch::Watch),
     }
     "Auditing" {
-        Receipt(receipt::ReceiptCommand),
-        Statement(statement::StatementCommand),
-        StateProof(state_proof::StateProofCommand),
-        VerifyReceipt(verify_receipt::VerifyReceipt),
-        Verify(verify::Verify),
-        Compare(compare::Compare),
+        Receipt(audit::receipt::ReceiptCommand),
+        Statement(audit::statement::StatementCommand),
+        StateProof(audit::state_proof::StateProofCommand),
+        VerifyReceipt(audit::verify_receipt::VerifyReceipt),
+        Verify(audit::verify::Verify),
+        Compare(audit::compare::Compare),
     }
     "Building applications" {
-        App(app::AppCommand),
-        RecordType(record_type::RecordTypeCommand),
-        Book(book::BookCommand),
-        Contract(contract::ContractCommand),
-        Mirror(mirror::MirrorCommand),
-        Deliver(deliver::Deliver),
+        App(applications::app::AppCommand),
+        RecordType(applications::record_type::RecordTypeCommand),
+        Book(applications::book::BookCommand),
+        Contract(applications::contract::ContractCommand),
+        Mirror(applications::mirror::MirrorCommand),
+        Deliver(applications::deliver::Deliver),
     }
     "Administering a network" {
-        User(user::UserCommand),
-        Node(node::NodeCommand),
-        Organisation(organisation::OrganisationCommand),
-        Policy(policy::PolicyCommand),
-        Rules(rules::RulesCommand),
-        Keygen(keygen::Keygen),
-        EncryptKey(encrypt_key::EncryptKey),
+        User(administration::user::UserCommand),
+        Node(administration::node::NodeCommand),
+        Organisation(administration::organisation::OrganisationCommand),
+        Policy(administration::policy::PolicyCommand),
+        Rules(administration::rules::RulesCommand),
+        Keygen(administration::keygen::Keygen),
+        EncryptKey(administration::encrypt_key::EncryptKey),
     }
     "Operating nodes" {
-        Init(init::Init),
-        Join(join::Join),
-        Genesis(genesis::GenesisCommand),
-        Start(start::Start),
-        Status(status::StatusCommand),
-        CheckConfig(check_config::CheckConfig),
-        Renew(renew::Renew),
-        Archive(archive::ArchiveCommand),
-        Restore(restore::Restore),
-        Recover(recover::Recover),
-        MembershipProof(membership_proof::MembershipProofCommand),
-        Bench(bench::Bench),
+        Init(operation::init::Init),
+        Join(operation::join::Join),
+        Genesis(operation::genesis::GenesisCommand),
+        Start(operation::start::Start),
+        Status(operation::status::StatusCommand),
+        CheckConfig(operation::check_config::CheckConfig),
+        Renew(operation::renew::Renew),
+        Archive(operation::archive::ArchiveCommand),
+        Restore(operation::restore::Restore),
+        Recover(operation::recover::Recover),
+        MembershipProof(operation::membership_proof::MembershipProofCommand),
+        Bench(operation::bench::Bench),
     }
 }

@@ -1,6 +1,7 @@
 //! Flags that several commands have, and how their values are read.
 
 pub mod completeness;
+pub mod conditions;
 pub mod connect;
 pub mod export;
 pub mod input;

@@ -1,0 +1,131 @@
+//! `minidlt book`: defines the books in which records move amounts.
+
+pub mod check;
+mod restate;
+
+use std::path::PathBuf;
+
+use minidlt_client::block_on;
+use minidlt_protocol::{
+    day::Day,
+    governance::{Change, CloseBook, SetBook},
+    registry::{Book, EntryKey, Role},
+    types::Name,
+};
+
+use self::{check::BookCheck, restate::BookRestate};
+use crate::{
+    change::{author::Author, commit::needs_rules},
+    entries::{EntryAction, Kind},
+    failure::Failure,
+    say,
+};
+
+/// Define, list, close and check books, which keep balances
+#[derive(Debug, clap::Args)]
+pub struct BookCommand {
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Action {
+    Set(Box<Set>),
+    Close(Box<Close>),
+    Check(BookCheck),
+    Restate(Box<BookRestate>),
+    #[command(flatten)]
+    Entry(EntryAction),
+}
+
+/// Create a book, or change its issuer or authority
+#[derive(Debug, clap::Args)]
+struct Set {
+    #[command(flatten)]
+    author: Author,
+    /// The book's name
+    #[arg(value_name = "NAME")]
+    name: Name,
+    /// Read `decimals`, `issue`, `spend`, `assets`, `keeper`, `authority` and `dated` from this
+    /// YAML file
+    ///
+    /// Only `issue` and `authority` can be changed later, and only a new book can get an authority.
+    #[arg(long, value_name = "FILE")]
+    from: PathBuf,
+}
+
+/// Make the balances of a dated book final, up to a past day
+///
+/// The book's authority signs. This cannot be undone: corrections are new records with later value
+/// dates.
+#[derive(Debug, clap::Args)]
+struct Close {
+    #[command(flatten)]
+    author: Author,
+    /// The book's name
+    #[arg(value_name = "NAME")]
+    name: Name,
+    /// The last day to close, such as 2026-11-30; it must have ended in UTC
+    #[arg(long, value_name = "DAY")]
+    through: Day,
+}
+
+impl Close {
+    fn run(self) -> Result<(), Failure> {
+        let Self { author, name, through } = self;
+        // A script goes on to have the file or the proposal signed, so it must not succeed without
+        // one.
+        let may_skip = !author.asks_others();
+        author.make_if_needed(async |node| {
+            let rules = node.status().await?.rules.version;
+            if rules < Book::OPTIONS_SINCE {
+                return Err(needs_rules("closing a book", Book::OPTIONS_SINCE, rules));
+            }
+            if may_skip
+                && node
+                    .current_book(&name)
+                    .await?
+                    .is_some_and(|book| book.closed_through == Some(through))
+            {
+                say::note(format_args!(
+                    "book {name} is closed through {through} already: this changes nothing"
+                ));
+                return Ok(None);
+            }
+            Ok(Some(Change::CloseBook(CloseBook::new(name, through))))
+        })
+    }
+}
+
+impl BookCommand {
+    pub fn run(self) -> Result<(), Failure> {
+        let Set { author, name, from } = match self.action {
+            Action::Set(set) => *set,
+            Action::Close(close) => return close.run(),
+            Action::Check(check) => return block_on(check.run()),
+            Action::Restate(restate) => return block_on(restate.run()),
+            Action::Entry(action) => return action.run(Kind::Book),
+        };
+        let book = minidlt_config::load_book(&from)?;
+        if let role @ Role::Own(_) = &book.spend {
+            say::warn(format_args!(
+                "'spend' is permanent: only users with the custom role '{role}' can pay in {name}"
+            ));
+        }
+        author.make(async |node| {
+            let rules = node.status().await?.rules.version;
+            if rules < Book::SINCE {
+                return Err(needs_rules("a book", Book::SINCE, rules));
+            }
+            if rules < Book::OPTIONS_SINCE && (book.authority.is_some() || book.dated) {
+                return Err(needs_rules(
+                    "a book with 'authority' or 'dated'",
+                    Book::OPTIONS_SINCE,
+                    rules,
+                ));
+            }
+            let revision = node.revision(&EntryKey::Book(name.clone())).await?;
+            Ok(Change::SetBook(SetBook::new(name, revision, book)))
+        })
+    }
+}

@@ -1,0 +1,8 @@
+//! The commands that `--help` lists under "Auditing".
+
+pub mod compare;
+pub mod receipt;
+pub mod state_proof;
+pub mod statement;
+pub mod verify;
+pub mod verify_receipt;

@@ -1,0 +1,404 @@
+//! Lists the records of a type, or exports them as a sheet that can be edited and loaded back.
+
+use std::{
+    collections::{BTreeSet, VecDeque},
+    fs::File,
+    io::{self, BufRead as _, BufReader, Write as _},
+    path::{Path, PathBuf},
+};
+
+use minidlt_client::{
+    ClientError, NodeClient, Progress as _,
+    api::record_types::{existing_type, fields_with_lines},
+    block_on, counted,
+    export::{Format, TableFile},
+    keyed::unmatched,
+};
+use minidlt_import::{Fields, Kind, OWNER, REVISION, RowWriter};
+use minidlt_networks::interrupt::Interrupts;
+use minidlt_protocol::types::Name;
+use minidlt_wire::{Record, RecordPage, RecordQuery, RecordsQuery, limits::PAGE_RECORDS};
+use serde_json::{Map, Value, json};
+
+use super::{Privacy, read::View, state};
+use crate::{
+    aligned_table,
+    failure::{Failure, Interruption},
+    flags::{
+        completeness::{Completeness, GapReport},
+        conditions::{comma, hint},
+        connect::ConnectNode,
+        export,
+        values::count,
+    },
+    progress::Meter,
+    say,
+};
+
+/// Most fields that a warning names as having no column.
+const NAMED_FIELDS: usize = 20;
+
+/// List or export the records of a type
+///
+/// Exports include the columns _revision and _owner, so you can edit one and load it with
+/// `minidlt submit --amend` without overwriting changes that others have made since.
+#[derive(Debug, clap::Args)]
+pub struct List {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// The record type
+    #[arg(value_name = "TYPE")]
+    record_type: Name,
+    /// Filter by a condition, where OP is eq, ge, gt, le or lt; if repeated, all must match
+    #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
+    conditions: Vec<String>,
+    /// List only records that wait for another party's matching row; see also
+    /// `minidlt proposals list --breaks`
+    #[arg(long)]
+    unmatched: bool,
+    /// List only records created by this organisation
+    #[arg(long, value_name = "ORGANISATION")]
+    owner: Option<Name>,
+    /// Include private records in an export [default: only if the type has always been private]
+    #[arg(long, conflicts_with = "public_only")]
+    private: bool,
+    #[command(flatten)]
+    privacy: Privacy,
+    /// Include cancelled records
+    #[arg(long, conflicts_with_all = ["format", "out", "lines"])]
+    cancelled: bool,
+    /// List at most this many records [default: all]
+    #[arg(long, value_name = "N", value_parser = count)]
+    limit: Option<usize>,
+    #[command(flatten)]
+    view: View,
+    #[command(flatten)]
+    completeness: Completeness,
+    /// Export in this format [default: from the extension of --out]
+    #[arg(long, conflicts_with = "json", value_parser = export::format())]
+    format: Option<Format>,
+    /// Export to this file, which must not exist [default: standard output, or TYPE.xlsx for a
+    /// workbook on a terminal]
+    #[arg(long, value_name = "FILE", conflicts_with = "json")]
+    out: Option<PathBuf>,
+    /// Show or export a row for each item of this list [default FIELD: the only list of objects]
+    #[arg(
+        long,
+        value_name = "FIELD",
+        num_args = 0..=1,
+        default_missing_value = "",
+        conflicts_with = "json"
+    )]
+    lines: Option<String>,
+}
+
+/// The pages that are still to come.
+struct Pages {
+    node: NodeClient,
+    record_type: Name,
+    /// The last one is next.
+    queries: Vec<RecordsQuery>,
+    left: usize,
+    report: GapReport,
+    /// A table cannot mark a revision as superseded, so it leaves those out.
+    is_table: bool,
+    superseded: usize,
+}
+
+impl Pages {
+    /// The next records. None only at the end.
+    async fn next(&mut self) -> Result<Vec<Record>, Failure> {
+        while let Some(query) = self.queries.pop().filter(|_| self.left > 0) {
+            let query = RecordsQuery { limit: Some(self.left.min(PAGE_RECORDS)), ..query };
+            let page = self.node.records_with_gaps(&self.record_type, &query).await?;
+            self.report.add(page.gaps)?;
+            let RecordPage { mut records, next, private_omitted, .. } = page.answer;
+            self.superseded += records
+                .extract_if(.., |record| self.is_table && record.superseded_by.is_some())
+                .count();
+            if private_omitted == Some(true) && query.after.is_none() {
+                say::note("private records left out, if any; to include them, add --private");
+            }
+            records.truncate(self.left);
+            self.left = self.left.saturating_sub(records.len());
+            self.queries.extend(next.is_some().then_some(RecordsQuery { after: next, ..query }));
+            if !records.is_empty() {
+                return Ok(records);
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    fn finish(&self) {
+        if self.superseded > 0 {
+            let records = counted(self.superseded, "superseded record");
+            say::warn(format_args!(
+                "left out: {records}, whose later revisions your organisation does not get; --json \
+                 lists them"
+            ));
+        }
+        self.report.finish();
+    }
+}
+
+/// Why a condition will probably not find what is meant. `known` are the fields of the schema.
+pub fn doubt(condition: &str, known: &[String]) -> Option<String> {
+    let field = condition.split(':').next()?;
+    let value = condition.rsplit(':').next()?;
+    let is_known = |name: &String| {
+        condition.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '.']))
+    };
+    let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit()).then_some(part.len());
+    match value.split(['.', '/']).map(digits).collect::<Vec<_>>()[..] {
+        _ if !known.is_empty() && !known.iter().any(is_known) => {
+            Some(format!("the schema has no field {field:?}; it has {}", known.join(", ")))
+        }
+        [Some(1 | 2), Some(1 | 2), Some(4)] => {
+            Some(format!("{value} is compared as text; write a date as 2026-01-31"))
+        }
+        _ => None,
+    }
+}
+
+impl List {
+    pub fn run(self) -> Result<(), Failure> {
+        self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
+        block_on(async {
+            let RecordQuery { height, time } = self.view.moment();
+            let conditions = Some(self.conditions.clone());
+            let owner = self.owner.clone();
+            let query = RecordsQuery {
+                conditions,
+                owner,
+                cancelled: Some(self.cancelled),
+                height,
+                time,
+                ..Default::default()
+            };
+            let mut session = self.connect.session()?;
+            let record_type = self.record_type.clone();
+            let query = RecordsQuery { holders: self.privacy.query(&session).holders, ..query };
+            let node = self.privacy.node(&mut session, &[&record_type]).await?;
+            let format = self.format.or_else(|| self.out.as_deref().map(export::format_of));
+            if self.lines.is_some() && format == Some(Format::Jsonl) {
+                return Err(ClientError::Usage(
+                    "--lines applies only to tables; use --format csv".into(),
+                )
+                .into());
+            }
+            let fields = if format.is_some() || self.lines.is_some() || !self.conditions.is_empty()
+            {
+                fields_with_lines(
+                    &existing_type(&node, &record_type).await?,
+                    self.lines.as_deref(),
+                )?
+            } else {
+                Fields::default()
+            };
+            self.conditions
+                .iter()
+                .filter_map(|condition| doubt(condition, &fields.names()))
+                .for_each(say::warn);
+            let wants_private = format.is_none()
+                || self.private
+                || query.holders.is_some()
+                || node
+                    .keyed_types()
+                    .await?
+                    .get(&record_type)
+                    .is_some_and(|rules| rules.is_all_private());
+            let query =
+                RecordsQuery { private: Some(wants_private && !self.privacy.public_only), ..query };
+            let queries =
+                if self.unmatched { self.only_unmatched(query, &node).await? } else { vec![query] };
+            let pages = &mut Pages {
+                node,
+                record_type,
+                queries,
+                left: self.limit.unwrap_or(usize::MAX),
+                report: self.completeness.report(self.view.json || format == Some(Format::Jsonl)),
+                is_table: format.is_some() || self.lines.is_some(),
+                superseded: 0,
+            };
+            match format {
+                Some(format) => self.export(pages, fields, format).await?,
+                None if self.lines.is_some() => print_lines(pages, &fields).await?,
+                None => self.print(pages).await?,
+            }
+            pages.finish();
+            Ok(())
+        })
+    }
+
+    async fn only_unmatched(
+        &self,
+        query: RecordsQuery,
+        node: &NodeClient,
+    ) -> Result<Vec<RecordsQuery>, ClientError> {
+        existing_type(node, &self.record_type).await?;
+        let states: BTreeSet<_> =
+            node.type_catalog().await?.all_rules(&self.record_type).flat_map(unmatched).collect();
+        if states.is_empty() {
+            return Err(ClientError::Usage(format!(
+                "--unmatched: type {} has no step with `match`",
+                self.record_type
+            )));
+        }
+        let conditions =
+            states.into_iter().map(|state| Some([self.conditions.clone(), vec![state]].concat()));
+        Ok(conditions.map(|conditions| RecordsQuery { conditions, ..query.clone() }).collect())
+    }
+
+    async fn print(&self, pages: &mut Pages) -> Result<(), Failure> {
+        let mut records = pages.next().await?;
+        let types =
+            if self.view.json { Default::default() } else { pages.node.type_catalog().await? };
+        if records.is_empty() {
+            say::note(format_args!("no {} found", self.record_type));
+            self.conditions.iter().filter_map(|condition| hint(condition)).for_each(say::note);
+        }
+        while !records.is_empty() {
+            for record in &records {
+                let line = if self.view.json {
+                    json!(record).to_string()
+                } else {
+                    format!("{}  {}", record.name, state(record, &types))
+                };
+                writeln!(say::out(), "{line}")?;
+            }
+            records = pages.next().await?;
+        }
+        Ok(())
+    }
+
+    async fn export(
+        &self,
+        pages: &mut Pages,
+        fields: Fields,
+        format: Format,
+    ) -> Result<(), Failure> {
+        let unfit = (format == Format::Xlsx && say::is_terminal())
+            .then(|| format!("{}.xlsx", self.record_type).into());
+        let mut interrupts = Interrupts::listen()?;
+        // A file that is not complete is removed when the work is dropped.
+        let write = async |out: &Path| {
+            let written = interrupts.unless_told(write(pages, fields, format, out)).await;
+            written.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
+        };
+        if let Some(out) = self.out.clone().or(unfit) {
+            format.misfit(&out).iter().for_each(say::warn);
+            let count = write(&out).await?;
+            return Ok(writeln!(say::out(), "{} in {}", counted(count, "record"), out.display())?);
+        }
+        let directory = tempfile::tempdir()?;
+        let out = directory.path().join("records");
+        write(&out).await?;
+        let file = File::open(out)?;
+        drop(directory);
+        // While nobody reads what is printed, this thread must still hear signals.
+        let printed =
+            interrupts.unless_told(actix_rt::task::spawn_blocking(|| print_file(file))).await?;
+        Ok(printed.map_err(Failure::failed)??)
+    }
+}
+
+async fn print_lines(pages: &mut Pages, fields: &Fields) -> Result<(), Failure> {
+    let writer = RowWriter::new(fields, &[fields.names(), vec![OWNER.into()]].concat());
+    let columns = writer.columns.iter().map(|one| {
+        (one.heading().to_owned(), one.kind() == Kind::Number || one.field.shape.is_decimal)
+    });
+    let mut records = VecDeque::<Record>::new();
+    let mut rows = VecDeque::<Vec<Value>>::new();
+    let next = async || -> Result<_, Failure> {
+        if records.is_empty() {
+            records.extend(pages.next().await?);
+        }
+        if rows.is_empty()
+            && let Some(record) = records.pop_front()
+        {
+            let mut row = content(&record).unwrap_or_default();
+            row.insert(OWNER.into(), json!(record.owner));
+            rows.extend(writer.rows(&row.into(), true, |_| true));
+        }
+        Ok(rows.pop_front())
+    };
+    aligned_table::print(columns.collect(), next).await
+}
+
+fn content(record: &Record) -> Option<Map<String, Value>> {
+    record.content.to_json().ok()?.as_object().cloned()
+}
+
+/// The columns are the type's fields, and those that the first records have besides.
+async fn write(
+    pages: &mut Pages,
+    fields: Fields,
+    format: Format,
+    out: &Path,
+) -> Result<u64, Failure> {
+    let mut records = pages.next().await?;
+    let mut columns = fields.names();
+    let seen = records.iter().filter_map(content).flatten().map(|(field, _)| field);
+    columns.extend(seen.filter(|field| !columns.contains(field)).collect::<BTreeSet<_>>());
+    columns.retain(|field| field != REVISION && field != OWNER);
+    columns.extend([REVISION, OWNER].map(String::from));
+    let lines = fields.lines().map(|list| (list.to_owned(), fields.items(list).names()));
+    let mut file = TableFile::begin(out, format, fields, columns.clone())?;
+    let mut progress = Meter::new("records");
+    let mut count = 0;
+    let mut lacking = BTreeSet::new();
+    while !records.is_empty() {
+        if records.iter().any(|record| !record.holders.is_empty()) {
+            file.only_for_owner();
+        }
+        for record in &records {
+            let mut row = content(record).unwrap_or_default();
+            // An empty cell leaves an empty text as it is, when the table is loaded back.
+            row.retain(|_, value| format == Format::Jsonl || *value != "");
+            let room = NAMED_FIELDS - lacking.len();
+            lacking.extend(row.keys().filter(|field| !columns.contains(field)).take(room).cloned());
+            if let Some((list, known)) = &lines {
+                let items = row
+                    .get(list)
+                    .and_then(Value::as_array)
+                    .into_iter()
+                    .flatten()
+                    .filter_map(Value::as_object);
+                let others = items.flat_map(Map::keys).filter(|field| !known.contains(field));
+                lacking.extend(
+                    others
+                        .take(NAMED_FIELDS - lacking.len())
+                        .map(|field| format!("{list}.{field}")),
+                );
+            }
+            row.extend([
+                (REVISION.into(), json!(record.revision)),
+                (OWNER.into(), json!(record.owner)),
+            ]);
+            file.add(&row.into())?;
+            count += 1;
+        }
+        progress.update(count, count, "exported");
+        records = pages.next().await?;
+    }
+    progress.finish();
+    if format != Format::Jsonl && !lacking.is_empty() {
+        let lacking = lacking.into_iter().collect::<Vec<_>>().join(", ");
+        say::warn(format_args!(
+            "the schema lacks the fields {lacking}, so they have no column; --format jsonl has all"
+        ));
+    }
+    file.finish()?;
+    Ok(count)
+}
+
+/// Line by line, so that no character is cut in two.
+fn print_file(file: File) -> io::Result<()> {
+    let mut file = BufReader::new(file);
+    let mut line = Vec::new();
+    while file.read_until(b'\n', &mut line)? > 0 {
+        say::document(&line)?;
+        line.clear();
+    }
+    Ok(())
+}

@@ -1,1 +1,3 @@
-export { default } from "../clients/typescript/eslint.config.js";
+import shared from "../clients/typescript/eslint.config.js";
+
+export default [{ ignores: ["generated/"] }, ...shared];

@@ -66,4 +66,4 @@ for text in "${texts[@]}"; do
 done
 
 printf '\n%s\nThe console in the browser contains:\n\n' "$(printf '=%.0s' {1..100})"
-cat node/src/console/licences.txt
+cat node/console/generated/licences.txt

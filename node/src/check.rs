@@ -41,7 +41,7 @@ pub fn run<T: Send, E: Error + Send + 'static>(
         block_on(async {
             let mut interrupts = Interrupts::listen()?;
             let work = scope.spawn(work);
-            while let Err(heard) = interrupts.unless_told(&mut ended).await {
+            while let Err(heard) = interrupts.until_interrupted(&mut ended).await {
                 if signal.set(heard).is_err() {
                     fatal::exit(heard.exit_code());
                 }

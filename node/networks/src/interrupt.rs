@@ -67,7 +67,10 @@ impl Interrupts {
     }
 
     /// The result of `work`, unless a signal comes first: then `work` is dropped.
-    pub async fn unless_told<T>(&mut self, work: impl Future<Output = T>) -> Result<T, Signal> {
+    pub async fn until_interrupted<T>(
+        &mut self,
+        work: impl Future<Output = T>,
+    ) -> Result<T, Signal> {
         tokio::select! {
             biased;
             signal = self.next() => Err(signal),

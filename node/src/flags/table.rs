@@ -60,7 +60,7 @@ impl TableFlags {
             Ok::<_, Failure>(file.finish()?)
         };
         // A file that is not complete is removed when the work is dropped.
-        let written = Interrupts::listen()?.unless_told(write).await;
+        let written = Interrupts::listen()?.until_interrupted(write).await;
         let count = written
             .unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))?;
         Ok(writeln!(say::out(), "{} in {}", counted(count, "row"), out.display())?)

@@ -51,7 +51,8 @@ impl Deliver {
             let sender = Sender::open(&self.config, &positions, self.connect.session(&self.node)?)?;
             let statuses = sender.statuses();
             health::serve(self.health_listen, move || report(&statuses))?;
-            let ended = interrupts.unless_told(sender.run(&mut PacedMeter::new("blocks"))).await;
+            let ended =
+                interrupts.until_interrupted(sender.run(&mut PacedMeter::new("blocks"))).await;
             sender.save()?;
             let Err(error) = ended?;
             Err(error.into())

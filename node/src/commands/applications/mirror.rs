@@ -83,7 +83,8 @@ impl MirrorCommand {
                 self.private.then_some(PrivateStorage::Database),
             );
             self.redo_from.into_iter().for_each(|height| mirror.redo_from(Height::new(height)));
-            let ended = Interrupts::listen()?.unless_told(self.keep_up(&mut mirror, &target)).await;
+            let ended =
+                Interrupts::listen()?.until_interrupted(self.keep_up(&mut mirror, &target)).await;
             let interruption =
                 |signal| MirrorFailure::Interruption(signal, mirror.coverage().height);
             ended.unwrap_or_else(|signal| Err(Failure::interrupted(signal, interruption(signal))))

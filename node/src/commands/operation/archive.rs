@@ -85,7 +85,7 @@ impl ArchiveCommand {
             if let Some(recipient) = recipient {
                 run = run.with_private(session, recipient, self.without_lost)?;
             }
-            let ended = interrupts.unless_told(self.keep_up(&mut run, &own)).await;
+            let ended = interrupts.until_interrupted(self.keep_up(&mut run, &own)).await;
             // What was checked is kept, however it ended.
             let saved = run.save();
             match ended {

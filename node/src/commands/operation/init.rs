@@ -141,7 +141,7 @@ impl Init {
         }
         let lay_out = move |stop: &Stop| lay_out_own(&network, &name, &at, stop);
         block_on(async {
-            unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
+            run_until_interrupted(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
         })?;
         let dir = self.dir.display();
         let mut out = say::lines();
@@ -185,7 +185,7 @@ impl Init {
         let at = self.dir.clone();
         let lay_out = move |stop: &Stop| lay_out_joining(&network, &genesis, &at, stop);
         let keys = block_on(async {
-            unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
+            run_until_interrupted(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
         })?;
         let dir = self.dir.display();
         let node_key = &keys.nodes[0];
@@ -231,7 +231,7 @@ pub async fn lay_out_new(
     interrupts: &mut Interrupts,
 ) -> Result<Genesis, LayoutError> {
     let at = dir.to_owned();
-    unless_told_to_end(interrupts, move |stop| lay_out(&network, &at, stop)).await
+    run_until_interrupted(interrupts, move |stop| lay_out(&network, &at, stop)).await
 }
 
 /// Describes a new network in two lines.
@@ -253,7 +253,7 @@ pub fn warn_of_leftovers(dir: &Path) {
 
 /// Lays out files on a thread of its own, because this blocks, and a signal must be noticed
 /// meanwhile. If the files were complete when the signal came, they stay.
-pub async fn unless_told_to_end<T: Send + 'static>(
+pub async fn run_until_interrupted<T: Send + 'static>(
     interrupts: &mut Interrupts,
     lay_out: impl FnOnce(&Stop) -> Result<T, LayoutError> + Send + 'static,
 ) -> Result<T, LayoutError> {

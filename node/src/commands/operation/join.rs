@@ -15,7 +15,7 @@ use minidlt_networks::{
 };
 use minidlt_protocol::{crypto::KeyKind, governance::check_new_name, types::Name};
 
-use super::init::{unless_told_to_end, warn_of_leftovers};
+use super::init::{run_until_interrupted, warn_of_leftovers};
 use crate::{failure::Failure, say};
 
 /// Ask to join a network, or to move from your host
@@ -119,7 +119,7 @@ impl Join {
         let dir = self.dir.clone();
         let lay_out = move |stop: &Stop| lay_out_applicant(applicant, &genesis, &dir, stop);
         let request = block_on(async {
-            unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
+            run_until_interrupted(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
         })?;
 
         let path = |name: &str| typed(&self.dir.join(name));

@@ -48,8 +48,9 @@ impl Documents {
             let mut interrupts = Interrupts::listen()?;
             for document in &documents {
                 // A file that is not complete is removed when this is dropped.
-                let saved =
-                    interrupts.unless_told(session.save_document(id, document, directory)).await;
+                let saved = interrupts
+                    .until_interrupted(session.save_document(id, document, directory))
+                    .await;
                 let path = saved
                     .map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
                 say::note(format_args!("saved {}", path.display()));

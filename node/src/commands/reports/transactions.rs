@@ -135,7 +135,7 @@ impl Transactions {
             }
             let mut interrupts = Interrupts::listen()?;
             // A file that is not complete is removed when this is dropped.
-            let found = interrupts.unless_told(self.find()).await;
+            let found = interrupts.until_interrupted(self.find()).await;
             found.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
         })
     }

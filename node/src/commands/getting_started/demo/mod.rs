@@ -265,7 +265,7 @@ impl Demo {
         input: Option<Input>,
         interrupts: &mut Interrupts,
     ) -> Result<(), Failure> {
-        interrupts.unless_told(cluster.ready()).await??;
+        interrupts.until_interrupted(cluster.ready()).await??;
         note(format_args!("{} nodes are ready", cluster.places.len()));
         let users = Users::of(&cluster.site)?;
         let printed = self.print_places(cluster, &users);
@@ -276,13 +276,13 @@ impl Demo {
         let shortfall = match (input, self.folder()) {
             (Some(input), _) => self.submit(&cluster.site, input, interrupts).await?,
             (None, Some(folder)) if !self.no_data => interrupts
-                .unless_told(folder.run(&cluster.site))
+                .until_interrupted(folder.run(&cluster.site))
                 .await?
                 .err()
                 .map(Failure::tell_now),
             (None, _) => None,
         };
-        interrupts.unless_told(print_links(&users)).await?;
+        interrupts.until_interrupted(print_links(&users)).await?;
 
         if self.detach {
             cluster.leave();
@@ -299,7 +299,7 @@ impl Demo {
             note(format_args!("{what} (exit code {code}); the nodes are still running"));
         }
         writeln!(say::out(), "running; Ctrl-C stops all nodes")?;
-        Err(match interrupts.unless_told(cluster.watch()).await {
+        Err(match interrupts.until_interrupted(cluster.watch()).await {
             Ok(error) => error.into(),
             // Ctrl-C is the normal end here, so an earlier failure decides the exit code.
             Err(Signal::Interrupt) => shortfall.unwrap_or_else(|| Signal::Interrupt.into()),
@@ -345,7 +345,7 @@ impl Demo {
         }
         let outcome = match commit(site, input, interrupts).await {
             Ok(Some(id)) if self.run_by.is_none() => {
-                interrupts.unless_told(prove(site, &id)).await?
+                interrupts.until_interrupted(prove(site, &id)).await?
             }
             committed => committed.map(drop),
         };
@@ -387,7 +387,7 @@ async fn commit(
     interrupts: &mut Interrupts,
 ) -> Result<Option<Hash>, Failure> {
     let session = submitter(site)?;
-    let (_, status) = interrupts.unless_told(session.first_alive()).await??;
+    let (_, status) = interrupts.until_interrupted(session.first_alive()).await??;
     let signer = Signer::new(&session.user, LIFETIME_MILLIS)?;
     let source = Source {
         records,

@@ -155,7 +155,7 @@ impl PrivateCommand {
                     return show.show().await;
                 }
                 // An attachment that is not complete is removed when this is dropped.
-                let shown = Interrupts::listen()?.unless_told(show.show()).await;
+                let shown = Interrupts::listen()?.until_interrupted(show.show()).await;
                 shown.unwrap_or_else(|signal| {
                     Err(Failure::interrupted(signal, Interruption(signal)))
                 })

@@ -167,7 +167,7 @@ pub async fn each(
             progress.update((tally.done + tally.failed) as u64, tally.all as u64, what);
         }
     };
-    let ended = Interrupts::listen()?.unless_told(work).await;
+    let ended = Interrupts::listen()?.until_interrupted(work).await;
     progress.finish();
     match ended {
         Ok(()) => Ok(tally),

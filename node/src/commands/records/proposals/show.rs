@@ -63,8 +63,9 @@ impl Show {
         }
         if let Some(directory) = &self.save {
             // A file that is not complete is removed when this is dropped.
-            let saved =
-                Interrupts::listen()?.unless_told(save(&review.draft, directory, &node)).await;
+            let saved = Interrupts::listen()?
+                .until_interrupted(save(&review.draft, directory, &node))
+                .await;
             saved.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
         }
         present(&review, &session, &node).await??;

@@ -282,7 +282,7 @@ impl List {
         let mut interrupts = Interrupts::listen()?;
         // A file that is not complete is removed when the work is dropped.
         let write = async |out: &Path| {
-            let written = interrupts.unless_told(write(pages, fields, format, out)).await;
+            let written = interrupts.until_interrupted(write(pages, fields, format, out)).await;
             written.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
         };
         if let Some(out) = self.out.clone().or(unfit) {
@@ -296,8 +296,9 @@ impl List {
         let file = File::open(out)?;
         drop(directory);
         // While nobody reads what is printed, this thread must still hear signals.
-        let printed =
-            interrupts.unless_told(actix_rt::task::spawn_blocking(|| print_file(file))).await?;
+        let printed = interrupts
+            .until_interrupted(actix_rt::task::spawn_blocking(|| print_file(file)))
+            .await?;
         Ok(printed.map_err(Failure::failed)??)
     }
 }

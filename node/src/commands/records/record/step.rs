@@ -74,7 +74,7 @@ impl Step {
         let mut options = StepOptions::default();
         options.consent = consent;
         let stepping = step_all_with(&session, &record_type, &run, options, &mut progress);
-        let ended = Interrupts::listen()?.unless_told(stepping).await;
+        let ended = Interrupts::listen()?.until_interrupted(stepping).await;
         progress.finish();
         let StepReport { stepped, errors, payments, .. } =
             ended.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;

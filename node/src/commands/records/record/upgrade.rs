@@ -70,7 +70,7 @@ impl Upgrade {
         }
         let progress = Meter::new("records");
         let ended = Interrupts::listen()?
-            .unless_told(upgrade_all(&session, &record_type, &run, &progress))
+            .until_interrupted(upgrade_all(&session, &record_type, &run, &progress))
             .await;
         progress.finish();
         let report =

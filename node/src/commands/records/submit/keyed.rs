@@ -284,7 +284,7 @@ impl KeyedSubmission<'_> {
         let mut progress = Amendments(Meter::new("records"));
         let sending = Sending { most, in_order: false, before_proposals: false };
         let ended = interrupts
-            .unless_told(load.send_possible(&nodes, signer, sending, &mut progress))
+            .until_interrupted(load.send_possible(&nodes, signer, sending, &mut progress))
             .await;
         progress.0.finish();
         let counts = load.counts;
@@ -335,7 +335,7 @@ impl KeyedSubmission<'_> {
             RECEIPT_PATIENCE,
             &mut progress,
         );
-        let receipts = interrupts.unless_told(fetching).await??;
+        let receipts = interrupts.until_interrupted(fetching).await??;
         say::note(format_args!("{} receipts in {}", receipts.good, directory.display()));
         Ok(receipts)
     }

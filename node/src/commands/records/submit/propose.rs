@@ -318,7 +318,7 @@ async fn propose_rows(
     let proposing = batch.propose_changes((rows, places), sign, |group| {
         tally.add(&group, &describe(group.first), &mut progress)
     });
-    let ended = Interrupts::listen()?.unless_told(proposing).await;
+    let ended = Interrupts::listen()?.until_interrupted(proposing).await;
     progress.finish();
     let left = |why: String| NotProposed { why, done: tally.done, total: tally.total };
     match ended {

@@ -168,7 +168,7 @@ impl UnkeyedSubmission<'_> {
         let is_first_run = checkpoint.left.transactions.is_empty();
 
         let mut interrupts = Interrupts::listen()?;
-        let started = interrupts.unless_told(self.start(unsigned, &mut checkpoint)).await;
+        let started = interrupts.until_interrupted(self.start(unsigned, &mut checkpoint)).await;
         let Start { nodes, height, unsigned, carryover } = match started {
             Ok(start) => start?,
             Err(signal) => {

@@ -113,7 +113,7 @@ impl Runtime {
             return Err(Error::fault(signal));
         }
         self.system
-            .block_on(self.interrupts.unless_told(work))
+            .block_on(self.interrupts.until_interrupted(work))
             .map_err(Error::fault)?
             .map_err(Error::fault)
     }

@@ -109,6 +109,8 @@ others() {
     step "examples in documentation, and the choice of RocksDB's compiler" test_others_in_rust
 }
 
+ci() { others ci; }
+
 full() { others ci,full; }
 
 only() {
@@ -147,9 +149,5 @@ esac
 # The long tests also measure the disk.
 [ "$command" = long ] || use_memory_for_files
 begin_report
-if [ "$command" = ci ]; then
-    others ci
-else
-    "$command" "${@:2}"
-fi
+"$command" "${@:2}"
 finished=yes

@@ -49,7 +49,7 @@ struct Options {
     /// List each failing seed in one line, and continue.
     #[arg(long, conflicts_with = "save")]
     keep_going: bool,
-    /// Print each whole history.
+    /// Print each whole history, and the hash of its last block.
     #[arg(long)]
     story: bool,
     /// At the end, print how often each operation and each pair of features was accepted.
@@ -117,6 +117,7 @@ fn search(options: &Options, out: &mut impl Write) -> Verdict {
         let simulation = search.run(seed).map_err(|error| format!("seed {seed}: {error}"))?;
         if options.story {
             writeln!(out, "Seed {seed}:\n{simulation}")?;
+            writeln!(out, "The last block is {}.\n", simulation.world.network.chain.head.hash)?;
         }
         let mut violations = simulation.violations().iter();
         let found = violations

@@ -11,7 +11,7 @@ use crate::{
     edits::{Derivation, Failure},
     keyed::{
         EarlierLinks, EditConsent, EditRefusal, Moment, RecordId, RecordTable, Revision,
-        keyed_type, references, resolve, split_name,
+        VersionChange, keyed_type, references, resolve, split_name,
     },
     registry::Registry,
 };
@@ -58,10 +58,12 @@ impl Preview {
             compared.consent = derivation.versions.after.bare_consent();
             // Libraries of 0.4.0 take a consent for a sign of moves, and the current version needs
             // none.
-            let current =
-                registry.record_types.get(&edit.record_type).map(|current| [current.terms; 2]);
+            let current = registry
+                .record_types
+                .get(&edit.record_type)
+                .map(|current| VersionChange::within(current.terms));
             return Ok(Self {
-                consent: edit.consent.clone().filter(|_| edit.stated_terms() != current),
+                consent: edit.consent.clone().filter(|_| edit.stated_versions() != current),
                 ..Self::default()
             });
         }

@@ -1,4 +1,5 @@
-//! A signature that an edit needs, and why.
+//! A policy that an edit must meet, and why. `signers` makes demands, and the check of a
+//! transaction's endorsements compares them with its signers.
 
 use crate::{
     keyed::{Edit, EditRefused},
@@ -10,7 +11,8 @@ use minidlt_core::types::{Identity, Name};
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Demand {
     pub record_type: Name,
-    /// The rule of the type that asks for it, such as `amend`. Empty for that of new records.
+    /// The reason for the demand, such as `amend` or `consent`. It is empty for the type's policy
+    /// for new records.
     pub rule: String,
     pub policy: Policy,
 }
@@ -20,27 +22,33 @@ impl Demand {
         Self { record_type: edit.record_type.clone(), rule: rule.into(), policy }
     }
 
-    /// The name of the policy, for people.
+    /// Returns the demand's name for people, such as `record type 'trade', amend`.
     pub fn name(&self) -> String {
-        let between = if self.rule.is_empty() { "" } else { ", " };
-        format!("record type '{}'{between}{}", self.record_type, self.rule)
+        let separator = if self.rule.is_empty() { "" } else { ", " };
+        format!("record type '{}'{separator}{}", self.record_type, self.rule)
     }
 
+    /// Returns whether these signers meet the policy.
+    pub fn is_met(&self, signers: &[Identity], registry: &Registry) -> bool {
+        self.policy.is_met(&PolicyContext::without_content(signers, registry))
+    }
+
+    /// Explains which parts of the policy these signers meet.
     pub fn explain(&self, signers: &[Identity], registry: &Registry) -> Explanation {
         self.policy.explain(&PolicyContext::without_content(signers, registry))
     }
 
-    /// Checks that it would be met if every member signed.
+    /// Checks that the policy would be met if every member signed.
     pub fn check_meetable(&self, registry: &Registry) -> Result<(), EditRefused> {
-        let unmeetable = |why| EditRefused::Unmeetable { policy: self.name(), why };
-        let named = self
-            .policy
-            .without_pointers()
-            .ok_or_else(|| unmeetable(self.explain(&[], registry).missing()))?;
-        named.check_meetable(registry).map_err(|error| unmeetable(error.to_string()))
-    }
+        // A pointer that is left has found no organisation in the content, so nobody can meet it.
+        let Some(policy) = self.policy.without_pointers() else {
+            let why = self.explain(&[], registry).missing();
+            return Err(EditRefused::Unmeetable { policy: self.name(), why });
+        };
 
-    pub fn is_met(&self, signers: &[Identity], registry: &Registry) -> bool {
-        self.policy.is_met(&PolicyContext::without_content(signers, registry))
+        if let Err(error) = policy.check_meetable(registry) {
+            return Err(EditRefused::Unmeetable { policy: self.name(), why: error.to_string() });
+        }
+        Ok(())
     }
 }

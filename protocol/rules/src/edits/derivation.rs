@@ -1,9 +1,9 @@
-//! What follows from an edit and the definitions, without the state. Validators, holders, the audit
-//! and the comparison of rows all ask a [`Derivation`], which works out each answer once.
+//! Works out what follows from an edit and the definitions, without the state. Validators, holders,
+//! the audit and the comparison of rows all ask a [`Derivation`], which reads the moves only once.
 //!
 //! ```text
-//! Edit ─▶ id, versions, changed fields, step ─▶ the checks that are due
-//!                                            ─▶ moves ─▶ transfers ─▶ who must sign
+//! Edit ─▶ id, type versions, changed fields, step ─▶ the checks that are due (`candidate`)
+//!                                                 ─▶ moves ─▶ transfers ─▶ who signs (`signers`)
 //! ```
 
 use std::cell::OnceCell;
@@ -15,8 +15,8 @@ use crate::{
 };
 use minidlt_core::types::{Name, Timestamp};
 
-/// An edit with what follows from it. Its moves can take a thousand times its size, so keep one at
-/// a time.
+/// An edit with what follows from it. The moves can take a thousand times the size of the edit, so
+/// keep only one derivation at a time.
 pub struct Derivation<'a> {
     pub(crate) edit: &'a Edit,
     pub(crate) id: &'a RecordId,
@@ -25,13 +25,15 @@ pub struct Derivation<'a> {
     pub(crate) registry: &'a Registry,
     pub(crate) versions: EditVersions<'a>,
     pub(crate) difference: Difference<'a>,
-    /// In its new version.
+    /// The step that the edit takes, as its new type version defines it.
     pub(crate) step: Option<&'a Step>,
     moves: OnceCell<Result<[Moves; 2], EditRefusal>>,
     transfers: OnceCell<Result<Vec<Transfer>, EditRefusal>>,
 }
 
 impl<'a> Derivation<'a> {
+    /// Begins the derivation of an edit of the record `id` by the organisation `author`. Refuses an
+    /// unknown type or type version.
     pub fn new(
         edit: &'a Edit,
         id: &'a RecordId,
@@ -39,6 +41,7 @@ impl<'a> Derivation<'a> {
         registry: &'a Registry,
     ) -> Result<Self, EditRefusal> {
         let versions = EditVersions::of(edit, registry)?;
+
         Ok(Self {
             edit,
             id,
@@ -52,113 +55,151 @@ impl<'a> Derivation<'a> {
         })
     }
 
+    /// Returns whether the edit's new type version defines moves.
     pub(crate) fn has_moves(&self) -> bool {
-        !self.versions.after.rules.moves.is_empty()
+        self.versions.after.has_moves()
     }
 
+    /// Returns the consent of the replaced revision, as the edit states it.
     pub(crate) fn former_consent(&self) -> Option<&'a RecordConsent> {
         self.edit.consent.as_ref()?.before.as_ref()
     }
 
-    /// Whether it is an amendment that changes no field.
+    /// Returns whether the edit is an amendment that changes no field.
     pub(crate) fn repeats_content(&self) -> bool {
-        self.edit.before.is_some()
-            && self.edit.content.is_some()
-            && self.difference.changed.is_empty()
+        let is_amendment = self.edit.before.is_some() && self.edit.content.is_some();
+        is_amendment && self.difference.changed.is_empty()
     }
 
-    /// Whether it changes only the state and the fields of its step.
+    /// Returns whether the edit takes a step, and changes only the state and that step's `fields`.
     pub(crate) fn is_pure_step(&self) -> bool {
-        let Some((states, step)) = self.versions.after.rules.states.as_ref().zip(self.step) else {
-            return false;
-        };
+        let Some(states) = &self.versions.after.rules.states else { return false };
+        let Some(step) = self.step else { return false };
+
         self.difference.changed.iter().all(|field| states.may_change(step, field))
     }
 
-    /// Whether it is a step under the same version, and changes nothing that parties consent to.
+    /// Returns whether the parties' consent covers the edit: it is a pure step that keeps the type
+    /// version, and changes no field that a move reads.
     pub(crate) fn is_agreed_step(&self) -> bool {
-        let Some(step) = self.step.filter(|_| !self.versions.is_upgrade()) else { return false };
         let rules = self.versions.after.rules;
-        let keeps_moves =
-            || self.moves().is_ok_and(|[before, after]| before.transfers == after.transfers);
-        !self.difference.changed.iter().any(|field| rules.is_term(field, step))
-            && (!rules.has_conditions() || keeps_moves())
+        let Some(step) = self.step else { return false };
+        if self.versions.is_upgrade() {
+            return false;
+        }
+        if self.difference.changed.iter().any(|field| rules.is_term(field, step)) {
+            return false;
+        }
+        if !rules.has_conditions() {
+            return true;
+        }
+
+        // A move's condition can tell apart two encodings of equal fields.
+        self.moves().is_ok_and(|[before, after]| before.transfers == after.transfers)
     }
 
-    /// Whether it is a creation, an upgrade, or an amendment that increases or redirects a move.
+    /// Returns whether the edit is new business: a creation, an upgrade, or an amendment that
+    /// increases or redirects a move.
     pub(crate) fn counts_as_new(&self) -> bool {
+        if self.edit.before.is_none() || self.versions.is_upgrade() {
+            return true;
+        }
+        if !self.has_moves() || self.is_pure_step() {
+            return false;
+        }
+
+        let Ok([before, after]) = self.moves() else { return false };
+        if after.exceed(before) {
+            return true;
+        }
+
         // What an incomplete move will pay is not known yet.
-        let is_read =
-            |field: &&str| self.versions.after.rules.moves.iter().any(|stated| stated.reads(field));
-        let may_move_more = |after: &Moves| {
-            !after.missing.is_empty() && self.difference.changed.iter().any(is_read)
-        };
-        let moves_more = || {
-            self.moves().is_ok_and(|[before, after]| after.exceed(before) || may_move_more(after))
-        };
-        self.edit.before.is_none()
-            || self.versions.is_upgrade()
-            || (self.has_moves() && !self.is_pure_step() && moves_more())
+        !after.missing.is_empty() && self.changes_move_field()
     }
 
-    /// The moves before and after it.
+    fn changes_move_field(&self) -> bool {
+        let definitions = &self.versions.after.rules.moves;
+        let mut fields = self.difference.changed.iter();
+        fields.any(|field| definitions.iter().any(|definition| definition.reads(field)))
+    }
+
+    /// Returns the record's moves before and after the edit.
     pub fn moves(&self) -> Result<&[Moves; 2], EditRefusal> {
-        self.moves.get_or_init(|| self.read_moves()).as_ref().map_err(Clone::clone)
+        let moves = self.moves.get_or_init(|| self.read_moves());
+        moves.as_ref().map_err(Clone::clone)
     }
 
     fn read_moves(&self) -> Result<[Moves; 2], EditRefusal> {
-        let rules = self.versions.after.rules;
-        // Most steps change only what the same moves do.
-        if let Some((before, content)) = self.edit.before.as_ref().zip(self.edit.content.as_ref())
-            && !self.versions.is_upgrade()
-            && !rules.has_conditions()
-            && rules
-                .moves
-                .iter()
-                .flat_map(Move::read_fields)
-                .all(|field| self.difference.keeps(&field))
+        // Most steps change only the phase of the moves, so these are read from one content.
+        if let Some(old_content) = &self.edit.before
+            && let Some(new_content) = &self.edit.content
+            && self.keeps_move_inputs()
         {
-            let before = Moves::of(rules, self.id, before)?;
+            let rules = self.versions.after.rules;
+            let before = Moves::of(rules, self.id, old_content)?;
             if before.missing.is_empty() {
-                let after = Moves { phase: Moves::phase_of(rules, content)?, ..before.clone() };
+                let phase = Moves::phase_of(rules, new_content)?;
+                let after = Moves { phase, ..before.clone() };
                 return Ok([before, after]);
             }
         }
+
         self.versions.moves(self.id, self.edit)
     }
 
-    /// What it changes of balances, with the assets and the dates as they are written.
+    /// Returns whether the same moves surely read the same bytes before and after the edit.
+    fn keeps_move_inputs(&self) -> bool {
+        let rules = self.versions.after.rules;
+        if self.versions.is_upgrade() || rules.has_conditions() {
+            return false;
+        }
+
+        let mut fields = rules.moves.iter().flat_map(Move::read_fields);
+        fields.all(|field| self.difference.keeps(&field))
+    }
+
+    /// Returns how the edit changes balances: its new moves minus its old ones. Assets and dates
+    /// are as the contents write them.
     pub fn transfers(&self) -> Result<&[Transfer], EditRefusal> {
         let [before, after] = self.moves()?;
-        self.transfers.get_or_init(|| after.since(before)).as_deref().map_err(Clone::clone)
+        let transfers = self.transfers.get_or_init(|| after.since(before));
+        transfers.as_deref().map_err(Clone::clone)
     }
 
-    /// The same for execution. `None` if an asset is another record: only the state tells which.
+    /// Returns the transfers as execution posts them, for the edit at this position in its
+    /// transaction. Returns `None` if an asset is another record, because only the state tells
+    /// which.
     pub(crate) fn record_transfers(
         &self,
-        index: usize,
+        position: usize,
     ) -> Result<Option<RecordTransfers>, EditRefusal> {
-        if self.moves()?.iter().any(|moves| moves.need_links(self.id, self.registry)) {
+        let [before, after] = self.moves()?;
+        if before.need_links(self.id, self.registry) || after.need_links(self.id, self.registry) {
             return Ok(None);
         }
-        let revision = self.edit.replaces.unwrap_or(0).saturating_add(1);
+
         let mut transfers = self.transfers()?.to_vec();
-        transfers.iter_mut().for_each(|transfer| transfer.defer(self.registry));
-        Ok(Some(RecordTransfers { index, record: self.id.clone(), revision, transfers }))
+        for transfer in &mut transfers {
+            transfer.defer(self.registry);
+        }
+
+        let revision = self.edit.replaces.unwrap_or(0).saturating_add(1);
+        Ok(Some(RecordTransfers { index: position, record: self.id.clone(), revision, transfers }))
     }
 
-    /// Refuses a value date that lies after the day after this time, or is closed. An agreed step
-    /// is deferred instead.
+    /// Refuses a value date that is later than the day after `created`, or is closed. An agreed
+    /// step may have a closed date: its transfers are deferred to the first open day.
     pub(crate) fn check_dates(&self, created: Timestamp) -> Result<(), EditRefusal> {
-        let mut moves =
-            self.versions.before.rules.moves.iter().chain(&self.versions.after.rules.moves);
-        if moves.all(|stated| stated.date().is_none()) {
+        let EditVersions { before, after } = self.versions;
+        let mut definitions = before.rules.moves.iter().chain(&after.rules.moves);
+        if definitions.all(|definition| definition.date().is_none()) {
             return Ok(());
         }
-        let is_deferred = self.is_agreed_step();
+
+        let is_agreed_step = self.is_agreed_step();
         for transfer in self.transfers()? {
             transfer.check_due(created)?;
-            if !is_deferred {
+            if !is_agreed_step {
                 transfer.check_open(self.registry)?;
             }
         }

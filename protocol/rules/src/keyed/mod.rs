@@ -35,9 +35,10 @@ pub(crate) use self::{
     links::{IsRecent, resolve},
     refusal::{BookRefusal, VersionRefusal},
     transition::{
-        check_first, check_fixed, check_known_state, check_paths, keeps_terms, state_of,
-        state_value, step, step_between, step_of, steps_with_other_parties,
+        StepPolicy, check_first_state, check_fixed, check_known_state, check_paths, keeps_terms,
+        state_of, state_value, step_between, step_between_states, step_of, steps_with_new_parties,
     },
+    versions::VersionChange,
 };
 pub use self::{
     changes::{FieldChange, changes, is_same, whole},

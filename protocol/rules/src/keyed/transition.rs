@@ -1,4 +1,5 @@
-//! How a type lets one content follow another: its key, its fixed fields and its states.
+//! Decides whether a type lets one content follow another, by its key, its fixed fields and its
+//! states. [`edits`](crate::edits) makes these checks while it works out who must sign.
 
 use std::borrow::Cow;
 
@@ -16,50 +17,52 @@ use minidlt_core::{
     content::Content,
 };
 
-/// Empty if it has none.
-pub(crate) fn state_of<'a>(record: Json<'a>, field: &str) -> Cow<'a, str> {
-    record.member(field).and_then(|state| borrowed_text(state).ok()).unwrap_or_default()
-}
-
-/// The step that an edit takes.
-pub fn step_of<'a>(rules: &'a KeyRules, edit: &Edit) -> Option<&'a Step> {
-    let state = |content| Some(state_of(in_place(content).ok()?, &rules.states.as_ref()?.field));
-    let from = state(edit.before.as_ref()?)?;
-    let to = state(edit.content.as_ref()?)?;
-    rules.steps().find(|step| step.from == from && step.to == to)
-}
-
-/// Whether a step changes nothing that parties consent to.
-pub fn keeps_terms(rules: &KeyRules, step: &Step, edit: &Edit) -> bool {
-    let Difference { changed, .. } =
-        Difference::between(edit.before.as_ref(), edit.content.as_ref());
-    !changed.iter().any(|field| rules.is_term(field, step))
-}
-
-/// The value in a content's field for states.
-pub(crate) fn state_value(states: &States, content: &Content) -> Option<Value> {
-    content.in_place().ok()?.member(&states.field)?.decode().ok()
-}
-
-/// The steps behind a record whose policies name other organisations in its new content, each with
-/// that policy. None if it starts over.
-pub(crate) fn steps_with_other_parties(
-    states: &States,
-    before: &Value,
-    content: &Value,
-    has_moves: bool,
-) -> Vec<(String, Policy)> {
-    if check_first(states, content.get(&states.field)).is_ok() {
-        return vec![];
+/// Refuses a content in which a path of the type's rules is ambiguous. A member named `terms.price`
+/// takes precedence over the `price` in `terms`, so it would hide that price from the rules.
+pub(crate) fn check_paths(rules: &KeyRules, content: &Content) -> Result<(), EditRefusal> {
+    let fields = rules.key.iter().chain(&rules.fixed).chain(rules.references.keys());
+    let mut paths = fields.filter(|field| field.contains('.')).peekable();
+    if paths.peek().is_none() {
+        return Ok(());
     }
-    let state = before.get(&states.field).and_then(Value::as_str).unwrap_or_default();
-    let changed = |step: &Step| {
-        let policy = step.policy.as_ref().filter(|policy| policy.looks_into_records())?;
-        let new = policy.with_parties(content, has_moves);
-        (new != policy.with_parties(before, has_moves))
-            .then(|| (format!("a new party to {}", step.name()), new))
-    };
-    states.steps_to(state).into_iter().filter_map(changed).collect()
+
+    let content = in_place(content)?;
+    for path in paths {
+        if let Some((outer_field, _)) = path.split_once('.')
+            && content.member(path).is_some()
+            && content.member(outer_field).is_some()
+        {
+            return Err(EditRefusal::Shadowed(path.clone()));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses an amendment that changes the key or a fixed field.
+pub(crate) fn check_fixed(
+    rules: &KeyRules,
+    before: &Content,
+    after: &Content,
+) -> Result<(), EditRefusal> {
+    let before = in_place(before)?;
+    let after = in_place(after)?;
+
+    let new_key = key(rules, after)?;
+    if new_key != key(rules, before)? {
+        return Err(EditRefusal::OtherKey(new_key));
+    }
+
+    for field in &rules.fixed {
+        if !is_same(&fixed_value(before, field), &fixed_value(after, field)) {
+            return Err(EditRefusal::Fixed(field.clone()));
+        }
+    }
+    Ok(())
+}
+
+/// Returns what must not change in a fixed field: whether it is a top-level member, and its values.
+fn fixed_value(content: Json<'_>, field: &str) -> Value {
+    json!([content.member(field).is_some(), content.at(field)])
 }
 
 /// Checks that a content names only members where later edits look for who must sign. With a
@@ -70,73 +73,92 @@ pub fn check_parties(
     registry: &Registry,
 ) -> Result<(), EditRefusal> {
     let mut pointers = rules.policies().flat_map(Policy::pointers).peekable();
-    let Some(content) = pointers.peek().and_then(|_| content.to_json().ok()) else { return Ok(()) };
-    let stranger = |pointer: &str| {
-        let party = party_at(&content, pointer, !rules.moves.is_empty());
-        let is_member = party.is_some_and(|name| registry.organisations.contains_key(&name));
-        let name =
-            content.pointer(pointer)?.as_str().filter(|name| !name.is_empty() && !is_member)?;
-        Some(EditRefusal::Stranger { pointer: clip(pointer), name: clip(name) })
-    };
-    pointers.find_map(stranger).map_or(Ok(()), Err)
-}
-
-/// A member named `terms.price` goes before the `price` in `terms`. Beside that, it would hide it
-/// from the rules.
-pub(crate) fn check_paths(rules: &KeyRules, content: &Content) -> Result<(), EditRefusal> {
-    let fields = rules.key.iter().chain(&rules.fixed).chain(rules.references.keys());
-    let mut paths = fields.filter_map(|field| Some((field, field.split_once('.')?.0))).peekable();
-    if paths.peek().is_none() {
+    if pointers.peek().is_none() {
         return Ok(());
     }
-    let content = in_place(content)?;
-    let shadowed = paths
-        .find(|(field, first)| content.member(field).is_some() && content.member(first).is_some());
-    shadowed.map_or(Ok(()), |(field, _)| Err(EditRefusal::Shadowed(field.clone())))
-}
+    let Ok(content) = content.to_json() else { return Ok(()) };
 
-pub(crate) fn check_fixed(
-    rules: &KeyRules,
-    before: &Content,
-    content: &Content,
-) -> Result<(), EditRefusal> {
-    let before = in_place(before)?;
-    let content = in_place(content)?;
-    let new_key = key(rules, content)?;
-    if new_key != key(rules, before)? {
-        return Err(EditRefusal::OtherKey(new_key));
-    }
-    let found = |of: Json<'_>, field: &str| json!([of.member(field).is_some(), of.at(field)]);
-    let differs = |field: &&String| !is_same(&found(before, field), &found(content, field));
-    rules.fixed.iter().find(differs).map_or(Ok(()), |field| Err(EditRefusal::Fixed(field.clone())))
-}
-
-pub(crate) fn check_first(
-    States { field, first, .. }: &States,
-    state: Option<&Value>,
-) -> Result<(), EditRefusal> {
-    match state {
-        Some(Value::String(state)) if first.contains(state) => Ok(()),
-        found => Err(EditRefusal::FirstState {
-            field: field.clone(),
-            found: shown(found),
-            allowed: list(first.iter()),
-        }),
-    }
-}
-
-pub(crate) fn check_known_state(states: &States, content: &Content) -> Result<(), EditRefusal> {
-    match state_value(states, content).as_ref() {
-        Some(Value::String(state)) if states.names().any(|known| known == state) => Ok(()),
-        found => {
-            Err(VersionRefusal::UnknownState { field: states.field.clone(), found: shown(found) }
-                .into())
+    let has_moves = !rules.moves.is_empty();
+    for pointer in pointers {
+        let Some(name) = content.pointer(pointer).and_then(Value::as_str) else { continue };
+        let party = party_at(&content, pointer, has_moves);
+        let is_member = party.is_some_and(|party| registry.organisations.contains_key(&party));
+        if !name.is_empty() && !is_member {
+            return Err(EditRefusal::Stranger { pointer: clip(pointer), name: clip(name) });
         }
     }
+    Ok(())
 }
 
-/// The step from one state to the other. `None` if the state stays.
-pub(crate) fn step<'a>(
+/// Returns a record's state as text, which is empty if the record has no state.
+pub(crate) fn state_of<'a>(record: Json<'a>, field: &str) -> Cow<'a, str> {
+    record.member(field).and_then(|state| borrowed_text(state).ok()).unwrap_or_default()
+}
+
+/// Returns the value in a content's state field, which need not be text.
+pub(crate) fn state_value(states: &States, content: &Content) -> Option<Value> {
+    let record = content.in_place().ok()?;
+    record.member(&states.field)?.decode().ok()
+}
+
+/// Refuses a state that a new record may not have.
+pub(crate) fn check_first_state(states: &States, state: Option<&Value>) -> Result<(), EditRefusal> {
+    if is_first_state(states, state) {
+        return Ok(());
+    }
+    Err(EditRefusal::FirstState {
+        field: states.field.clone(),
+        found: describe_state(state),
+        allowed: describe_choices(states.first.iter()),
+    })
+}
+
+fn is_first_state(states: &States, state: Option<&Value>) -> bool {
+    matches!(state, Some(Value::String(name)) if states.first.contains(name))
+}
+
+/// Refuses a content whose state is not one of `states`, as can happen in an upgrade.
+pub(crate) fn check_known_state(states: &States, content: &Content) -> Result<(), EditRefusal> {
+    let state = state_value(states, content);
+    if states.names().any(|name| is_state(state.as_ref(), name)) {
+        return Ok(());
+    }
+
+    let found = describe_state(state.as_ref());
+    Err(VersionRefusal::UnknownState { field: states.field.clone(), found }.into())
+}
+
+fn is_state(state: Option<&Value>, name: &str) -> bool {
+    state.and_then(Value::as_str) == Some(name)
+}
+
+/// Returns the step that an edit takes, if its type has one between the two states. Unlike
+/// [`step_between`], it refuses nothing.
+pub fn step_of<'a>(rules: &'a KeyRules, edit: &Edit) -> Option<&'a Step> {
+    let states = rules.states.as_ref()?;
+    let before = in_place(edit.before.as_ref()?).ok()?;
+    let after = in_place(edit.content.as_ref()?).ok()?;
+
+    let from = state_of(before, &states.field);
+    let to = state_of(after, &states.field);
+    states.steps.iter().find(|step| step.from == from && step.to == to)
+}
+
+/// Returns the step from one content to the next, or `None` if they need none. Refuses a change of
+/// state that the type does not allow.
+pub(crate) fn step_between<'a>(
+    states: &'a States,
+    before: &Content,
+    after: &Content,
+) -> Result<Option<&'a Step>, EditRefusal> {
+    let from = state_value(states, before);
+    let to = state_value(states, after);
+    step_between_states(states, from.as_ref(), to.as_ref())
+}
+
+/// Returns the step from one state to another, or `None` if they need none. Refuses a change of
+/// state that the type does not allow.
+pub(crate) fn step_between_states<'a>(
     states: &'a States,
     from: Option<&Value>,
     to: Option<&Value>,
@@ -144,37 +166,83 @@ pub(crate) fn step<'a>(
     if is_same(from.unwrap_or_default(), to.unwrap_or_default()) {
         return Ok(None);
     }
-    let is = |value: Option<&Value>, state: &str| value.and_then(Value::as_str) == Some(state);
     // A record from before the type had states begins as a new one does.
-    if from.is_none() && check_first(states, to).is_ok() {
+    if from.is_none() && is_first_state(states, to) {
         return Ok(None);
     }
-    let onward = || states.steps.iter().filter(|step| is(from, &step.from));
-    onward().find(|step| is(to, &step.to)).map(Some).ok_or_else(|| EditRefusal::Step {
+
+    let next_steps = states.steps.iter().filter(|step| is_state(from, &step.from));
+    if let Some(step) = next_steps.clone().find(|step| is_state(to, &step.to)) {
+        return Ok(Some(step));
+    }
+
+    let allowed = if from.is_none() {
+        describe_choices(states.first.iter())
+    } else {
+        describe_choices(next_steps.map(|step| &step.to))
+    };
+    Err(EditRefusal::Step {
         field: states.field.clone(),
-        from: shown(from),
-        to: shown(to),
-        allowed: if from.is_none() {
-            list(states.first.iter())
-        } else {
-            list(onward().map(|step| &step.to))
-        },
+        from: describe_state(from),
+        to: describe_state(to),
+        allowed,
     })
 }
 
-pub(crate) fn step_between<'a>(
-    states: &'a States,
-    before: &Content,
-    content: &Content,
-) -> Result<Option<&'a Step>, EditRefusal> {
-    step(states, state_value(states, before).as_ref(), state_value(states, content).as_ref())
+/// Returns whether an edit that takes `step` changes no field that the parties have consented to.
+pub fn keeps_terms(rules: &KeyRules, step: &Step, edit: &Edit) -> bool {
+    let difference = Difference::between(edit.before.as_ref(), edit.content.as_ref());
+    !difference.changed.iter().any(|field| rules.is_term(field, step))
 }
 
-fn shown(value: Option<&Value>) -> String {
-    value.map_or_else(|| "nothing".into(), |value| clip(&value.to_string()))
+/// The policy of an earlier step, which an amendment must meet again.
+pub(crate) struct StepPolicy {
+    /// The reason to give for the demand.
+    pub rule: String,
+    /// The step's policy, with the organisations that the new content names.
+    pub policy: Policy,
 }
 
-fn list<'a>(states: impl Iterator<Item = &'a String>) -> String {
-    let listed = states.map(|state| json!(state).to_string()).collect::<Vec<_>>().join(" or ");
-    if listed.is_empty() { "no other".into() } else { clip(&listed) }
+/// Returns the policies of the steps that may have led to a record's state, where they name other
+/// organisations in the new content than in the old one. A record that starts over has none.
+pub(crate) fn steps_with_new_parties(
+    states: &States,
+    before: &Value,
+    after: &Value,
+    has_moves: bool,
+) -> Vec<StepPolicy> {
+    if is_first_state(states, after.get(&states.field)) {
+        return vec![];
+    }
+
+    let old_state = before.get(&states.field).and_then(Value::as_str).unwrap_or_default();
+    let mut policies = Vec::new();
+    for step in states.steps_to(old_state) {
+        let Some(policy) = &step.policy else { continue };
+        if !policy.looks_into_records() {
+            continue;
+        }
+
+        let new_policy = policy.with_parties(after, has_moves);
+        if new_policy != policy.with_parties(before, has_moves) {
+            let rule = format!("a new party to {}", step.name());
+            policies.push(StepPolicy { rule, policy: new_policy });
+        }
+    }
+    policies
+}
+
+fn describe_state(state: Option<&Value>) -> String {
+    match state {
+        Some(state) => clip(&state.to_string()),
+        None => "nothing".into(),
+    }
+}
+
+fn describe_choices<'a>(states: impl Iterator<Item = &'a String>) -> String {
+    let choices: Vec<_> = states.map(|state| json!(state).to_string()).collect();
+    if choices.is_empty() {
+        return "no other".into();
+    }
+    clip(&choices.join(" or "))
 }

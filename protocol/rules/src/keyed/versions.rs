@@ -1,5 +1,22 @@
-//! Which versions of its type judge an edit. It states them in its `consent`, so this needs no
-//! state.
+//! Decides which versions of its type judge an edit. The edit states them itself, so validation can
+//! ask here without the state, and execution compares them with the stored revision.
+//!
+//! A *type version* is a numbered definition of a record type. A record stays under the version
+//! that its parties signed until an edit *upgrades* it. This is unrelated to the version of the
+//! ledger's rules. `protocol/docs/type-versions.md` says when a type gets a new version.
+//!
+//! # Released names
+//!
+//! Encodings and public items call the number `terms`, and keep it inside a `consent`:
+//!
+//! | released name | meaning |
+//! |---|---|
+//! | [`RecordType::terms`] | the type version of a definition |
+//! | [`RecordConsent::terms`], [`terms_of`] | the type version of a revision; 0 without a `consent` |
+//! | [`Edit::consent`] | the type versions, and the consenting parties, before and after an edit |
+//! | [`EditRefusal::StaleTerms`] | the edit names a type version that it may not have |
+//!
+//! A type without moves has no parties. Its `consent` is *bare*: it holds only the type version.
 
 use super::{
     edit::{Edit, EditConsent, RecordConsent},
@@ -18,13 +35,16 @@ pub struct TypeVersion<'a> {
 }
 
 impl<'a> TypeVersion<'a> {
-    pub fn new(name: &Name, terms: u64, registry: &'a Registry) -> Option<Self> {
+    /// Looks up a type version by its number. Returns `None` if the type is unknown, has no key, or
+    /// has not reached that number.
+    pub fn new(name: &Name, number: u64, registry: &'a Registry) -> Option<Self> {
         let (name, _) = registry.record_types.get_key_value(name)?;
-        let record_type = registry.type_version(name, terms)?;
-        Some(Self { name, record_type, rules: record_type.keyed.as_ref()? })
+        let record_type = registry.type_version(name, number)?;
+        let rules = record_type.keyed.as_ref()?;
+        Some(Self { name, record_type, rules })
     }
 
-    /// That of a revision with this consent.
+    /// Returns the type version under which a revision was signed, given the revision's `consent`.
     pub fn of(
         name: &Name,
         consent: Option<&RecordConsent>,
@@ -33,29 +53,53 @@ impl<'a> TypeVersion<'a> {
         Self::new(name, terms_of(consent), registry)
     }
 
+    /// Returns the number of this type version.
     pub fn number(&self) -> u64 {
         self.record_type.terms
     }
 
-    /// What a revision without moves has as its consent.
+    pub(crate) fn has_moves(&self) -> bool {
+        !self.rules.moves.is_empty()
+    }
+
+    /// Returns the `consent` by which a revision without moves records this type version. Version 0
+    /// needs none.
     pub(crate) fn bare_consent(&self) -> Option<RecordConsent> {
-        (self.number() > 0).then(|| RecordConsent { terms: self.number(), parties: vec![] })
+        if self.number() == 0 {
+            return None;
+        }
+        Some(RecordConsent { terms: self.number(), parties: vec![] })
     }
 }
 
-/// The `terms` of a revision with this consent.
+/// Returns the number of the type version under which a revision was signed, given the revision's
+/// `consent`.
 pub fn terms_of(consent: Option<&RecordConsent>) -> u64 {
     consent.map_or(0, |consent| consent.terms)
 }
 
 impl Registry {
-    /// The definition that judges a revision with this consent.
+    /// Returns the definition that judges a revision, given the revision's `consent`.
     pub fn type_of(&self, name: &Name, consent: Option<&RecordConsent>) -> Option<&RecordType> {
         self.type_version(name, terms_of(consent))
     }
 }
 
-/// The versions of a record before and after an edit. They differ only in an upgrade.
+/// The numbers of a record's type versions before and after an edit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct VersionChange {
+    pub before: u64,
+    pub after: u64,
+}
+
+impl VersionChange {
+    /// Returns the numbers for an edit that stays within one type version.
+    pub fn within(number: u64) -> Self {
+        Self { before: number, after: number }
+    }
+}
+
+/// The type versions of a record before and after an edit. They differ only in an upgrade.
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
 pub struct EditVersions<'a> {
@@ -64,56 +108,75 @@ pub struct EditVersions<'a> {
 }
 
 impl<'a> EditVersions<'a> {
-    /// An edit without `consent` is for the current version.
+    /// Looks up the type versions that an edit states. The current version judges an edit that
+    /// states none, and every edit before rules 5.
     pub fn of(edit: &Edit, registry: &'a Registry) -> Result<Self, EditRefusal> {
         let name = &edit.record_type;
-        let found = registry.record_types.get(name).ok_or(EditRefusal::Missing)?.terms;
-        let version = |named| {
-            TypeVersion::new(name, named, registry).ok_or(EditRefusal::StaleTerms { named, found })
+        let current_version = registry.record_types.get(name).ok_or(EditRefusal::Missing)?.terms;
+        let numbers = match edit.stated_versions() {
+            Some(numbers) if registry.rules >= VERSIONS_SINCE => numbers,
+            _ => VersionChange::within(current_version),
         };
-        let [before, after] =
-            edit.stated_terms().filter(|_| registry.rules >= VERSIONS_SINCE).unwrap_or([found; 2]);
-        let new = version(after)?;
-        Ok(Self { before: if before == after { new } else { version(before)? }, after: new })
+
+        let Some(after) = TypeVersion::new(name, numbers.after, registry) else {
+            return Err(EditRefusal::StaleTerms { named: numbers.after, found: current_version });
+        };
+        if numbers.before == numbers.after {
+            return Ok(Self { before: after, after });
+        }
+
+        let Some(before) = TypeVersion::new(name, numbers.before, registry) else {
+            return Err(EditRefusal::StaleTerms { named: numbers.before, found: current_version });
+        };
+        Ok(Self { before, after })
     }
 
+    /// Returns whether the edit takes its record to another type version.
     pub fn is_upgrade(&self) -> bool {
         self.before.number() != self.after.number()
     }
 }
 
 impl Edit {
-    /// The `terms` before and after it.
-    pub(crate) fn stated_terms(&self) -> Option<[u64; 2]> {
+    /// Returns the type versions that the edit states, or `None` if it has no `consent`.
+    pub(crate) fn stated_versions(&self) -> Option<VersionChange> {
         let EditConsent { before, after } = self.consent.as_deref()?;
-        Some([
-            if self.before.is_some() { terms_of(before.as_ref()) } else { after.terms },
-            after.terms,
-        ])
+        let is_creation = self.before.is_none();
+        if is_creation {
+            return Some(VersionChange::within(after.terms));
+        }
+        Some(VersionChange { before: terms_of(before.as_ref()), after: after.terms })
     }
 
-    /// If it is an upgrade: the cancellation that its old version must allow, because both end the
-    /// old terms.
+    /// Returns the cancellation that an upgrade implies, or `None` for any other edit. Both end
+    /// what was agreed under the old type version, so that version must allow the cancellation.
     pub(crate) fn implied_cancellation(&self, registry: &Registry) -> Option<Self> {
-        let versions = EditVersions::of(self, registry).ok().filter(EditVersions::is_upgrade)?;
+        let versions = EditVersions::of(self, registry).ok()?;
+        if !versions.is_upgrade() {
+            return None;
+        }
+
         let mut cancellation = Self { content: None, ..self.clone() };
-        cancellation.consent.as_mut()?.after.terms = versions.before.number();
+        let consent = cancellation.consent.as_mut()?;
+        consent.after.terms = versions.before.number();
         Some(cancellation)
     }
 
-    /// Sets its `consent` from those of two revisions. They omit version 0, which an edit must name
-    /// once there are others.
+    /// Sets the edit's `consent` from the consent of the old revision and of the new one.
     pub fn state_consent(
         &mut self,
         before: Option<&RecordConsent>,
-        after: Option<RecordConsent>,
+        mut after: Option<RecordConsent>,
         registry: &Registry,
     ) {
-        let has_others = || {
-            registry.record_types.get(&self.record_type).is_some_and(|current| current.terms > 0)
-        };
-        let after =
-            after.or_else(|| has_others().then(|| RecordConsent { terms: 0, parties: vec![] }));
-        self.consent = after.map(|after| EditConsent { before: before.cloned(), after }.into());
+        // A revision omits type version 0, but an edit must name it once there are others.
+        if after.is_none()
+            && let Some(current_type) = registry.record_types.get(&self.record_type)
+            && current_type.terms > 0
+        {
+            after = Some(RecordConsent { terms: 0, parties: vec![] });
+        }
+
+        self.consent = after.map(|after| Box::new(EditConsent { before: before.cloned(), after }));
     }
 }

@@ -222,7 +222,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let [_, after] = derivation.moves()?;
         after.check_private(derivation.id, &private.holders_after(), self.registry)?;
         if private.joining.contains(self.own) {
-            check_joining(self.own, after, (consent, private.needs.as_ref()), self.registry)?;
+            check_joining(self.own, after, consent, private.needs.as_ref(), self.registry)?;
         }
         check_cancellable(private, after, self.registry)?;
         sizes.add(derivation.transfers()?).then_some(()).ok_or(PrivateRefused::ManyMoves)

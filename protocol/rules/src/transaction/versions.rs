@@ -21,8 +21,9 @@ impl NamedVersions {
     pub fn of(edits: &[Edit]) -> Self {
         let mut named = BTreeSet::new();
         for edit in edits {
-            let terms = edit.stated_terms().map_or([None; 2], |terms| terms.map(Some));
-            named.extend(terms.map(|terms| (&edit.record_type, terms)));
+            let versions = edit.stated_versions();
+            named.insert((&edit.record_type, versions.map(|versions| versions.before)));
+            named.insert((&edit.record_type, versions.map(|versions| versions.after)));
         }
         Self(named.into_iter().map(|(name, terms)| (name.clone(), terms)).collect())
     }

@@ -1,30 +1,43 @@
-//! Which version of its type an edit may have. What was agreed goes on under its own version, but
-//! new business follows the current one. Otherwise raising an old record would avoid a new check,
-//! or a suspension.
+//! Decides which type version an edit may have, before the policies of that version are applied.
+//!
+//! What was agreed continues under its own version, but new business follows the current one.
+//! Otherwise raising the amount of an old record would avoid a new check, or a suspension.
 
 use crate::{
     edits::derivation::Derivation,
     keyed::{EditRefusal, VersionRefusal},
 };
 
-pub(super) fn check(derivation: &Derivation<'_>) -> Result<(), EditRefusal> {
+/// Refuses new business in a type that is not active, or under an outdated type version.
+pub(super) fn check_type_version(derivation: &Derivation<'_>) -> Result<(), EditRefusal> {
     let Derivation { edit, versions, registry, .. } = *derivation;
-    let current = registry.record_types.get(&edit.record_type).ok_or(EditRefusal::Missing)?;
+    let current_type = registry.record_types.get(&edit.record_type).ok_or(EditRefusal::Missing)?;
+    let current_version = current_type.terms;
     let version = versions.after.number();
+
+    // A cancellation keeps the record's version.
     if versions.is_upgrade() && edit.content.is_none() {
         return Err(VersionRefusal::OtherVersion(versions.before.number()).into());
     }
-    if (version == current.terms && current.standing.is_active()) || !derivation.counts_as_new() {
+
+    if version == current_version && current_type.standing.is_active() {
         return Ok(());
     }
-    match edit.before {
-        _ if !current.standing.is_active() => {
-            Err(VersionRefusal::Inactive(current.standing).into())
-        }
-        None if registry.is_open_version(&edit.record_type, version) => Ok(()),
-        Some(_) if !versions.is_upgrade() => {
-            Err(VersionRefusal::NeedsUpgrade { version, current: current.terms }.into())
-        }
-        _ => Err(EditRefusal::StaleTerms { named: version, found: current.terms }),
+    if !derivation.counts_as_new() {
+        return Ok(());
     }
+    if !current_type.standing.is_active() {
+        return Err(VersionRefusal::Inactive(current_type.standing).into());
+    }
+
+    // What remains is new business under an earlier version. Such a version stays open for new
+    // records if a step of another record may still have to link to one.
+    let is_creation = edit.before.is_none();
+    if is_creation && registry.is_open_version(&edit.record_type, version) {
+        return Ok(());
+    }
+    if !is_creation && !versions.is_upgrade() {
+        return Err(VersionRefusal::NeedsUpgrade { version, current: current_version }.into());
+    }
+    Err(EditRefusal::StaleTerms { named: version, found: current_version })
 }

@@ -1,5 +1,10 @@
-//! The consent that an edit with moves must state, and the signatures that follow from the one that
-//! it does state.
+//! Decides whether the consent that an edit with moves states is complete, and who signs for it.
+//!
+//! `parties`, `authority` and `rules_4` fill an [`Approval`] in two ways. They *require* a party's
+//! consent, which the party may have given earlier. Or they *demand* a policy, which the signers of
+//! this edit must meet. [`Approval::into_demands`] then compares that with the stated consent.
+//!
+//! Rules 4 and 5 share this file, so a change here affects the blocks of both.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,157 +16,233 @@ use crate::{
 };
 use minidlt_core::types::{Identity, Name};
 
-pub const CONSENT: &str = "consent";
+const CONSENT: &str = "consent";
 
-/// What an edit needs because of its moves.
-pub struct Approval {
-    /// The parties of the new content, each with the roles that consent for it.
-    pub parties: BTreeMap<Name, BTreeSet<Role>>,
-    /// Those that the new consent must have.
-    pub required: BTreeSet<Name>,
-    /// The policies that it must meet with any new consent, each with its reason.
-    pub policies: BTreeSet<(String, Policy)>,
-    /// Those whose consent lasts through the edit.
-    pub carried: BTreeSet<Name>,
-    terms: u64,
+/// The parties of a content, each with the roles that must all sign for its consent.
+pub(super) type ConsentRoles = BTreeMap<Name, BTreeSet<Role>>;
+
+/// The consent and the signatures that an edit needs because of its moves.
+pub(super) struct Approval {
+    /// The parties of the new content. The new consent may list no others.
+    parties: ConsentRoles,
+    /// The parties that the new consent must list.
+    required_parties: BTreeSet<Name>,
+    /// The parties whose former consent still holds, so that they need not sign.
+    carried_parties: BTreeSet<Name>,
+    /// The policies that the edit must meet whatever consent it states, each after its reason.
+    policies: BTreeSet<(String, Policy)>,
+    /// The type version that the new consent must name.
+    type_version: u64,
 }
 
 impl Approval {
-    pub fn new(parties: BTreeMap<Name, BTreeSet<Role>>, terms: u64) -> Self {
+    pub fn new(parties: ConsentRoles, type_version: u64) -> Self {
         Self {
             parties,
-            required: BTreeSet::new(),
+            required_parties: BTreeSet::new(),
+            carried_parties: BTreeSet::new(),
             policies: BTreeSet::new(),
-            carried: BTreeSet::new(),
-            terms,
+            type_version,
         }
     }
 
-    pub fn ask(&mut self, reason: impl Into<String>, policy: Policy) {
+    /// Adds a policy that the signers of this edit must meet.
+    pub fn demand(&mut self, reason: impl Into<String>, policy: Policy) {
         self.policies.insert((reason.into(), policy));
     }
 
-    pub fn ask_issuer(&mut self, book: &Name, issuer: Policy) {
-        self.ask(format!("issue in book '{book}'"), issuer);
+    pub fn demand_issuer(&mut self, book: &Name, issuer: Policy) {
+        self.demand(format!("issue in book '{book}'"), issuer);
     }
 
+    /// Requires the new consent to list a party. The party signs unless its consent is carried.
+    pub fn require_consent(&mut self, party: Name) {
+        self.required_parties.insert(party);
+    }
+
+    /// Requires the creator of a record to be one of its parties, and to consent.
     pub fn require_creator(&mut self, author: &Name) -> Result<(), EditRefusal> {
-        self.parties.get(author).ok_or_else(|| EditRefusal::NotAParty(author.clone()))?;
-        self.required.insert(author.clone());
+        if !self.parties.contains_key(author) {
+            return Err(EditRefusal::NotAParty(author.clone()));
+        }
+        self.require_consent(author.clone());
         Ok(())
     }
 
-    pub fn require_all(&mut self) {
-        self.required.extend(self.parties.keys().cloned());
-        // Otherwise any member could take the step.
-        if self.required == self.carried {
-            let any = self.required.iter().map(|party| member(party, Role::Submitter)).collect();
-            self.ask(CONSENT, Policy::Any { any });
+    /// Requires the consent of every party, for a step with `match`.
+    pub fn require_all_parties(&mut self) {
+        self.required_parties.extend(self.parties.keys().cloned());
+
+        // If all have consented already, one must still sign, or any member could take the step.
+        if self.required_parties == self.carried_parties {
+            let submitters =
+                self.required_parties.iter().map(|party| member_of(party, Role::Submitter));
+            self.demand(CONSENT, Policy::Any { any: submitters.collect() });
         }
     }
 
-    /// The parties that must consent, and those for which it takes no further signature.
+    /// Carries the former consent through an agreed step: its parties stay listed without signing.
+    pub fn carry_consent(&mut self, former: &RecordConsent, registry: &Registry) {
+        for party in active_parties(former, registry) {
+            self.require_if_still_party(party);
+            self.carried_parties.insert(party.clone());
+        }
+    }
+
+    /// Demands that the parties of the former consent sign again, with their roles in the old
+    /// content. This includes a party that the new content no longer names.
+    pub fn renew_consent(
+        &mut self,
+        former: &RecordConsent,
+        former_roles: &ConsentRoles,
+        registry: &Registry,
+    ) -> Result<(), EditRefusal> {
+        for party in active_parties(former, registry) {
+            self.require_if_still_party(party);
+
+            let roles = former_roles.get(party).ok_or(EditRefusal::ConsentForm)?;
+            for role in roles {
+                self.demand(CONSENT, member_of(party, *role));
+            }
+        }
+        Ok(())
+    }
+
+    fn require_if_still_party(&mut self, party: &Name) {
+        if self.parties.contains_key(party) {
+            self.require_consent(party.clone());
+        }
+    }
+
+    /// Returns the consent that `author` should state. It lists the required parties, and those
+    /// whose consent takes no further signature. `demands` are those of the type's policies.
     pub fn proposed_consent(
         &self,
         author: &Identity,
         demands: &[Demand],
         registry: &Registry,
     ) -> RecordConsent {
-        let policies = demands
-            .iter()
-            .map(|demand| &demand.policy)
-            .chain(self.policies.iter().map(|(_, policy)| policy));
-        let signs = |party: &Name, role: SignerRole| {
+        let signs_anyway = |party: &Name, role: SignerRole| {
             (*party == author.organisation && registry.has_role(author, role))
-                || policies.clone().any(|policy| requires(policy, party, role))
+                || demands.iter().any(|demand| requires(&demand.policy, party, role))
+                || self.policies.iter().any(|(_, policy)| requires(policy, party, role))
         };
-        let parties = self.parties.iter().filter(|(party, roles)| {
-            self.required.contains(*party) || roles.iter().all(|role| signs(party, (*role).into()))
-        });
-        RecordConsent {
-            terms: self.terms,
-            parties: parties.map(|(party, _)| party.clone()).collect(),
+
+        let mut parties = Vec::new();
+        for (party, roles) in &self.parties {
+            if self.required_parties.contains(party)
+                || roles.iter().all(|&role| signs_anyway(party, role.into()))
+            {
+                parties.push(party.clone());
+            }
         }
+        RecordConsent { terms: self.type_version, parties }
     }
 
-    /// All policies that the edit must meet if it states this consent.
-    pub fn demands(mut self, edit: &Edit, new: &RecordConsent) -> Result<Vec<Demand>, EditRefusal> {
-        if new.terms != self.terms {
-            return Err(EditRefusal::StaleTerms { named: new.terms, found: self.terms });
+    /// Checks the new consent that an edit states, and returns all that the edit's moves demand.
+    pub fn into_demands(
+        mut self,
+        edit: &Edit,
+        consent: &RecordConsent,
+    ) -> Result<Vec<Demand>, EditRefusal> {
+        if consent.terms != self.type_version {
+            return Err(EditRefusal::StaleTerms { named: consent.terms, found: self.type_version });
         }
-        if !new.parties.is_sorted_by(|one, next| one < next) {
+        if !consent.parties.is_sorted_by(|party, next| party < next) {
             return Err(EditRefusal::ConsentForm);
         }
-        for party in &new.parties {
+
+        for party in &consent.parties {
             let roles = self.parties.get(party).ok_or(EditRefusal::ConsentForm)?;
-            if !self.carried.contains(party) {
-                self.policies
-                    .extend(signatures(party, roles).map(|policy| (CONSENT.into(), policy)));
+            if !self.carried_parties.contains(party) {
+                for role in roles {
+                    self.policies.insert((CONSENT.into(), member_of(party, *role)));
+                }
             }
-            self.required.remove(party);
+            self.required_parties.remove(party);
         }
-        if let Some(party) = self.required.pop_first() {
+        if let Some(party) = self.required_parties.pop_first() {
             return Err(EditRefusal::ConsentMissing(party));
         }
-        Ok(self
-            .policies
-            .into_iter()
-            .map(|(reason, policy)| Demand::new(edit, reason, policy))
-            .collect())
+
+        let policies = self.policies.into_iter();
+        Ok(policies.map(|(reason, policy)| Demand::new(edit, reason, policy)).collect())
     }
 }
 
-/// What a holder that joins a private record checks of its own consent. It lacks the old content,
-/// in which it had no part.
-pub fn check_joining(
-    own: &Name,
-    moves: &Moves,
-    (consent, needs): (&RecordConsent, Option<&Policy>),
+/// Returns the parties of a consent that are still members. A removed organisation cannot sign, and
+/// must not keep the others' amounts reserved.
+fn active_parties<'a>(
+    consent: &'a RecordConsent,
     registry: &Registry,
-) -> Result<(), EditRefusal> {
-    let is_own = |account: &str| organisation_of(account).as_ref() == Some(own);
-    let pays =
-        moves.since(&Moves::default())?.iter().any(|it| it.consenting_payer().is_some_and(is_own));
-    // Every joining holder signs as a submitter.
-    let signs = |role: &Role| {
-        *role == Role::Submitter || needs.is_some_and(|it| requires(it, own, (*role).into()))
-    };
-    match consent.parties.contains(own) {
-        true if roles(moves, registry).get(own).is_some_and(|roles| roles.iter().all(signs)) => {
-            Ok(())
+) -> impl Iterator<Item = &'a Name> {
+    consent.parties.iter().filter(|party| registry.is_active(party))
+}
+
+/// Returns for each party the `spend` roles of the books in which it pays, or `submitter` if it
+/// only receives. What an authority does to an account does not make the account's owner a party.
+pub(super) fn consent_roles(moves: &Moves, registry: &Registry) -> ConsentRoles {
+    let mut roles = ConsentRoles::new();
+    for transfer in &moves.transfers {
+        if let Some(payer) = transfer.consenting_payer().and_then(organisation_of)
+            && let Some(book) = registry.books.get(&transfer.book)
+        {
+            roles.entry(payer).or_default().insert(book.spend);
         }
-        false if !pays => Ok(()),
-        _ => Err(EditRefusal::ConsentMissing(own.clone())),
     }
-}
 
-/// Whether a policy cannot be met without this signature.
-pub fn requires(policy: &Policy, party: &Name, role: SignerRole) -> bool {
-    !policy
-        .is_met_by_leaves(&|leaf| leaf.role() != Some(role) || leaf.organisation() != Some(party))
-}
-
-pub fn member(organisation: &Name, role: Role) -> Policy {
-    Policy::Leaf { organisation: organisation.clone(), role: role.into() }
-}
-
-pub fn signatures(party: &Name, roles: &BTreeSet<Role>) -> impl Iterator<Item = Policy> {
-    roles.iter().map(move |role| member(party, *role))
-}
-
-/// For each party the `spend` of the books in which it pays, or `submitter` if it only receives.
-/// What an authority does to an account makes its owner no party.
-pub fn roles(moves: &Moves, registry: &Registry) -> BTreeMap<Name, BTreeSet<Role>> {
-    let mut roles: BTreeMap<Name, BTreeSet<Role>> = BTreeMap::new();
-    let payer = |it: &Transfer| {
-        Some((organisation_of(it.consenting_payer()?)?, registry.books.get(&it.book)?.spend))
-    };
-    for (payer, role) in moves.transfers.iter().filter_map(payer) {
-        roles.entry(payer).or_default().insert(role);
-    }
-    let payments = moves.transfers.iter().filter(|transfer| transfer.control().is_none());
-    for receiver in payments.filter_map(|payment| organisation_of(payment.to.as_deref()?)) {
-        roles.entry(receiver).or_insert_with(|| [Role::Submitter].into());
+    for transfer in &moves.transfers {
+        if transfer.control().is_none()
+            && let Some(receiver) = transfer.to.as_deref().and_then(organisation_of)
+        {
+            roles.entry(receiver).or_insert_with(|| [Role::Submitter].into());
+        }
     }
     roles
+}
+
+/// Checks the consent of a holder that joins a private record: it is listed if it pays, and signs
+/// if it is listed. The holder lacks the old content, in which it had no part. `needs` is the
+/// policy that the revision declares for its signers.
+pub(crate) fn check_joining(
+    holder: &Name,
+    moves: &Moves,
+    consent: &RecordConsent,
+    needs: Option<&Policy>,
+    registry: &Registry,
+) -> Result<(), EditRefusal> {
+    let transfers = moves.since(&Moves::default())?;
+    if !consent.parties.contains(holder) {
+        let mut payers = transfers.iter().filter_map(Transfer::consenting_payer);
+        if payers.any(|account| organisation_of(account).as_ref() == Some(holder)) {
+            return Err(EditRefusal::ConsentMissing(holder.clone()));
+        }
+        return Ok(());
+    }
+
+    let parties = consent_roles(moves, registry);
+    let Some(roles) = parties.get(holder) else {
+        return Err(EditRefusal::ConsentMissing(holder.clone()));
+    };
+    for &role in roles {
+        // Every joining holder signs as a submitter.
+        let signs = role == Role::Submitter
+            || needs.is_some_and(|policy| requires(policy, holder, role.into()));
+        if !signs {
+            return Err(EditRefusal::ConsentMissing(holder.clone()));
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether a policy cannot be met without a signer of `party` with this role.
+pub(crate) fn requires(policy: &Policy, party: &Name, role: SignerRole) -> bool {
+    let is_met_by_others = policy
+        .is_met_by_leaves(&|leaf| leaf.role() != Some(role) || leaf.organisation() != Some(party));
+    !is_met_by_others
+}
+
+/// Returns the policy that one user of an organisation with this role meets.
+pub(super) fn member_of(organisation: &Name, role: Role) -> Policy {
+    Policy::Leaf { organisation: organisation.clone(), role: role.into() }
 }

@@ -1,4 +1,8 @@
-//! The signatures that all public edits of a transaction need.
+//! Collects what all public edits of a transaction demand. Validation makes a [`Consent`], and the
+//! transaction keeps it for the check of its endorsements.
+//!
+//! This is not the [`RecordConsent`](crate::keyed::RecordConsent) of a revision, which lists the
+//! parties that have already agreed to one record.
 
 use std::collections::BTreeSet;
 
@@ -13,83 +17,85 @@ use minidlt_core::types::{Name, RulesVersion};
 /// counts once for each set of organisations that the records name.
 pub const MAX_DEMANDS: usize = 256;
 
-/// What the edits of a transaction need, by the types as they were when this was made.
+/// The policies that the edits of a transaction must meet, by the definitions at one time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Consent {
     pub demands: BTreeSet<Demand>,
-    /// The revisions of the types, and of what their moves depend on.
-    revisions: Vec<Option<u64>>,
-    version: RulesVersion,
+    /// The [`revision_sum`] of each edited type at that time.
+    revision_sums: Vec<Option<u64>>,
+    rules_version: RulesVersion,
 }
 
 impl Consent {
-    /// Checks edits against their types, which must be there.
+    /// Checks edits against their types, which must exist, and collects their demands.
     pub fn of(
         edits: &[Edit],
         sizes: &Edits,
         author: &Name,
         registry: &Registry,
     ) -> Result<Self, EditRefused> {
-        Self::of_plan(
-            &Plan::new(edits.to_vec(), author, registry)?,
-            sizes,
-            author,
-            registry,
-            |_, _| Ok(()),
-        )
+        let plan = Plan::new(edits.to_vec(), author, registry)?;
+        Self::of_plan(&plan, sizes, author, registry, |_, _| Ok(()))
     }
 
-    /// The same. `each` gets the position and the derivation of each edit, up to the first refused
-    /// one.
+    /// Collects the demands of a plan's edits. `visit` gets the position and the derivation of each
+    /// edit, up to the first refused one, so that the caller need not derive it again.
     pub(super) fn of_plan<'a>(
         plan: &'a Plan,
         sizes: &Edits,
         author: &'a Name,
         registry: &'a Registry,
-        mut each: impl FnMut(usize, &Derivation<'a>) -> Result<(), EditRefusal>,
+        mut visit: impl FnMut(usize, &Derivation<'a>) -> Result<(), EditRefusal>,
     ) -> Result<Self, EditRefused> {
         let mut demands = BTreeSet::new();
-        let mut ids = BTreeSet::new();
-        for (at, (edit, id)) in plan.edits().enumerate() {
-            let derivation =
-                Derivation::new(edit, id, author, registry).map_err(|error| error.of(at, id))?;
-            each(at, &derivation).map_err(|error| error.of(at, id))?;
-            demands.extend(derivation.signatures().map_err(|error| error.of(at, id))?);
+        let mut records = BTreeSet::new();
+        for (position, (edit, id)) in plan.edits().enumerate() {
+            let refuse = |cause: EditRefusal| cause.of(position, id);
+            let derivation = Derivation::new(edit, id, author, registry).map_err(refuse)?;
+            visit(position, &derivation).map_err(refuse)?;
+
+            demands.extend(derivation.signatures().map_err(refuse)?);
             if demands.len() > MAX_DEMANDS {
                 return Err(EditRefused::TooMany(
                     "its records need the consent of too many different parties",
                 ));
             }
+
             // Keys differ most often, so they are compared first.
-            if !ids.insert((&id.key, id)) {
-                return Err(EditRefusal::Repeated.of(at, id));
+            if !records.insert((&id.key, id)) {
+                return Err(refuse(EditRefusal::Repeated));
             }
         }
-        Ok(Self {
-            demands,
-            revisions: revisions(sizes, registry).collect(),
-            version: registry.rules,
-        })
+
+        let revision_sums = sizes.types().map(|name| revision_sum(name, registry)).collect();
+        Ok(Self { demands, revision_sums, rules_version: registry.rules })
     }
 
-    /// Whether the types and the rules are still the same.
+    /// Returns whether the rules and the definitions behind the demands are still the same.
     pub fn holds_for(&self, sizes: &Edits, registry: &Registry) -> bool {
-        self.version == registry.rules
-            && self.revisions.iter().copied().eq(revisions(sizes, registry))
+        let current_sums = sizes.types().map(|name| revision_sum(name, registry));
+        self.rules_version == registry.rules && self.revision_sums.iter().copied().eq(current_sums)
     }
 }
 
-fn revisions(sizes: &Edits, registry: &Registry) -> impl Iterator<Item = Option<u64>> {
-    sizes.types().map(|name| {
-        let found = registry.record_types.get(name)?;
-        // Revisions only rise and entries stay, so any change raises the sum.
-        let books = registry.books_moved_by(name, found.terms).into_iter();
-        let books = books.filter_map(|book| registry.books.get(book)).map(|book| book.revision);
-        let members = registry.organisations.values().take_while(|_| !found.moves().is_empty());
-        Some(
-            found.revision
-                + found.terms
-                + books.chain(members.map(|one| one.revision + 1)).sum::<u64>(),
-        )
-    })
+/// Sums the revisions of a type and of what its moves depend on: their books, and all
+/// organisations. Revisions only rise and entries stay, so any change raises the sum.
+fn revision_sum(type_name: &Name, registry: &Registry) -> Option<u64> {
+    let record_type = registry.record_types.get(type_name)?;
+    let type_version = record_type.terms;
+    let mut sum = record_type.revision + type_version;
+
+    for book_name in registry.books_moved_by(type_name, type_version) {
+        if let Some(book) = registry.books.get(book_name) {
+            sum += book.revision;
+        }
+    }
+
+    if !record_type.moves().is_empty() {
+        for organisation in registry.organisations.values() {
+            // A new organisation must raise the sum, too.
+            sum += organisation.revision + 1;
+        }
+    }
+    Some(sum)
 }

@@ -38,7 +38,7 @@ pub(crate) use self::{
     plan::KeptPlan,
     signers::{check_joining, requires},
     targets::{REVISION_BYTES, Target, cancels_unposted, pay_for_reading, referenced, stored_size},
-    validation::Validation,
+    validation::{ValidEdits, Validation},
 };
 pub use self::{
     apply::apply,

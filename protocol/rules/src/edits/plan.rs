@@ -1,82 +1,103 @@
-//! What execution needs of a transaction's public edits, and can be known without the state.
-//! Verification derives it on any core, and the transaction keeps it for the one thread that
-//! executes blocks.
+//! Holds what execution needs of a transaction's public edits, as far as that is known without the
+//! state. Verification derives a [`Plan`] on any core, and the transaction keeps it for the one
+//! thread that executes blocks. Keeping it only saves time: it changes no result.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use crate::{
     books::{RecordTransfers, Transfer},
     keyed::{Edit, EditRefusal, EditRefused, RecordId, keyed_type},
-    registry::Registry,
+    registry::{RecordType, Registry},
 };
 use minidlt_core::types::Name;
 
 /// Limit: memory for the decoded edits and the moves of verified transactions. Further ones derive
 /// these again when they are executed.
 const KEPT_PLAN_BYTES: usize = 64 << 20;
-/// What a decoded name takes besides its text.
+/// The memory that a decoded name takes besides its text.
 const NAME_BYTES: usize = 40;
 
 static BUDGET: Budget = Budget::new(KEPT_PLAN_BYTES);
 
+/// The decoded public edits of a transaction, ready for execution.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plan {
     pub(crate) edits: Vec<Edit>,
-    /// The record of each edit.
+    /// The record of each edit, in the same order.
     pub(crate) ids: Vec<RecordId>,
-    /// Of the edits that have moves. `None` leaves them to execution, which alone can name assets
-    /// that are records.
+    /// The transfers of the edits that have moves. `None` leaves them to execution, which alone can
+    /// name assets that are records.
     pub(crate) transfers: Option<Vec<RecordTransfers>>,
 }
 
 impl Plan {
-    /// A plan that leaves the transfers to execution.
+    /// Finds the record of each edit, and returns a plan that leaves the transfers to execution.
     pub(crate) fn new(
         edits: Vec<Edit>,
         author: &Name,
         registry: &Registry,
     ) -> Result<Self, EditRefused> {
         let mut ids = Vec::with_capacity(edits.len());
-        for (at, edit) in edits.iter().enumerate() {
+        for (position, edit) in edits.iter().enumerate() {
             let (record_type, rules) = keyed_type(&edit.record_type, registry)?;
-            // A schema describes a missing or wrong field better.
-            let misfit = || record_type.schema.check_exactly(edit.content.as_slice()).err();
-            let id = edit
-                .id(rules, author)
-                .map_err(|error| misfit().map_or(error, |(_, cause)| EditRefusal::Schema(cause)));
-            ids.push(id.map_err(|error| error.of(at, &edit.record_type))?);
+            match edit.id(rules, author) {
+                Ok(id) => ids.push(id),
+                Err(key_refusal) => {
+                    // A schema describes a missing or wrong field better.
+                    let cause = schema_refusal(edit, record_type).unwrap_or(key_refusal);
+                    return Err(cause.of(position, &edit.record_type));
+                }
+            }
         }
+
         Ok(Self { edits, ids, transfers: None })
     }
 
-    /// Each edit with its record.
+    /// Returns each edit with its record.
     pub fn edits(&self) -> impl Iterator<Item = (&Edit, &RecordId)> {
         self.edits.iter().zip(&self.ids)
     }
 
-    /// About how much memory it takes, if its transaction has this size.
-    fn bytes(&self, encoded: usize) -> usize {
-        let of_edit = |(edit, id): (&Edit, &RecordId)| {
-            let consents = edit
-                .consent
-                .iter()
-                .flat_map(|consent| consent.before.iter().chain([&consent.after]));
-            let parties: usize = consents.map(|consent| consent.parties.len()).sum();
-            size_of::<(Edit, RecordId, RecordTransfers)>()
-                + 2 * id.key.len()
-                + (4 + parties) * NAME_BYTES
-        };
-        let of_transfer = |Transfer { asset, from, to, .. }: &Transfer| {
-            size_of::<Transfer>()
-                + asset.len()
-                + from.iter().chain(to).map(String::len).sum::<usize>()
-        };
-        let transfers = self.transfers.iter().flatten().flat_map(|record| &record.transfers);
-        encoded + self.edits().map(of_edit).chain(transfers.map(of_transfer)).sum::<usize>()
+    /// Estimates the memory that the plan takes. The size of its transaction stands for the
+    /// contents.
+    fn memory_bytes(&self, transaction_bytes: usize) -> usize {
+        let mut bytes = transaction_bytes;
+        for (edit, id) in self.edits() {
+            bytes += edit_bytes(edit, id);
+        }
+
+        if let Some(records) = &self.transfers {
+            let transfers = records.iter().flat_map(|record| &record.transfers);
+            bytes += transfers.map(transfer_bytes).sum::<usize>();
+        }
+        bytes
     }
 }
 
-/// A plan whose memory counts against the limit until it is dropped.
+/// Returns why an edit's new content does not fit the schema, or `None` if it does.
+fn schema_refusal(edit: &Edit, record_type: &RecordType) -> Option<EditRefusal> {
+    let (_, mismatch) = record_type.schema.check_exactly(edit.content.as_slice()).err()?;
+    Some(EditRefusal::Schema(mismatch))
+}
+
+fn edit_bytes(edit: &Edit, id: &RecordId) -> usize {
+    // The edit and its id each name a type and an owner.
+    let mut names = 4;
+    if let Some(consent) = &edit.consent {
+        names += consent.before.as_ref().map_or(0, |before| before.parties.len());
+        names += consent.after.parties.len();
+    }
+
+    size_of::<(Edit, RecordId, RecordTransfers)>() + 2 * id.key.len() + names * NAME_BYTES
+}
+
+fn transfer_bytes(transfer: &Transfer) -> usize {
+    let payer_bytes = transfer.from.as_ref().map_or(0, String::len);
+    let receiver_bytes = transfer.to.as_ref().map_or(0, String::len);
+    size_of::<Transfer>() + transfer.asset.len() + payer_bytes + receiver_bytes
+}
+
+/// A plan whose memory counts against [`KEPT_PLAN_BYTES`] until it is dropped.
 #[derive(Debug)]
 pub(crate) struct KeptPlan {
     pub plan: Plan,
@@ -84,9 +105,10 @@ pub(crate) struct KeptPlan {
 }
 
 impl KeptPlan {
-    /// `encoded` is the size of its transaction. `None` at the limit.
-    pub fn new(plan: Plan, encoded: usize) -> Option<Self> {
-        Some(Self { _reservation: BUDGET.reserve(plan.bytes(encoded))?, plan })
+    /// Reserves memory for a plan. Returns `None` if too little is left.
+    pub fn new(plan: Plan, transaction_bytes: usize) -> Option<Self> {
+        let reservation = BUDGET.reserve(plan.memory_bytes(transaction_bytes))?;
+        Some(Self { plan, _reservation: reservation })
     }
 }
 
@@ -98,11 +120,13 @@ impl PartialEq for KeptPlan {
 
 impl Eq for KeptPlan {}
 
+/// An amount of memory that threads share.
 #[derive(Debug)]
 struct Budget {
     free_bytes: AtomicUsize,
 }
 
+/// A part of a [`Budget`], which is given back when this is dropped.
 #[derive(Debug)]
 struct Reservation<'a> {
     budget: &'a Budget,

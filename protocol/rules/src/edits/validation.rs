@@ -1,5 +1,5 @@
-//! The rule of blocks for the public edits of a transaction: all that can be judged without the
-//! state.
+//! Judges the public edits of a transaction as far as that is possible without the state. It runs
+//! when the transaction is verified, and a block with an edit that it refuses is invalid.
 //!
 //! ```text
 //! each edit ─▶ Derivation ─▶ signers ────▶ Consent, for the check of endorsements
@@ -19,149 +19,208 @@ use super::{
 use crate::{
     books::RecordTransfers,
     keyed::{Edit, EditRefusal, EditRefused, Edits},
-    registry::{RecordType, Registry},
-    schema::SchemaMismatch,
+    registry::Registry,
+    schema::{Schema, SchemaMismatch},
 };
 use minidlt_core::types::{Name, Timestamp};
 
-/// A plan has at most one transfer for each edit and for so many bytes, so that its memory is in
-/// proportion to its size.
+/// A plan keeps at most one transfer for each edit, and one more for so many bytes of content. So
+/// its memory is in proportion to the size of its transaction.
 const CONTENT_BYTES_PER_TRANSFER: usize = 64;
 
-/// What the edits of one transaction are judged by.
+/// The context in which the edits of one transaction are judged.
 #[derive(Clone, Copy)]
 pub(crate) struct Validation<'a> {
     pub sizes: &'a Edits,
     pub author: &'a Name,
     pub created: Timestamp,
-    /// For all checks.
+    /// The fuel that the checks of all edits share.
     pub fuel: u64,
     pub registry: &'a Registry,
 }
 
-/// A content, and the position of its edit.
-type EditContent<'a> = (usize, Candidate<'a>);
+/// The result of validation: who must sign the edits, and what execution needs of them.
+pub(crate) struct ValidEdits {
+    pub consent: Consent,
+    pub plan: Plan,
+}
+
+/// A content to check, with the position of its edit in the transaction.
+struct EditCandidate<'a> {
+    position: usize,
+    candidate: Candidate<'a>,
+}
 
 impl Validation<'_> {
-    pub fn run(&self, edits: Vec<Edit>) -> Result<(Consent, Plan), EditRefused> {
+    /// Validates the edits. The caller checks that the transaction's signers meet the demands.
+    pub fn run(&self, edits: Vec<Edit>) -> Result<ValidEdits, EditRefused> {
         let Self { sizes, author, registry, .. } = *self;
         let plan = Plan::new(edits, author, registry)?;
+
         let mut collector = Collector::new(sizes);
-        let consent = Consent::of_plan(&plan, sizes, author, registry, |at, derivation| {
-            collector.add(at, derivation);
+        let consent = Consent::of_plan(&plan, sizes, author, registry, |position, derivation| {
+            collector.add(position, derivation);
             derivation.check_dates(self.created)
         });
         let Collector { candidates, transfers, .. } = collector;
-        // A wrong field may also fail the consent, but the schema and the checks describe it
-        // better.
+
+        // A wrong field may also fail the consent. The schema and the checks describe it better, so
+        // their refusals come first.
         self.check_schemas(&plan, &candidates)?;
         self.run_checks(&plan, &candidates)?;
-        Ok((consent?, Plan { transfers, ..plan }))
+        let consent = consent?;
+
+        Ok(ValidEdits { consent, plan: Plan { transfers, ..plan } })
     }
 
-    /// Of a record that no longer fits its schema, a pure step needs only its own fields to fit.
+    /// Checks the new contents against their schemas. If a record no longer fits its schema, a pure
+    /// step needs only its own fields to fit.
     fn check_schemas(
         &self,
         plan: &Plan,
-        candidates: &[EditContent<'_>],
+        candidates: &[EditCandidate<'_>],
     ) -> Result<(), EditRefused> {
-        if self.registry.rules >= WHOLE_FIT_SINCE && check_whole(plan, candidates).is_ok() {
+        if self.registry.rules >= WHOLE_FIT_SINCE && check_whole_contents(plan, candidates).is_ok()
+        {
             return Ok(());
         }
-        for (at, candidate) in candidates {
-            candidate
-                .step_fit()
-                .cloned()
-                .transpose()
-                .map_err(|mismatch| refusal(plan, *at, mismatch))?;
+
+        for EditCandidate { position, candidate } in candidates {
+            if let Some(Err(mismatch)) = candidate.step_fit() {
+                return Err(refusal(plan, *position, mismatch.clone()));
+            }
         }
-        check_whole(plan, candidates.iter().filter(|(_, candidate)| candidate.step_fit().is_none()))
+
+        let others = candidates.iter().filter(|edit| edit.candidate.step_fit().is_none());
+        check_whole_contents(plan, others)
     }
 
-    /// Runs the checks that need no ledger, and then those of the cancellations that upgrades
-    /// imply.
-    fn run_checks(&self, plan: &Plan, candidates: &[EditContent<'_>]) -> Result<(), EditRefused> {
-        let Self { author, created, mut fuel, registry, .. } = *self;
-        let mut run = |at: usize, candidate: &Candidate<'_>| {
-            let held =
-                candidate.run(|uses| !needs_ledger(uses), &Targets::default(), created, &mut fuel);
-            held.map(drop).map_err(|mismatch| refusal(plan, at, mismatch))
-        };
-        for (at, candidate) in
-            candidates.iter().filter(|(_, candidate)| candidate.record_type().has_checks())
-        {
-            run(*at, candidate)?;
+    /// Runs the checks that need no ledger: first for the edits, and then for the cancellations
+    /// that upgrades imply.
+    fn run_checks(&self, plan: &Plan, candidates: &[EditCandidate<'_>]) -> Result<(), EditRefused> {
+        let mut fuel = self.fuel;
+        for EditCandidate { position, candidate } in candidates {
+            if candidate.record_type().has_checks() {
+                self.check_candidate(candidate, &mut fuel)
+                    .map_err(|mismatch| refusal(plan, *position, mismatch))?;
+            }
         }
-        for (at, (edit, id)) in plan.edits().enumerate() {
-            let Some(cancellation) = edit.implied_cancellation(registry) else { continue };
-            let derivation = Derivation::new(&cancellation, id, author, registry)
-                .map_err(|error| error.of(at, id))?;
-            Candidate::of_edit(&derivation).map_or(Ok(()), |candidate| run(at, &candidate))?;
+
+        for (position, (edit, id)) in plan.edits().enumerate() {
+            let Some(cancellation) = edit.implied_cancellation(self.registry) else { continue };
+            let derivation = Derivation::new(&cancellation, id, self.author, self.registry)
+                .map_err(|cause| cause.of(position, id))?;
+
+            if let Some(candidate) = Candidate::of_edit(&derivation) {
+                self.check_candidate(&candidate, &mut fuel)
+                    .map_err(|mismatch| refusal(plan, position, mismatch))?;
+            }
         }
+        Ok(())
+    }
+
+    fn check_candidate(
+        &self,
+        candidate: &Candidate<'_>,
+        fuel: &mut u64,
+    ) -> Result<(), SchemaMismatch> {
+        candidate.run(|uses| !needs_ledger(uses), &Targets::default(), self.created, fuel)?;
         Ok(())
     }
 }
 
-/// Takes from each derivation what later stages need.
+/// Takes from each derivation what later stages need, because derivations are too large to keep.
 struct Collector<'a> {
-    candidates: Vec<EditContent<'a>>,
-    /// As in a [`Plan`].
+    candidates: Vec<EditCandidate<'a>>,
+    /// The transfers for the [`Plan`]. It is `None` once those of any edit cannot be kept, and
+    /// execution then derives them all.
     transfers: Option<Vec<RecordTransfers>>,
-    /// For so many further transfers.
-    room: usize,
+    /// The number of further transfers that the plan may keep.
+    free_capacity: usize,
 }
 
 impl<'a> Collector<'a> {
     fn new(sizes: &Edits) -> Self {
-        let bytes: usize = sizes.0.iter().map(|(_, size)| size.bytes).sum();
-        let room = sizes.count() + bytes / CONTENT_BYTES_PER_TRANSFER;
-        Self { candidates: Vec::with_capacity(sizes.count()), transfers: Some(Vec::new()), room }
+        let content_bytes: usize = sizes.0.iter().map(|(_, size)| size.bytes).sum();
+        Self {
+            candidates: Vec::with_capacity(sizes.count()),
+            transfers: Some(Vec::new()),
+            free_capacity: sizes.count() + content_bytes / CONTENT_BYTES_PER_TRANSFER,
+        }
     }
 
-    fn add(&mut self, at: usize, derivation: &Derivation<'a>) {
-        self.candidates.extend(Candidate::of_edit(derivation).map(|candidate| (at, candidate)));
-        let Some(transfers) = self.transfers.as_mut().filter(|_| derivation.has_moves()) else {
+    fn add(&mut self, position: usize, derivation: &Derivation<'a>) {
+        if let Some(candidate) = Candidate::of_edit(derivation) {
+            self.candidates.push(EditCandidate { position, candidate });
+        }
+
+        if !derivation.has_moves() {
             return;
-        };
-        match derivation.record_transfers(at) {
-            Ok(Some(record)) if record.transfers.len() <= self.room => {
-                self.room -= record.transfers.len();
-                transfers.push(record);
-            }
-            _ => self.transfers = None,
+        }
+        let Some(transfers) = &mut self.transfers else { return };
+
+        if let Ok(Some(record)) = derivation.record_transfers(position)
+            && record.transfers.len() <= self.free_capacity
+        {
+            self.free_capacity -= record.transfers.len();
+            transfers.push(record);
+        } else {
+            self.transfers = None;
         }
     }
 }
 
-/// The new contents of one version of a type share the limits of its schema.
-fn check_whole<'a>(
+/// Checks each new content against the whole schema of its type version.
+fn check_whole_contents<'a>(
     plan: &Plan,
-    candidates: impl IntoIterator<Item = &'a EditContent<'a>>,
+    candidates: impl IntoIterator<Item = &'a EditCandidate<'a>>,
 ) -> Result<(), EditRefused> {
-    let mut by_version: BTreeMap<(&Name, u64), (&RecordType, Vec<usize>)> = BTreeMap::new();
-    for (at, candidate) in
-        candidates.into_iter().filter(|(at, _)| plan.edits[*at].content.is_some())
-    {
-        let version = candidate.record_type();
-        let (_, places) = by_version
-            .entry((&plan.edits[*at].record_type, version.terms))
-            .or_insert((version, Vec::new()));
-        places.push(*at);
+    let mut groups = BTreeMap::new();
+    for EditCandidate { position, candidate } in candidates {
+        let edit = &plan.edits[*position];
+        if edit.content.is_none() {
+            continue;
+        }
+
+        let record_type = candidate.record_type();
+        let type_version = (&edit.record_type, record_type.terms);
+        let group = groups
+            .entry(type_version)
+            .or_insert(SchemaGroup { schema: &record_type.schema, positions: Vec::new() });
+        group.positions.push(*position);
     }
-    for (version, places) in by_version.into_values() {
-        let contents = places.iter().flat_map(|at| &plan.edits[*at].content);
-        version.schema.check_with(true, contents).map_err(|(nth, mismatch)| {
-            if nth > 0 && !matches!(mismatch, SchemaMismatch::Value { .. }) {
-                return EditRefused::TooMany(
-                    "checking its records against their schema takes too long",
-                );
-            }
-            refusal(plan, places[nth], mismatch)
-        })?;
+
+    for group in groups.into_values() {
+        group.check(plan)?;
     }
     Ok(())
 }
 
-fn refusal(plan: &Plan, at: usize, mismatch: SchemaMismatch) -> EditRefused {
-    EditRefusal::Schema(mismatch).of(at, &plan.ids[at])
+/// The edits whose new contents have one type version, and so share the limits of its schema.
+struct SchemaGroup<'a> {
+    schema: &'a Schema,
+    positions: Vec<usize>,
+}
+
+impl SchemaGroup<'_> {
+    fn check(&self, plan: &Plan) -> Result<(), EditRefused> {
+        let contents =
+            self.positions.iter().filter_map(|position| plan.edits[*position].content.as_ref());
+        let exactly = true;
+        let Err((index, mismatch)) = self.schema.check_with(exactly, contents) else {
+            return Ok(());
+        };
+
+        // A content after the first may have failed only because the others used up the limits.
+        if index > 0 && !matches!(mismatch, SchemaMismatch::Value { .. }) {
+            return Err(EditRefused::TooMany(
+                "checking its records against their schema takes too long",
+            ));
+        }
+        Err(refusal(plan, self.positions[index], mismatch))
+    }
+}
+
+fn refusal(plan: &Plan, position: usize, mismatch: SchemaMismatch) -> EditRefused {
+    EditRefusal::Schema(mismatch).of(position, &plan.ids[position])
 }

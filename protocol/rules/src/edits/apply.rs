@@ -1,20 +1,26 @@
-//! Executes edits: all of a transaction, or none. The rule of blocks has checked them against their
-//! types.
+//! Executes the public edits of a transaction: all of them, or none. This happens for each block,
+//! and as a dry run at the gateway. Validation has checked the edits against their types, so only a
+//! conflict with the state can make them fail.
 //!
-//! ```text
-//! Plan ─▶ write the revisions ─▶ resolve their links ─▶ run the checks that read the ledger ─▶ post the transfers
-//! ```
+//! | stage | fails if |
+//! |---|---|
+//! | 1. write the revisions | a key is taken, or the replaced revision is not as the edit states |
+//! | 2. resolve their links | a referenced record is missing, cancelled or ambiguous |
+//! | 3. run the checks that read the ledger | a check with `refs` or `now` does not hold |
+//! | 4. post the transfers | an asset is unclear, or a balance does not cover a payment |
 //!
 //! Each stage ends for all edits before the next begins, so the order of the edits does not matter.
 
 use std::{collections::BTreeSet, mem};
+
+use serde_json::Value;
 
 use super::{
     candidate::{Candidate, needs_ledger},
     derivation::Derivation,
     plan::Plan,
     signing::Signing,
-    successor::{Origin, check_standing},
+    successor::{Origin, check_entry},
     targets::Targets,
     writer::RecordWriter,
 };
@@ -28,9 +34,11 @@ use crate::{
 use minidlt_core::{content::Content, types::RulesVersion};
 use minidlt_state::{Prefetch, StateError, StateReader, Writes};
 
-/// The state cannot be read, or the edits conflict with it.
+/// The reason why edits were not executed.
 pub(crate) enum Failure<E = EditRefused> {
+    /// This node cannot read its state.
     State(StateError),
+    /// The edits conflict with the state, as they do on every node.
     Edit(E),
 }
 
@@ -41,14 +49,16 @@ impl<E> From<StateError> for Failure<E> {
 }
 
 impl From<EditRefused> for Failure {
-    fn from(refused: EditRefused) -> Self {
-        Self::Edit(refused)
+    fn from(refusal: EditRefused) -> Self {
+        Self::Edit(refusal)
     }
 }
 
-/// Adds what the edits write to `writes`, which has that of earlier transactions of the block. If
-/// they conflict with the state, `writes` and `books` stay as they were. `fuel` is for their
-/// checks.
+/// Executes edits, with `fuel` for their checks. Adds their effects to `writes` and `books`, which
+/// hold those of the block's earlier transactions.
+///
+/// The outer error means that the state cannot be read. The inner error is a conflict with the
+/// state, after which `writes` and `books` are as they were.
 pub fn apply(
     edits: &[Edit],
     fuel: u64,
@@ -58,12 +68,12 @@ pub fn apply(
 ) -> Result<Result<(), EditRefused>, StateError> {
     match Plan::new(edits.to_vec(), &origin.author.organisation, origin.registry) {
         Ok(plan) => plan.execute(fuel, origin, reader, writes, books),
-        Err(refused) => Ok(Err(refused)),
+        Err(refusal) => Ok(Err(refusal)),
     }
 }
 
 impl Plan {
-    /// See [`apply`].
+    /// Executes the plan's edits, as [`apply`] describes.
     pub(crate) fn execute(
         &self,
         fuel: u64,
@@ -72,23 +82,29 @@ impl Plan {
         writes: &mut Writes,
         books: &mut Journal,
     ) -> Result<Result<(), EditRefused>, StateError> {
-        let reader =
-            &Prefetch::of(reader, &self.ids.iter().map(RecordId::state_key).collect::<Vec<_>>())?;
-        let mut execution =
-            Execution { origin, fuel, records: RecordWriter::new(reader, origin.head, writes) };
-        match execution.run(self, &BookTable::at(reader, origin.head), books) {
+        let reader = {
+            let keys: Vec<_> = self.ids.iter().map(RecordId::state_key).collect();
+            Prefetch::of(reader, &keys)?
+        };
+        let records = RecordWriter::new(&reader, origin.head, writes);
+        let balances = BookTable::at(&reader, origin.head);
+
+        let mut execution = Execution { origin, fuel, records };
+        match execution.run(self, &balances, books) {
             Ok(()) => Ok(Ok(())),
             Err(Failure::State(error)) => Err(error),
-            Err(Failure::Edit(refused)) => {
+            Err(Failure::Edit(refusal)) => {
                 execution.records.undo();
-                Ok(Err(refused))
+                Ok(Err(refusal))
             }
         }
     }
 }
 
+/// The execution of one transaction's edits.
 struct Execution<'a, R: ?Sized> {
     origin: &'a Origin<'a>,
+    /// The fuel that is left for checks.
     fuel: u64,
     records: RecordWriter<'a, R>,
 }
@@ -98,11 +114,12 @@ struct Row<'a> {
     position: usize,
     edit: &'a Edit,
     id: &'a RecordId,
+    /// The record's type version after the edit.
     version: TypeVersion<'a>,
     old_links: Vec<RecordId>,
     new_links: Vec<RecordId>,
-    /// Its revision, while that waits for its links.
-    unlinked: Option<Box<Revision>>,
+    /// The new revision, while it waits for its links.
+    pending_revision: Option<Box<Revision>>,
 }
 
 impl Row<'_> {
@@ -118,7 +135,8 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
         balances: &BookTable<'_, R>,
         books: &mut Journal,
     ) -> Result<(), Failure> {
-        let Origin { author, transaction, created, registry, .. } = *self.origin;
+        let Origin { author, created, registry, .. } = *self.origin;
+
         let mut rows = Vec::with_capacity(plan.edits.len());
         for (position, (edit, id)) in plan.edits().enumerate() {
             rows.push(self.write_revision(position, edit, id)?);
@@ -138,18 +156,12 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
             }
         }
 
-        let mut linked = Vec::new();
-        for row in rows.iter_mut().filter(|row| !row.version.rules.moves.is_empty()) {
-            self.check_new_assets(row)?;
-            if plan.transfers.is_none() {
-                linked.push(self.linked_transfers(row)?);
-            }
-        }
-        // This comes last, because it is not undone.
-        let transfers = plan.transfers.as_ref().unwrap_or(&linked);
-        Ok(books.post((transaction, transfers), balances, registry)??)
+        // Posting comes last, because it is not undone.
+        self.post_transfers(plan, &mut rows, balances, books)
     }
 
+    /// Checks an edit against the stored record, and writes its revision. A revision that may get
+    /// other links waits in the returned row, and a placeholder is written instead.
     fn write_revision(
         &mut self,
         position: usize,
@@ -159,103 +171,157 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
         let refuse = |cause: EditRefusal| cause.of(position, id);
         let versions = EditVersions::of(edit, self.origin.registry).map_err(refuse)?;
         let entry = self.records.table().entry(id)?;
-        check_standing(edit, entry.as_ref()).map_err(refuse)?;
-        let current = entry.map(|entry| self.records.retire(id, entry)).transpose()?;
-        if let Some((current, _)) = &current {
-            self.origin.check_replaced(id, edit, &versions, current).map_err(refuse)?;
-        }
-        let next = self.origin.successor(edit, &versions, current).map_err(refuse)?;
+        check_entry(edit, entry.as_ref()).map_err(refuse)?;
 
-        let version = versions.after;
+        let mut predecessor = None;
+        if let Some(entry) = entry {
+            let current = self.records.archive(id, entry)?;
+            self.origin.check_replaced(id, edit, &versions, &current.revision).map_err(refuse)?;
+            predecessor = Some(current);
+        }
+        let revision = self.origin.successor(edit, &versions, predecessor).map_err(refuse)?;
+
         let mut row = Row {
             position,
             edit,
             id,
-            version,
-            old_links: next.links.clone(),
+            version: versions.after,
+            old_links: revision.links.clone(),
             new_links: vec![],
-            unlinked: None,
+            pending_revision: None,
         };
-        if next.cancelled || (version.rules.references.is_empty() && next.links.is_empty()) {
-            self.records.put_current(id, &next);
+
+        let has_no_links = row.version.rules.references.is_empty() && revision.links.is_empty();
+        if revision.cancelled || has_no_links {
+            self.records.put_current(id, &revision);
         } else {
-            self.records.put_current(id, &placeholder(&next));
-            row.unlinked = Some(next.into());
+            self.records.put_current(id, &placeholder(&revision));
+            row.pending_revision = Some(Box::new(revision));
         }
         Ok(row)
     }
 
+    /// Finds the records that a pending revision refers to, and writes it with these links.
     fn resolve_links(&mut self, row: &mut Row<'_>, signing: &Signing<'_>) -> Result<(), Failure> {
-        let Some(mut revision) = row.unlinked.take() else { return Ok(()) };
+        let Some(mut revision) = row.pending_revision.take() else { return Ok(()) };
         let registry = self.origin.registry;
-        let is_recent: &IsRecent<'_> = &|id, time| signing.may_miss(id, time);
-        let is_recent = (registry.rules >= RulesVersion::FOURTH).then_some(is_recent);
-        let named =
+
+        // Rules 3 do not ask whether the signers can have seen a record.
+        let may_have_missed: &IsRecent<'_> = &|id, time| signing.may_have_missed(id, time);
+        let is_recent =
+            if registry.rules >= RulesVersion::FOURTH { Some(may_have_missed) } else { None };
+
+        let names =
             references(row.version.rules, &revision.content).map_err(|cause| row.refuse(cause))?;
-        let kept = EarlierLinks::before(row.edit, &row.old_links, registry);
-        let links =
-            resolve(&self.records.table(), named, &revision.owner, &kept, is_recent, registry)?;
+        let earlier_links = EarlierLinks::before(row.edit, &row.old_links, registry);
+        let table = self.records.table();
+        let links = resolve(&table, names, &revision.owner, &earlier_links, is_recent, registry)?;
         revision.links = links.map_err(|cause| row.refuse(cause))?;
+
         self.records.put_current(row.id, &revision);
         row.new_links = revision.links;
         Ok(())
     }
 
-    /// `edit` is that of the row, or the cancellation that it implies.
+    /// Runs the checks that read the ledger. `edit` is the row's edit, or the cancellation that the
+    /// row's upgrade implies.
     fn run_checks(&mut self, row: &Row<'_>, edit: &Edit) -> Result<(), Failure> {
         let Origin { author, block, registry, .. } = *self.origin;
         let derivation = Derivation::new(edit, row.id, &author.organisation, registry)
             .map_err(|cause| row.refuse(cause))?;
         let Some(candidate) = Candidate::of_edit(&derivation) else { return Ok(()) };
-        let named = candidate.named(derivation.versions.after.rules);
+
+        let names = candidate.named(derivation.versions.after.rules);
         let owner = edit.owner(&author.organisation);
         let targets = Targets::public(
             &self.records.table(),
-            &named,
+            &names,
             edit,
             (owner, &row.old_links),
             registry,
             &mut self.fuel,
         )?;
-        let held = candidate.run(needs_ledger, &targets, block.created, &mut self.fuel);
-        held.map_err(|mismatch| row.refuse(EditRefusal::Schema(mismatch)))?;
+
+        candidate
+            .run(needs_ledger, &targets, block.created, &mut self.fuel)
+            .map_err(|mismatch| row.refuse(EditRefusal::Schema(mismatch)))?;
         Ok(())
     }
 
-    /// Refuses a new asset that is written without its owner, and means the record of the edit's
-    /// owner although others have that key, too. A counterparty would take it for one of theirs.
+    /// Posts the transfers of all edits together. [`Journal::post`] refuses an overdraft.
+    fn post_transfers(
+        &self,
+        plan: &Plan,
+        rows: &mut [Row<'_>],
+        balances: &BookTable<'_, R>,
+        books: &mut Journal,
+    ) -> Result<(), Failure> {
+        let Origin { transaction, registry, .. } = *self.origin;
+
+        let mut derived_transfers = Vec::new();
+        for row in rows.iter_mut().filter(|row| row.version.has_moves()) {
+            self.check_new_assets(row)?;
+            if plan.transfers.is_none() {
+                derived_transfers.push(self.derive_transfers(row)?);
+            }
+        }
+
+        let transfers = plan.transfers.as_ref().unwrap_or(&derived_transfers);
+        Ok(books.post((transaction, transfers), balances, registry)??)
+    }
+
+    /// Refuses a new asset that a counterparty could take for another organisation's record. That
+    /// is a key without an owner which means a record of the edit's owner, although others have the
+    /// same key.
     fn check_new_assets(&self, row: &Row<'_>) -> Result<(), Failure> {
-        let owner = row.edit.owner(&self.origin.author.organisation);
-        let is_own_and_new =
-            |link: &&RecordId| link.owner.as_ref() == Some(owner) && !row.old_links.contains(link);
-        let links: Vec<_> = row.new_links.iter().filter(is_own_and_new).collect();
-        let Some(content) = row.edit.content.as_ref().filter(|_| !links.is_empty()) else {
-            return Ok(());
-        };
-        let moves = Moves::of(row.version.rules, row.id, content).unwrap_or_default();
-        if moves.parties().iter().all(|party| party == owner) {
+        let Origin { author, registry, .. } = *self.origin;
+        let Some(content) = &row.edit.content else { return Ok(()) };
+        let owner = row.edit.owner(&author.organisation);
+
+        let new_links_to_owner: Vec<_> = row
+            .new_links
+            .iter()
+            .filter(|link| link.owner.as_ref() == Some(owner) && !row.old_links.contains(link))
+            .collect();
+        if new_links_to_owner.is_empty() {
             return Ok(());
         }
-        let asset_type = |book| self.origin.registry.books.get(book)?.assets.as_ref();
-        let assets = moves
+
+        let moves = Moves::of(row.version.rules, row.id, content).unwrap_or_default();
+        let has_counterparty = moves.parties().iter().any(|party| party != owner);
+        if !has_counterparty {
+            return Ok(());
+        }
+
+        let assets: BTreeSet<_> = moves
             .transfers
             .iter()
-            .filter_map(|transfer| Some((asset_type(&transfer.book)?, &transfer.asset)));
-        let assets: BTreeSet<_> = assets.into_iter().collect();
-        for link in
-            links.into_iter().filter(|link| assets.contains(&(&link.record_type, &link.key)))
-        {
-            let namesakes =
-                self.records.table().entries_of(&RecordId { owner: None, ..link.clone() })?;
-            if namesakes.keys().any(|other| other != link) {
+            .filter_map(|transfer| {
+                let asset_type = registry.books.get(&transfer.book)?.assets.as_ref()?;
+                Some((asset_type, &transfer.asset))
+            })
+            .collect();
+
+        for link in new_links_to_owner {
+            let is_asset_without_owner = assets.contains(&(&link.record_type, &link.key));
+            if is_asset_without_owner && self.has_namesake(link)? {
                 return Err(row.refuse(EditRefusal::UnclearAsset(link.key.clone())).into());
             }
         }
         Ok(())
     }
 
-    fn linked_transfers(&self, row: &mut Row<'_>) -> Result<RecordTransfers, EditRefused> {
-        let links = [&mut row.old_links, &mut row.new_links].map(mem::take);
+    /// Returns whether another organisation has a record with the same type and key.
+    fn has_namesake(&self, id: &RecordId) -> Result<bool, StateError> {
+        let without_owner = RecordId { owner: None, ..id.clone() };
+        let entries = self.records.table().entries_of(&without_owner)?;
+        Ok(entries.keys().any(|other| other != id))
+    }
+
+    /// Derives the transfers of an edit, and consumes the row's links to name assets that are
+    /// records.
+    fn derive_transfers(&self, row: &mut Row<'_>) -> Result<RecordTransfers, EditRefused> {
+        let links = [mem::take(&mut row.old_links), mem::take(&mut row.new_links)];
         RecordTransfers::of(
             (row.position, row.edit),
             (row.id, row.version.rules),
@@ -266,12 +332,13 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
     }
 }
 
-/// Until the links of a revision are known, other edits need only its standing.
+/// Returns a small stand-in for a revision whose links are not known yet. Until then, other edits
+/// need only its number, its time, and whether it is cancelled.
 fn placeholder(revision: &Revision) -> Revision {
     Revision {
         owner: revision.owner.clone(),
         author: revision.author.clone(),
-        content: Content::from_json(&().into()),
+        content: Content::from_json(&Value::Null),
         links: vec![],
         documents: vec![],
         consent: None,

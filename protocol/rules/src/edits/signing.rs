@@ -1,13 +1,14 @@
-//! Which records the signers of a transaction can have seen.
+//! Decides which records the signers of a transaction can have seen. Execution asks here when it
+//! resolves a reference that names a key without an owner.
 //!
-//! A key without an owner changes its meaning only when a record with that key is created. So it
-//! still means what the signers saw if nobody had the key before, or if its record is older than
-//! the transaction. The state has only the time of the current revision at hand, which errs on the
-//! safe side.
+//! Such a key changes its meaning only when a record with that key is created. So it still means
+//! what the signers saw if nobody had the key before, or if its record is older than the
+//! transaction. The state has only the time of the current revision at hand, which errs on the safe
+//! side.
 
-use std::{cell::OnceCell, collections::BTreeSet};
+use std::{cell::OnceCell, collections::BTreeSet, iter};
 
-use super::{demand::Demand, plan::Plan, signers::required_signatures};
+use super::{plan::Plan, signers::required_signatures};
 use crate::{keyed::RecordId, registry::Registry};
 use minidlt_core::{
     limits::CLOCK_WINDOW_MILLIS,
@@ -18,15 +19,16 @@ use minidlt_core::{
 /// back by as much.
 const MARGIN_MILLIS: u64 = 2 * CLOCK_WINDOW_MILLIS;
 
-/// The signing of a transaction's edits.
-pub struct Signing<'a> {
+/// The circumstances in which a transaction's edits were signed.
+pub(super) struct Signing<'a> {
     plan: &'a Plan,
     author: &'a Identity,
     created: Timestamp,
     registry: &'a Registry,
-    /// Few transactions need these.
-    edited: OnceCell<BTreeSet<&'a RecordId>>,
-    is_by_author_alone: OnceCell<bool>,
+
+    // Few transactions need these, so they are worked out on first use.
+    edited_records: OnceCell<BTreeSet<&'a RecordId>>,
+    author_signs_alone: OnceCell<bool>,
 }
 
 impl<'a> Signing<'a> {
@@ -41,29 +43,45 @@ impl<'a> Signing<'a> {
             author,
             created,
             registry,
-            edited: OnceCell::new(),
-            is_by_author_alone: OnceCell::new(),
+            edited_records: OnceCell::new(),
+            author_signs_alone: OnceCell::new(),
         }
     }
 
-    /// Whether a signer may not have known a record whose current revision has this time. All know
-    /// the records in the transaction itself, and the author those of its organisation.
-    pub fn may_miss(&self, id: &RecordId, time: Timestamp) -> bool {
-        let is_own = id.owner.as_ref() == Some(&self.author.organisation);
-        time.plus_millis(MARGIN_MILLIS) >= self.created
-            && !(is_own && *self.is_by_author_alone.get_or_init(|| self.needs_no_other_user()))
-            && !self.edited.get_or_init(|| self.plan.ids.iter().collect()).contains(id)
+    /// Returns whether a signer may not have known a record whose current revision has this time.
+    pub fn may_have_missed(&self, id: &RecordId, revision_time: Timestamp) -> bool {
+        if revision_time.plus_millis(MARGIN_MILLIS) < self.created {
+            return false;
+        }
+
+        // The author knows the records of its organisation.
+        let author_owns_record = id.owner.as_ref() == Some(&self.author.organisation);
+        if author_owns_record && *self.author_signs_alone.get_or_init(|| self.needs_no_other_user())
+        {
+            return false;
+        }
+
+        // All signers know the records in the transaction itself.
+        let edited_records = self.edited_records.get_or_init(|| self.plan.ids.iter().collect());
+        !edited_records.contains(id)
     }
 
-    /// By the policies, and not by the endorsements: anybody could add one to make the transaction
-    /// fail.
+    /// Returns whether the author and the nodes meet all demands. The actual endorsements do not
+    /// count, because anybody could add one to make the transaction fail.
     fn needs_no_other_user(&self) -> bool {
-        let of_edit = |(edit, id)| {
-            required_signatures(edit, id, &self.author.organisation, self.registry).ok()
-        };
-        let all: BTreeSet<Demand> = self.plan.edits().filter_map(of_edit).flatten().collect();
-        let nodes = self.registry.nodes.keys().filter(|_| !all.is_empty());
-        let signers: Vec<Identity> = [self.author].into_iter().chain(nodes).cloned().collect();
-        all.iter().all(|demand| demand.is_met(&signers, self.registry))
+        let Self { plan, author, registry, .. } = *self;
+        let demands: BTreeSet<_> = plan
+            .edits()
+            .filter_map(|(edit, id)| {
+                required_signatures(edit, id, &author.organisation, registry).ok()
+            })
+            .flatten()
+            .collect();
+        if demands.is_empty() {
+            return true;
+        }
+
+        let signers: Vec<_> = iter::once(author).chain(registry.nodes.keys()).cloned().collect();
+        demands.iter().all(|demand| demand.is_met(&signers, registry))
     }
 }

@@ -1,4 +1,5 @@
-//! The revision that an edit makes of the stored one, unless the two conflict.
+//! Decides whether an edit conflicts with the stored revision of its record, and makes the next
+//! revision. Execution calls this for each edit.
 
 use crate::{
     books::Moves,
@@ -16,50 +17,62 @@ use minidlt_core::{
 };
 
 /// One encoding of a value in CBOR is at most so many times as long as another.
-const ENCODINGS_APART: u64 = 9;
+const MAX_ENCODING_RATIO: u64 = 9;
 
-/// Where edits come from, and what they meet.
+/// The transaction that edits come from, and the block in which they are executed.
 pub struct Origin<'a> {
     pub author: &'a Identity,
     pub transaction: Hash,
-    /// When its author says that it was made.
+    /// The time at which the author says that the transaction was made.
     pub created: Timestamp,
-    /// That of the block before. The state is read as of then.
+    /// The end of the previous block. The state is read as of then.
     pub head: Moment,
+    /// The height and the time that the new revisions get.
     pub block: Moment,
-    /// The one by which the edits were checked.
+    /// The registry by which the edits were validated.
     pub registry: &'a Registry,
 }
 
-/// Makes the checks that need no content. So an edit has a large revision read only if it is about
-/// as large itself.
-pub(crate) fn check_standing(edit: &Edit, current: Option<&Entry>) -> Result<(), EditRefusal> {
-    match (current, edit.replaces.zip(edit.before.as_ref())) {
-        (None, None) => Ok(()),
-        (None, Some(_)) => Err(EditRefusal::Missing),
-        (Some(current), _) if current.is_cancelled() => Err(EditRefusal::Cancelled),
-        (Some(current), None) => Err(EditRefusal::Taken(current.revision())),
-        (Some(current), Some((named, _))) if named != current.revision() => {
-            Err(EditRefusal::Stale { named, found: current.revision() })
-        }
-        (Some(Entry::Stub(stub)), Some((_, before)))
-            if before.as_bytes().len() as u64 * ENCODINGS_APART < stub.bytes =>
-        {
-            Err(EditRefusal::OtherContent(stub.revision))
-        }
-        (Some(_), Some(_)) => Ok(()),
-    }
+/// The revision that an edit replaces.
+pub(super) struct Predecessor {
+    pub revision: Revision,
+    /// The SHA-256 of the encoded revision.
+    pub digest: Hash,
 }
 
-fn hides_moves(rules: &KeyRules, id: &RecordId, before: &Content, current: &Content) -> bool {
-    rules.has_conditions()
-        && before != current
-        && Moves::of(rules, id, before) != Moves::of(rules, id, current)
+/// Checks that a creation finds its key free, and that any other edit replaces the current
+/// revision.
+///
+/// This needs no stored content. So an edit causes a large revision to be read only if the edit is
+/// about as large itself.
+pub(super) fn check_entry(edit: &Edit, entry: Option<&Entry>) -> Result<(), EditRefusal> {
+    if entry.is_some_and(Entry::is_cancelled) {
+        return Err(EditRefusal::Cancelled);
+    }
+
+    let (Some(replaces), Some(before)) = (edit.replaces, &edit.before) else {
+        // The edit is a creation.
+        return match entry {
+            Some(entry) => Err(EditRefusal::Taken(entry.revision())),
+            None => Ok(()),
+        };
+    };
+
+    let Some(entry) = entry else { return Err(EditRefusal::Missing) };
+    if replaces != entry.revision() {
+        return Err(EditRefusal::Stale { named: replaces, found: entry.revision() });
+    }
+    if let Entry::Stub(stub) = entry
+        && before.as_bytes().len() as u64 * MAX_ENCODING_RATIO < stub.bytes
+    {
+        return Err(EditRefusal::OtherContent(stub.revision));
+    }
+    Ok(())
 }
 
 impl Origin<'_> {
-    /// Checks that a revision is what the edit says of it, since its signatures were judged by
-    /// that.
+    /// Checks that the current revision has the type version, owner, consent and content that the
+    /// edit states. Validation trusted these when it decided who must sign.
     pub(super) fn check_replaced(
         &self,
         id: &RecordId,
@@ -67,23 +80,31 @@ impl Origin<'_> {
         versions: &EditVersions<'_>,
         current: &Revision,
     ) -> Result<(), EditRefusal> {
-        let has_moves = !versions.after.rules.moves.is_empty();
-        let version = terms_of(current.consent.as_deref());
-        if !has_moves && version != versions.before.number() {
-            return Err(VersionRefusal::OtherVersion(version).into());
+        // With moves, the type version is compared below, as a part of the consent.
+        let has_moves = versions.after.has_moves();
+        let stored_version = terms_of(current.consent.as_deref());
+        if !has_moves && stored_version != versions.before.number() {
+            return Err(VersionRefusal::OtherVersion(stored_version).into());
         }
+
         let Some(before) = &edit.before else { return Ok(()) };
-        let consent = edit.consent.as_ref().and_then(|consent| consent.before.as_ref());
-        let is_as_stated = *edit.owner(&self.author.organisation) == current.owner
-            && (!has_moves || consent == current.consent.as_deref())
-            && are_same(before, &current.content)
-            && !self.hides_links(versions.before.rules, before, &current.content)
-            && !hides_moves(versions.before.rules, id, before, &current.content);
-        if is_as_stated { Ok(()) } else { Err(EditRefusal::OtherContent(current.revision)) }
+        let former_consent = edit.consent.as_ref().and_then(|consent| consent.before.as_ref());
+        let rules = versions.before.rules;
+
+        let differs = *edit.owner(&self.author.organisation) != current.owner
+            || (has_moves && former_consent != current.consent.as_deref())
+            || !are_same(before, &current.content)
+            || self.hides_links(rules, before, &current.content)
+            || hides_moves(rules, id, before, &current.content);
+        if differs {
+            return Err(EditRefusal::OtherContent(current.revision));
+        }
+        Ok(())
     }
 
-    /// `7.0` equals `7`, but is no key. With it in `before`, all references would count as new, and
-    /// be resolved again.
+    /// Returns whether `before` encodes the current content so that its references cannot be read:
+    /// `7.0` equals `7`, but is no key. All references would then count as new, and be resolved
+    /// again.
     fn hides_links(&self, rules: &KeyRules, before: &Content, current: &Content) -> bool {
         self.registry.rules >= RulesVersion::FOURTH
             && before != current
@@ -91,43 +112,65 @@ impl Origin<'_> {
             && references(rules, current).is_ok()
     }
 
-    /// The revision after `current`, which comes with its digest. It has the links of that one.
-    pub(crate) fn successor(
+    /// Returns the revision that an edit makes. It still has the links of its predecessor.
+    pub(super) fn successor(
         &self,
         edit: &Edit,
         versions: &EditVersions<'_>,
-        current: Option<(Revision, Hash)>,
+        predecessor: Option<Predecessor>,
     ) -> Result<Revision, EditRefusal> {
-        let (current, previous) = current.unzip();
-        let revision = current.as_ref().map_or(1, |current| current.revision + 1);
-        let documents = self.documents(edit, current.as_ref());
-        let (before, links) = current.map(|current| (current.content, current.links)).unzip();
+        let previous_digest = predecessor.as_ref().map(|predecessor| predecessor.digest);
+        let current = predecessor.map(|predecessor| predecessor.revision);
+        let number = current.as_ref().map_or(1, |current| current.revision + 1);
+        let documents = self.documents_after(edit, current.as_ref());
+
+        let mut content = edit.content.clone();
+        let mut links = Vec::new();
+        if let Some(current) = current {
+            // A cancellation keeps the last content.
+            content.get_or_insert(current.content);
+            links = current.links;
+        }
+
         let consent = match &edit.consent {
-            Some(stated) if !versions.after.rules.moves.is_empty() => Some(stated.after.clone()),
+            Some(consent) if versions.after.has_moves() => Some(consent.after.clone()),
             _ => versions.after.bare_consent(),
         };
+
         Ok(Revision {
-            revision,
+            revision: number,
             owner: edit.owner(&self.author.organisation).clone(),
             cancelled: edit.content.is_none(),
-            content: edit.content.clone().or(before).ok_or(EditRefusal::Nothing)?,
-            links: links.unwrap_or_default(),
+            content: content.ok_or(EditRefusal::Nothing)?,
+            links,
             documents,
             author: self.author.clone(),
             transaction: self.transaction,
             height: self.block.height,
             created: self.block.created,
-            previous,
+            previous: previous_digest,
             consent: consent.map(Box::new),
         })
     }
 
-    fn documents(&self, edit: &Edit, current: Option<&Revision>) -> Vec<Document> {
+    /// Returns the record's documents followed by the edit's, or the last [`MAX_ATTACHMENTS`] of
+    /// them.
+    fn documents_after(&self, edit: &Edit, current: Option<&Revision>) -> Vec<Document> {
         let mut documents = current.map(|current| current.documents.clone()).unwrap_or_default();
         for Attachment { name, bytes, sha256 } in edit.documents.iter().cloned() {
             documents.push(Document { name, bytes, sha256, transaction: self.transaction });
         }
-        documents.drain(..documents.len().saturating_sub(MAX_ATTACHMENTS));
+
+        let excess = documents.len().saturating_sub(MAX_ATTACHMENTS);
+        documents.drain(..excess);
         documents
     }
+}
+
+/// Returns whether `before` encodes the current content so that it has other moves. A move's
+/// condition can tell apart two encodings of equal values.
+fn hides_moves(rules: &KeyRules, id: &RecordId, before: &Content, current: &Content) -> bool {
+    rules.has_conditions()
+        && before != current
+        && Moves::of(rules, id, before) != Moves::of(rules, id, current)
 }

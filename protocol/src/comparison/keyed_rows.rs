@@ -1,7 +1,8 @@
-//! Compares the rows of a type with a key.
+//! Compares the rows of a type with a key. The API and the sandbox call [`compare_keyed`].
 //!
 //! ```text
-//! row ─▶ its record, read once ─▶ verdict and edit ─▶ moves and funds ─▶ private fields ─▶ missing signers
+//! row ─▶ its record, read once ─▶ verdict and edit ─▶ moves and funds ─▶ private fields
+//!     ─▶ objections to its key ─▶ missing signers
 //! ```
 
 use std::{
@@ -11,11 +12,14 @@ use std::{
 };
 
 use super::{
-    new_keys::NewKeys,
+    key_guard::KeyGuard,
     old_clients::misread_version,
     request::{ComparingNode, Request},
-    signers::SignerFinder,
-    verdicts::{objection, private_objection, refused, shown, with_moves},
+    signers::{Records, SignerFinder},
+    verdicts::{
+        edit_objection, objection, open_row, private_objection, refused_row, skipped_row,
+        with_moves, with_record,
+    },
 };
 use crate::{
     advice::{PrivateRevision, RecordView},
@@ -26,78 +30,83 @@ use crate::{
         RowOutcome, RowToCompare, Sheet, TypeVersion, Verdict, terms_of,
     },
     private::{Attachment, PrivateRefused},
-    private_keyed::{HoldingsError, Scope, Standing},
+    private_keyed::{HoldingsError, Scope},
     registry::{KeyRules, RecordType},
-    rows::{ComparedRow, ComparedRows, Objection, SheetRow},
+    rows::{ComparedRow, ComparedRows, Objection, PrivateFields, RowStatus, SheetRow},
     state::{StateError, StateReader},
-    types::{Hash, Name},
+    types::Hash,
     values::Formats,
 };
 
-/// Looking for a tag counts as reading so many bytes.
-const TAG_BYTES: usize = 64;
+/// A result whose error refuses one row. A [`HoldingsError`] fails the whole request.
+type RowResult<T> = Result<T, Objection>;
 
-/// The outer error fails the whole request, and the inner one only its row.
-type RowResult<T> = Result<Result<T, Objection>, HoldingsError>;
-
+/// Compares the rows of one request, and caches what they have in common.
 struct Comparer<'a, R: ?Sized> {
     request: &'a Request<'a>,
-    /// It has private records only if the request asks for them.
+    /// How the current row is compared. It has the type version of that row, and sees private
+    /// records only if the request asks for them.
     sheet: Sheet<'a, RecordView<'a, R>>,
-    /// All that the caller may read.
+    /// All records that the caller may read.
     readable: &'a RecordView<'a, R>,
-    /// See [`holder_lists`].
-    guarded: Vec<Vec<Name>>,
-    new_keys: Option<NewKeys>,
-    /// The rules of each version without their references, if the request skips those.
-    unlinked: &'a BTreeMap<u64, OnceCell<KeyRules>>,
+    key_guard: KeyGuard<'a, R>,
     signers: SignerFinder<'a>,
-    /// By version, once a row needs them.
+
+    /// The rules of each version without their references. Empty unless the request skips those.
+    unlinked_rules: &'a BTreeMap<u64, OnceCell<KeyRules>>,
+    /// The formulas of each version for which a row has needed them.
     formulas: BTreeMap<u64, Vec<Formula>>,
-    /// Those that were read. Most rows of a sheet move the same few.
+    /// The balances that were read. Most rows of a sheet move the same few.
     balances: BTreeMap<BalanceId, Option<Balance>>,
     read_bytes: usize,
 }
 
-struct Judgement {
-    outcome: RowOutcome,
-    /// If the row's record is private.
-    private: Option<PrivateRevision>,
-}
-
-/// `readable` has all records that the caller may read, and the holders of the request with the
-/// caller's organisation.
+/// Returns the verdict on each row of a request, or on its first rows if they need much reading.
+///
+/// `readable` has all records that the caller may read. Its holders are those of the request, with
+/// the caller's organisation.
 pub fn compare_keyed<R: StateReader + ?Sized, N: ComparingNode>(
     mut request: Request<'_>,
-    (record_type, rules): (&RecordType, &KeyRules),
+    record_type: &RecordType,
+    rules: &KeyRules,
     readable: &RecordView<'_, R>,
     node: &mut N,
 ) -> Result<ComparedRows, N::Error> {
-    let given = mem::take(&mut request.asked.rows);
-    let numbers = request.registry.type_versions(request.record_type);
-    let unlinked: BTreeMap<_, _> = numbers
-        .filter(|_| request.asked.skip_references)
-        .map(|number| (number, OnceCell::new()))
-        .collect();
-    let mut comparer = Comparer::new(&request, record_type, rules, readable, &unlinked)?;
+    let given_rows = mem::take(&mut request.asked.rows);
+
+    // The comparer's sheet borrows these rules, so the comparer cannot own them.
+    let mut unlinked_rules = BTreeMap::new();
+    if request.asked.skip_references {
+        for version in request.registry.type_versions(request.record_type) {
+            unlinked_rules.insert(version, OnceCell::new());
+        }
+    }
+    let mut comparer = Comparer::new(&request, record_type, rules, readable, &unlinked_rules)?;
+
     let mut rows = Vec::new();
-    for SheetRow { content, revision, owner } in given {
+    for SheetRow { content, revision, owner } in given_rows {
         if comparer.read_bytes >= N::MAX_READ_BYTES {
             break;
         }
         rows.push(comparer.compare_or_defer(RowToCompare { content, revision, owner }, node)?);
         node.finish_row();
     }
-    let secret_missing = comparer.is_secret_missing(&rows)?;
-    Ok(ComparedRows {
-        secret_missing,
-        #[cfg(feature = "unstable-types")]
-        secret_needs: request
-            .registry
-            .secret_needs(request.record_type, comparer.sheet.author)
-            .filter(|_| secret_missing),
-        ..ComparedRows::new(request.height, rows)
-    })
+
+    let mut answer = ComparedRows::new(request.height, rows);
+    answer.secret_missing = comparer.is_secret_missing(&answer.rows)?;
+    #[cfg(feature = "unstable-types")]
+    if answer.secret_missing {
+        let author = &request.caller.organisation;
+        answer.secret_needs = request.registry.secret_needs(request.record_type, author);
+    }
+    Ok(answer)
+}
+
+/// How a row relates to its record.
+struct Judgement {
+    outcome: RowOutcome,
+    /// The current revision of the record, if that is private.
+    private: Option<PrivateRevision>,
 }
 
 impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
@@ -106,61 +115,52 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         record_type: &'a RecordType,
         rules: &'a KeyRules,
         readable: &'a RecordView<'a, R>,
-        unlinked: &'a BTreeMap<u64, OnceCell<KeyRules>>,
+        unlinked_rules: &'a BTreeMap<u64, OnceCell<KeyRules>>,
     ) -> Result<Self, HoldingsError> {
-        let asked = &request.asked;
+        let private = if request.has_private() { readable.private } else { None };
         let sheet = Sheet {
-            table: RecordView {
-                private: readable.private.filter(|_| request.has_private()),
-                ..*readable
-            },
+            table: RecordView { private, ..*readable },
             registry: request.registry,
             record_type: (request.record_type, record_type, rules),
             formats: Formats::of_type(record_type),
             author: &request.caller.organisation,
-            fields: asked.fields.clone().map(BTreeSet::from_iter),
-            insist: asked.insist,
-            cancel: asked.cancel,
+            fields: request.asked.fields.clone().map(BTreeSet::from_iter),
+            insist: request.asked.insist,
+            cancel: request.asked.cancel,
             now: request.now,
         };
-        let is_guarded = !asked.insist && !asked.cancel && readable.holders.is_empty();
-        let guarded = if is_guarded {
-            holder_lists(readable, request.record_type, sheet.author)?
-        } else {
-            vec![]
-        };
-        let new_keys = request.checks_keys().then(|| NewKeys::new(rules));
+
         Ok(Self {
             request,
             sheet,
             readable,
-            guarded,
-            new_keys,
-            unlinked,
-            signers: SignerFinder::of(request),
+            key_guard: KeyGuard::new(request, rules, readable)?,
+            signers: SignerFinder::new(request),
+            unlinked_rules,
             formulas: BTreeMap::new(),
             balances: BTreeMap::new(),
             read_bytes: 0,
         })
     }
 
-    /// A missing content stops only the rows that need it.
+    /// Compares a row. A private content that the node lacks refuses only the rows that need it,
+    /// unless it is about to arrive: then the whole request fails, and can be repeated.
     fn compare_or_defer<N: ComparingNode>(
         &mut self,
         mut row: RowToCompare,
         node: &mut N,
     ) -> Result<ComparedRow, N::Error> {
-        let compared = self.compare(&mut row, node);
-        if matches!(compared, Err(HoldingsError::Refused(PrivateRefused::NotHere)))
+        let result = self.compare(&mut row, node);
+
+        if matches!(result, Err(HoldingsError::Refused(PrivateRefused::NotHere)))
             && let Some(cause) = node.explain_missing()?
         {
-            let name = self.sheet.id_of(&row).ok().as_ref().map(RecordId::name);
-            return Ok(ComparedRow {
-                name,
-                ..refused(objection(&cause.code, &cause.message, vec![cause.clone()]))
-            });
+            let name = self.sheet.id_of(&row).ok().map(|id| id.name());
+            let refusal = objection(&cause.code, &cause.message, vec![cause.clone()]);
+            return Ok(ComparedRow { name, ..refused_row(refusal) });
         }
-        Ok(compared?)
+
+        Ok(result?)
     }
 
     fn compare(
@@ -170,54 +170,95 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
     ) -> Result<ComparedRow, HoldingsError> {
         let id = match self.sheet.id_of(row) {
             Ok(id) => id,
-            Err(refusal) => {
-                return Ok(refused(objection(refusal.kind(), &refusal, refusal.details())));
-            }
+            Err(refusal) => return Ok(refused_row(edit_objection(&refusal))),
         };
-        match of_row(self.judge(row, &id, node)) {
+
+        match confine_to_row(self.judge(row, &id, node)) {
             Ok(Ok(judgement)) => self.answer(row, &id, judgement, node),
-            Ok(Err(objection)) => Ok(refused(objection)),
-            // They may never send the missing revision, so it must not fail the other rows.
+            Ok(Err(objection)) => Ok(refused_row(objection)),
+            // The holders may never send the missing revision, so it must not fail the other rows.
             Err(HoldingsError::Refused(cause)) if self.is_held_by_others(&id)? => {
-                Ok(refused(private_objection(cause)))
+                Ok(refused_row(private_objection(cause)))
             }
             Err(error) => Err(error),
         }
     }
 
-    /// Reads the row's record, and compares the two.
+    fn is_held_by_others(&self, id: &RecordId) -> Result<bool, HoldingsError> {
+        let Some(record) = self.sheet.table.held(id)? else { return Ok(false) };
+        Ok(!record.holders().contains(self.sheet.author))
+    }
+
+    /// Reads the record of a row, and compares the two.
     fn judge(
         &mut self,
         row: &mut RowToCompare,
         id: &RecordId,
         node: &impl ComparingNode,
     ) -> Result<Judgement, HoldingsError> {
-        let found = self.sheet.table.get(id)?.inspect(|found| node.log_read(found));
-        let (current, private) = found.map(|found| (found.revision, found.private)).unzip();
-        self.select_version(current.as_ref())?;
-        let mut open = Vec::new();
+        let mut current = None;
+        let mut private = None;
+        if let Some(record) = self.sheet.table.get(id)? {
+            node.log_read(&record);
+            current = Some(record.revision);
+            private = record.private;
+        }
+
+        let version = self.select_version(current.as_ref())?;
+
+        // The node computes the fields that the row leaves open.
+        let mut open_formulas = Vec::new();
         if let Some(compute) = self.request.asked.compute() {
-            let (_, version, _) = self.sheet.record_type;
             let formulas =
                 self.formulas.entry(version.terms).or_insert_with(|| Formula::all(version));
             let given = row.content.to_json().unwrap_or_default();
-            let before = current
-                .as_ref()
-                .and_then(|current| current.content.to_json().ok())
-                .unwrap_or_default();
-            open.extend(
-                formulas.iter().filter(|formula| compute.is_open(&formula.field, &given, &before)),
-            );
+            let before = current.as_ref().and_then(|revision| revision.content.to_json().ok());
+            let before = before.unwrap_or_default();
+
+            for formula in formulas.iter() {
+                if compute.is_open(&formula.field, &given, &before) {
+                    open_formulas.push(formula);
+                }
+            }
         }
+
         let outcome = if self.request.asked.matching {
-            self.sheet.match_with(row, id, current, &open)?
+            self.sheet.match_with(row, id, current, &open_formulas)?
         } else {
-            self.sheet.compare_with(row, id, current, &open)?
+            self.sheet.compare_with(row, id, current, &open_formulas)?
         };
-        Ok(Judgement { outcome, private: private.flatten() })
+        Ok(Judgement { outcome, private })
     }
 
-    /// Adds what a client needs to make and sign the row's edit.
+    /// Switches the sheet to the type version that a row gets, and returns that version.
+    fn select_version(
+        &mut self,
+        current: Option<&Revision>,
+    ) -> Result<&'a RecordType, HoldingsError> {
+        let Request { record_type: name, registry, .. } = *self.request;
+
+        let latest = registry.record_types.get(name).map_or(0, |record_type| record_type.terms);
+        let version = match (self.request.version, current) {
+            (Some(version), _) => version,
+            (None, Some(revision)) => terms_of(revision.consent.as_deref()),
+            (None, None) => latest,
+        };
+        let TypeVersion { record_type, mut rules, .. } = TypeVersion::new(name, version, registry)
+            .ok_or(EditRefusal::StaleTerms { named: version, found: latest })?;
+
+        if let Some(cell) = self.unlinked_rules.get(&record_type.terms) {
+            rules = cell.get_or_init(|| KeyRules { references: BTreeMap::new(), ..rules.clone() });
+        }
+
+        let (_, previous_type, _) = self.sheet.record_type;
+        if previous_type.terms != record_type.terms {
+            self.sheet.formats = Formats::of_type(record_type);
+        }
+        self.sheet.record_type = (name, record_type, rules);
+        Ok(record_type)
+    }
+
+    /// Adds to a judgement what a client needs to make and sign the row's edit.
     fn answer(
         &mut self,
         row: &RowToCompare,
@@ -225,221 +266,181 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         judgement: Judgement,
         node: &impl ComparingNode,
     ) -> Result<ComparedRow, HoldingsError> {
-        let Request { caller, record_type, asked, registry, .. } = self.request;
-        let Judgement {
-            outcome: RowOutcome { mut comparison, matching, edit, computed, .. },
-            private,
-        } = judgement;
-        let is_upgrade = self.request.version.is_some()
-            && !asked.attach
-            && self.sheet.upgrade_legacy(&mut comparison)?;
-        if asked.attach {
-            self.attach(&mut comparison);
+        let Request { caller, registry, .. } = *self.request;
+        let Judgement { outcome, private } = judgement;
+        let RowOutcome { mut comparison, matching, edit, computed, .. } = outcome;
+
+        // Even an unchanged row makes a revision if it attaches files, or upgrades its record.
+        let mut is_upgrade = false;
+        if self.request.asked.attach {
+            self.attach_file(&mut comparison);
+        } else if self.request.version.is_some() {
+            is_upgrade = self.sheet.upgrade_legacy(&mut comparison)?;
         }
 
         let mut preview = Preview::default();
-        let mut fields = Ok(None);
+        let mut private_fields = Ok(None);
         if comparison.is_open() {
             let edit = edit.unwrap_or_else(|| self.sheet.edit_of(row, &comparison));
             let derivation = Derivation::new(&edit, id, &caller.organisation, registry)?;
             preview = self.preview(&derivation, &mut comparison, node)?;
-            let held = private.as_ref().map(|private| &private.record);
-            fields = of_row(self.sheet.private_fields_of(
-                &derivation,
-                &comparison,
-                held,
-                caller,
-                is_upgrade,
-            ))?;
+
+            let record = private.as_ref().map(|revision| &revision.record);
+            let fields =
+                self.sheet.private_fields_of(&derivation, &comparison, record, caller, is_upgrade);
+            private_fields = confine_to_row(fields)?;
         }
 
-        let held =
-            if matches!(fields, Ok(None)) { self.held_privately(&comparison)? } else { None };
-        let objection = held.or(self.suspicious(&comparison)?);
-        let objection =
-            objection.or_else(|| misread_version(self.request, self.sheet.record_type.1));
-        self.read_bytes +=
-            comparison.read + self.guarded.iter().map(Vec::len).sum::<usize>() * TAG_BYTES;
+        let private_fields = self.check_for_mistakes(&comparison, private_fields)?;
+        self.read_bytes += comparison.read + self.key_guard.read_bytes_per_row();
 
-        let row = shown(comparison, private, self.new_keys.as_ref(), |demands| {
-            match objection.map_or(fields, Err)? {
-                Some(fields) => Ok(self.signers.private(record_type, fields, true)),
-                None => self.signers.public(demands),
-            }
-        });
-        let row = row.with_computed(computed);
-        Ok(if row.refusal.is_some() {
-            row
-        } else {
-            with_moves(ComparedRow { matching, ..row }, preview)
-        })
+        let mut answer = self.status_and_signers(&comparison.verdict, private_fields);
+        if answer.status == RowStatus::New {
+            answer.plain_name = self.key_guard.plain_name(&comparison);
+        }
+        if answer.refusal.is_none() {
+            answer.matching = matching;
+            answer = with_moves(answer, preview);
+        }
+        Ok(with_record(answer, comparison, private).with_computed(computed))
     }
 
+    /// Turns an unchanged row into an amendment that only attaches a file.
+    fn attach_file(&self, comparison: &mut Comparison) {
+        let Verdict::Unchanged = comparison.verdict else { return };
+        let Some(current) = &comparison.current else { return };
+        let (name, record_type, rules) = self.sheet.record_type;
+
+        // Who must sign does not depend on the file.
+        let documents = vec![Attachment { name: String::new(), bytes: 0, sha256: Hash::ZERO }];
+        let edit = Edit { documents, ..current.edit(name.clone(), Some(current.content.clone())) };
+
+        let demands =
+            keyed::demands(&edit, record_type, rules, self.sheet.author, self.sheet.registry.rules);
+        comparison.verdict = match demands {
+            Ok(demands) => Verdict::Changed(demands),
+            Err(refusal) => Verdict::Refused(refusal),
+        };
+    }
+
+    /// Returns what an edit would move, and adds to its verdict who must sign for that.
     fn preview(
         &mut self,
         derivation: &Derivation<'_>,
         comparison: &mut Comparison,
         node: &impl ComparingNode,
     ) -> Result<Preview, StateError> {
-        let RecordView { reader, moment, .. } = *self.readable;
-        let mut balance_of = |id: &BalanceId| {
-            if let Some(known) = self.balances.get(id) {
-                return Ok(*known);
-            }
-            let balance = match self.sheet.record_type.2.private {
-                Some(_) => node.private_balance(id)?,
-                None => Some(BookTable::at(reader, moment).balance(id)?),
-            };
-            self.balances.insert(id.clone(), balance);
-            Ok(balance)
-        };
-        let mut preview = Preview::of(
-            derivation,
-            comparison,
-            self.request.caller,
-            &self.readable.public(),
-            &mut balance_of,
-        )?;
+        let caller = self.request.caller;
+        let records = self.readable.public();
+        let mut preview = Preview::of(derivation, comparison, caller, &records, &mut |id| {
+            self.balance(id, node)
+        })?;
+
         // Libraries of 0.4.0 would not let an account beyond its limit receive.
-        for funds in preview.funds.iter_mut().filter(|_| !self.request.knows_versions) {
-            funds.available = funds.available.max(Decimal::ZERO);
+        if !self.request.knows_versions {
+            for funds in &mut preview.funds {
+                funds.available = funds.available.max(Decimal::ZERO);
+            }
         }
         Ok(preview)
     }
 
-    /// Gives the sheet the version that was asked for, or else that of the row's record.
-    fn select_version(&mut self, current: Option<&Revision>) -> Result<(), HoldingsError> {
-        let Request { record_type: name, registry, version, .. } = *self.request;
-        let found = registry.record_types.get(name).map_or(0, |current| current.terms);
-        let named = version
-            .or(current.map(|current| terms_of(current.consent.as_deref())))
-            .unwrap_or(found);
-        let TypeVersion { record_type, rules, .. } = TypeVersion::new(name, named, registry)
-            .ok_or(EditRefusal::StaleTerms { named, found })?;
-        if self.sheet.record_type.1.terms != record_type.terms {
-            self.sheet.formats = Formats::of_type(record_type);
+    /// Returns a balance, unless it is private and the node cannot tell it to the caller.
+    fn balance(
+        &mut self,
+        id: &BalanceId,
+        node: &impl ComparingNode,
+    ) -> Result<Option<Balance>, StateError> {
+        if let Some(&balance) = self.balances.get(id) {
+            return Ok(balance);
         }
-        let without_references = || KeyRules { references: BTreeMap::new(), ..rules.clone() };
-        let rules = self
-            .unlinked
-            .get(&record_type.terms)
-            .map_or(rules, |known| known.get_or_init(without_references));
-        self.sheet.record_type = (name, record_type, rules);
-        Ok(())
-    }
 
-    fn is_held_by_others(&self, id: &RecordId) -> Result<bool, HoldingsError> {
-        Ok(self
-            .sheet
-            .table
-            .held(id)?
-            .is_some_and(|held| !held.holders().contains(self.sheet.author)))
-    }
-
-    /// With a file, an unchanged row makes a revision, too.
-    fn attach(&self, comparison: &mut Comparison) {
-        let (Verdict::Unchanged, Some(current)) = (&comparison.verdict, &comparison.current) else {
-            return;
+        let (_, _, rules) = self.sheet.record_type;
+        let balance = if rules.private.is_some() {
+            node.private_balance(id)?
+        } else {
+            Some(BookTable::at(self.readable.reader, self.readable.moment).balance(id)?)
         };
-        let (name, record_type, rules) = self.sheet.record_type;
-        // Who must sign does not depend on the file.
-        let documents = vec![Attachment { name: String::new(), bytes: 0, sha256: Hash::ZERO }];
-        let edit = Edit { documents, ..current.edit(name.clone(), Some(current.content.clone())) };
-        let demands =
-            keyed::demands(&edit, record_type, rules, self.sheet.author, self.sheet.registry.rules);
-        comparison.verdict = demands.map_or_else(Verdict::Refused, Verdict::Changed);
+
+        self.balances.insert(id.clone(), balance);
+        Ok(balance)
     }
 
-    /// Objects to a row whose key a private record has, whichever holder owns that. Most likely its
-    /// holders were forgotten.
-    fn held_privately(&self, row: &Comparison) -> Result<Option<Objection>, HoldingsError> {
-        let (Some(id), Verdict::New(_) | Verdict::Changed(_)) = (&row.id, &row.verdict) else {
-            return Ok(None);
-        };
-        for holders in &self.guarded {
-            let found = RecordView { holders, ..*self.readable }.namesakes(id)?;
-            if let Some(held) = found.iter().find(|held| held.holders().contains(self.sheet.author))
-            {
-                let holders =
-                    held.holders().iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
-                let detail = format!(
-                    "it is private to {holders}; name these holders, or use force to publish it \
-                     for good"
-                );
-                return Ok(Some(objection("held-privately", &detail, Vec::new())));
-            }
+    /// Objects to a row that the rules allow, but that its user probably does not mean. Otherwise
+    /// returns `private_fields` as they are.
+    fn check_for_mistakes(
+        &mut self,
+        comparison: &Comparison,
+        private_fields: RowResult<Option<PrivateFields>>,
+    ) -> Result<RowResult<Option<PrivateFields>>, HoldingsError> {
+        let is_public = matches!(private_fields, Ok(None));
+        let disclosure = if is_public { self.key_guard.check_public(comparison)? } else { None };
+
+        // This check runs in any case, because it also notes the key for later rows.
+        let suspicion = self.key_guard.check_new(comparison, &self.sheet.table)?;
+        if let Some(objection) = disclosure.or(suspicion) {
+            return Ok(Err(objection));
         }
-        Ok(None)
+
+        let (_, version, _) = self.sheet.record_type;
+        if let Some(objection) = misread_version(self.request, version) {
+            return Ok(Err(objection));
+        }
+
+        Ok(private_fields)
     }
 
-    /// Objects to a new row whose key is probably not meant.
-    fn suspicious(&mut self, row: &Comparison) -> Result<Option<Objection>, HoldingsError> {
-        let (Some(id), Verdict::New(_), Some(keys)) = (&row.id, &row.verdict, &mut self.new_keys)
-        else {
-            return Ok(None);
+    /// Starts the answer for a row with its status, and its missing signers or its refusal.
+    fn status_and_signers(
+        &mut self,
+        verdict: &Verdict,
+        private_fields: RowResult<Option<PrivateFields>>,
+    ) -> ComparedRow {
+        let (status, demands) = match verdict {
+            Verdict::New(demands) => (RowStatus::New, demands),
+            Verdict::Changed(demands) => (RowStatus::Changed, demands),
+            Verdict::Unchanged => return skipped_row(RowStatus::Unchanged),
+            Verdict::Outdated => return skipped_row(RowStatus::Outdated),
+            Verdict::Cancelled => return skipped_row(RowStatus::Cancelled),
+            Verdict::Refused(refusal) => return refused_row(edit_objection(refusal)),
         };
-        let view = &self.sheet.table;
-        let privacy = view.registry.privacy(&id.record_type);
-        let has_public = view.holders.is_empty() && privacy.is_none_or(|privacy| privacy.converted);
-        // Cancelling a record is how a wrong key is corrected.
-        let exists = |id: &RecordId| -> Result<bool, HoldingsError> {
-            Ok((has_public && view.public().standing(id)?.is_some_and(|(_, cancelled)| !cancelled))
-                || view
-                    .namesakes(id)?
-                    .iter()
-                    .any(|held| held.id == *id && held.last.standing == Standing::Active))
+
+        let signers = match private_fields {
+            Ok(Some(fields)) => Ok(self.signers.of_private(fields, Records::Keyed)),
+            Ok(None) => self.signers.of_public(demands),
+            Err(objection) => Err(objection),
         };
-        let detail = keys
-            .suspicion(id, exists)?
-            .map(|why| format!("{why}, or confirm the key (accept_keys)"));
-        Ok(detail.map(|detail| objection("suspicious-key", &detail, Vec::new())))
+        open_row(status, signers)
     }
 
+    /// Returns whether the client must commit a secret before it can send these rows.
     fn is_secret_missing(&self, rows: &[ComparedRow]) -> Result<bool, HoldingsError> {
-        let Some(holdings) = self.sheet.table.private.filter(|_| !self.request.asked.private)
-        else {
-            return Ok(rows
-                .iter()
-                .any(|row| row.private.as_ref().is_some_and(|fields| fields.keyed.is_none())));
-        };
-        let scope = Scope {
-            record_type: self.request.record_type.clone(),
-            holders: self.readable.holders.to_vec(),
-        };
-        match holdings.has_secret(&scope) {
-            // It is on the ledger, and the rows that need it are refused.
-            Err(HoldingsError::Refused(PrivateRefused::NotHere)) => Ok(false),
-            found => Ok(!found?),
+        let has_holders_per_row = self.request.asked.private;
+        if !has_holders_per_row && let Some(holdings) = self.sheet.table.private {
+            let scope = Scope {
+                record_type: self.request.record_type.clone(),
+                holders: self.readable.holders.to_vec(),
+            };
+
+            return match holdings.has_secret(&scope) {
+                Ok(has_secret) => Ok(!has_secret),
+                // The secret is on the ledger, and the rows that need it are refused.
+                Err(HoldingsError::Refused(PrivateRefused::NotHere)) => Ok(false),
+                Err(error) => Err(error),
+            };
         }
+
+        Ok(rows.iter().filter_map(|row| row.private.as_ref()).any(|fields| fields.keyed.is_none()))
     }
 }
 
 /// Separates the refusal of one row from an error of the whole request.
-fn of_row<T>(result: Result<T, HoldingsError>) -> RowResult<T> {
+fn confine_to_row<T>(result: Result<T, HoldingsError>) -> Result<RowResult<T>, HoldingsError> {
     match result {
-        Err(HoldingsError::Refused(refused)) if refused != PrivateRefused::NotHere => {
-            Ok(Err(private_objection(refused)))
+        Ok(value) => Ok(Ok(value)),
+        Err(HoldingsError::Refused(refusal)) if refusal != PrivateRefused::NotHere => {
+            Ok(Err(private_objection(refusal)))
         }
-        other => other.map(Ok),
+        Err(error) => Err(error),
     }
-}
-
-/// The holders among whose records the key of a public row is looked for. Their secrets also find
-/// purged records, and need no index. In a private type, an empty list stands for all.
-fn holder_lists<R: StateReader + ?Sized>(
-    view: &RecordView<'_, R>,
-    name: &Name,
-    own: &Name,
-) -> Result<Vec<Vec<Name>>, HoldingsError> {
-    let Some(holdings) = view.private else { return Ok(vec![]) };
-    if view.registry.privacy(name).is_some() {
-        return Ok(vec![vec![]]);
-    }
-    let has_secret =
-        |scope: &Scope| !matches!(holdings.has_secret(scope), Err(HoldingsError::Refused(_)));
-    Ok(Scope::all(view.reader, name, own)?
-        .into_iter()
-        .filter(has_secret)
-        .map(|scope| scope.holders)
-        .collect())
 }

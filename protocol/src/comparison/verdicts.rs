@@ -1,10 +1,12 @@
-//! Puts the verdict on a row into the form of the API.
+//! Puts the verdict on a row into the form of the API, for the other modules of the comparison.
+//!
+//! An answer begins as [`open_row`], [`skipped_row`] or [`refused_row`]. For a type with a key,
+//! [`with_moves`] and [`with_record`] complete it.
 
-use super::new_keys::NewKeys;
 use crate::{
     advice::{PrivateRevision, ViewedRecord},
     detail::ErrorDetail,
-    keyed::{Comparison, Demand, Preview, RecordId, Verdict},
+    keyed::{Comparison, EditRefusal, Preview, RecordId},
     private::PrivateRefused,
     rows::{ComparedRow, NeededSigner, Objection, PrivateFields, Record, RowStatus},
 };
@@ -13,49 +15,34 @@ use crate::{
 #[derive(Clone, Default)]
 pub(super) struct Signers {
     pub needs: Vec<NeededSigner>,
+    /// The people who must sign, in words. Empty if there are none.
     pub waits_for: String,
     pub private: Option<PrivateFields>,
 }
 
-/// That, or why the row is refused.
-pub(super) type Signing = Result<Signers, Objection>;
-
-pub(super) fn shown(
-    Comparison { id, current, changes, kept, verdict, awaits, follows, .. }: Comparison,
-    private: Option<PrivateRevision>,
-    new_keys: Option<&NewKeys>,
-    sign: impl FnOnce(&[Demand]) -> Signing,
-) -> ComparedRow {
-    let passed = |status| row_of(status, Ok(Signers::default()));
-    let row = match verdict {
-        Verdict::New(demands) => row_of(RowStatus::New, sign(&demands)),
-        Verdict::Changed(demands) => row_of(RowStatus::Changed, sign(&demands)),
-        Verdict::Unchanged => passed(RowStatus::Unchanged),
-        Verdict::Outdated => passed(RowStatus::Outdated),
-        Verdict::Cancelled => passed(RowStatus::Cancelled),
-        Verdict::Refused(error) => refused(objection(error.kind(), &error, error.details())),
-    };
-    let plain_name = new_keys
-        .filter(|_| row.status == RowStatus::New)
-        .and_then(|keys| keys.plain_name(id.as_ref()?));
-    let name = id.as_ref().map(RecordId::name);
-    let [awaits, follows] = [awaits, follows].map(|ids| ids.iter().map(RecordId::name).collect());
-    let current = id.zip(current).filter(|_| row.status == RowStatus::Changed);
-    ComparedRow {
-        name,
-        plain_name,
-        current: current.map(|(id, revision)| Record::from(ViewedRecord { id, revision, private })),
-        changes,
-        kept,
-        awaits,
-        follows,
-        ..row
+/// Returns the answer for a new or changed row, or its refusal if it cannot be signed.
+pub(super) fn open_row(status: RowStatus, signers: Result<Signers, Objection>) -> ComparedRow {
+    match signers {
+        Ok(Signers { needs, waits_for, private }) => {
+            ComparedRow { status, needs, waits_for, private, ..ComparedRow::default() }
+        }
+        Err(objection) => refused_row(objection),
     }
 }
 
+/// Returns the answer for a row that needs no edit.
+pub(super) fn skipped_row(status: RowStatus) -> ComparedRow {
+    ComparedRow { status, ..ComparedRow::default() }
+}
+
+pub(super) fn refused_row(objection: Objection) -> ComparedRow {
+    ComparedRow { status: RowStatus::Refused, refusal: Some(objection), ..ComparedRow::default() }
+}
+
+/// Adds what a row would move. A shortfall does not refuse it, because another row may fund it.
 pub(super) fn with_moves(row: ComparedRow, preview: Preview) -> ComparedRow {
-    let shortfall =
-        preview.shortfall().map(|short| objection(short.kind(), &short, short.details()));
+    let shortfall = preview.shortfall().map(|refusal| edit_objection(&refusal));
+
     ComparedRow {
         consent: preview.consent,
         transfers: preview.transfers,
@@ -65,26 +52,41 @@ pub(super) fn with_moves(row: ComparedRow, preview: Preview) -> ComparedRow {
     }
 }
 
-pub(super) fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
-    let (status, Signers { needs, waits_for, private }, refusal) = match signing {
-        Ok(signing) => (status, signing, None),
-        Err(objection) => (RowStatus::Refused, Signers::default(), Some(objection)),
-    };
-    ComparedRow { status, needs, waits_for, refusal, private, ..ComparedRow::default() }
+/// Adds which record a row means, how the two differ, and which missing records the row names. Only
+/// a changed row gets the record itself, which the client needs for its edit.
+pub(super) fn with_record(
+    mut row: ComparedRow,
+    comparison: Comparison,
+    private: Option<PrivateRevision>,
+) -> ComparedRow {
+    row.name = comparison.id.as_ref().map(RecordId::name);
+    row.changes = comparison.changes;
+    row.kept = comparison.kept;
+    row.awaits = comparison.awaits.iter().map(RecordId::name).collect();
+    row.follows = comparison.follows.iter().map(RecordId::name).collect();
+
+    if row.status == RowStatus::Changed
+        && let Some(id) = comparison.id
+        && let Some(revision) = comparison.current
+    {
+        row.current = Some(Record::from(ViewedRecord { id, revision, private }));
+    }
+
+    row
 }
 
 pub(super) fn objection(kind: &str, detail: &impl ToString, errors: Vec<ErrorDetail>) -> Objection {
     Objection { kind: kind.into(), detail: detail.to_string(), errors }
 }
 
-pub(super) fn refused(objection: Objection) -> ComparedRow {
-    row_of(RowStatus::Refused, Err(objection))
+pub(super) fn edit_objection(refusal: &EditRefusal) -> Objection {
+    objection(refusal.kind(), refusal, refusal.details())
 }
 
-pub(super) fn private_objection(refused: PrivateRefused) -> Objection {
-    match &refused {
-        PrivateRefused::Edit(edit) => objection(edit.kind(), edit, edit.details()),
-        PrivateRefused::Ambiguous(_) => objection("ambiguous-key", &refused, refused.details()),
-        _ => objection(refused.kind(), &refused, refused.details()),
+pub(super) fn private_objection(refusal: PrivateRefused) -> Objection {
+    match &refusal {
+        PrivateRefused::Edit(cause) => objection(cause.kind(), cause, cause.details()),
+        PrivateRefused::Ambiguous(_) => objection("ambiguous-key", &refusal, refusal.details()),
+        _ => objection(refusal.kind(), &refusal, refusal.details()),
     }
 }

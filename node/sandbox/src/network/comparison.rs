@@ -78,9 +78,15 @@ impl Network {
                 &holders,
             ));
         }
-        let definition = keyed_type(name, registry).map_err(Refusal::from)?;
+        let (definition, rules) = keyed_type(name, registry).map_err(Refusal::from)?;
         self.read_records(member, |all| {
-            compare_keyed(request, definition, &RecordView { holders: &holders, ..*all }, &mut node)
+            compare_keyed(
+                request,
+                definition,
+                rules,
+                &RecordView { holders: &holders, ..*all },
+                &mut node,
+            )
         })
     }
 

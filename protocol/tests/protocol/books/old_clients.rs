@@ -52,8 +52,9 @@ fn verdict_on(market: &Market, content: &Value, knows_versions: bool) -> String 
         private: None,
         holders: &[],
     };
-    let definition = keyed_type(request.record_type, registry).unwrap();
-    let row = compare_keyed(request, definition, &view, &mut PublicNode).unwrap().rows.remove(0);
+    let (definition, rules) = keyed_type(request.record_type, registry).unwrap();
+    let row =
+        compare_keyed(request, definition, rules, &view, &mut PublicNode).unwrap().rows.remove(0);
     row.refusal.map_or(format!("{:?}", row.status), |refusal| refusal.detail)
 }
 

@@ -132,7 +132,7 @@ impl Question {
             Selection::new(state, caller, record_type, holders, Some(request.has_private()))?;
         // Only those who may read private records learn which keys are held.
         selection.access = selection.access.or_else(|| state.private.access(caller).ok());
-        let definition = type_named(record_type, request.registry)?;
+        let (definition, rules) = type_named(record_type, request.registry)?;
         let own = &caller.organisation;
         let known = private_books::balances(state, own, moment);
         let balances = (self.has_books && selection.access.is_some())
@@ -146,7 +146,7 @@ impl Question {
                 balances,
                 causes: BTreeMap::new(),
             };
-            compare_keyed(request, definition, view, &mut node)
+            compare_keyed(request, definition, rules, view, &mut node)
         })
     }
 }

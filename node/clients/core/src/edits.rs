@@ -1,4 +1,8 @@
-//! Single edits that take effect together, public or private.
+//! Checks single edits, public or private, that take effect together in one transaction.
+//!
+//! Unlike a row of a sheet, an edit already says which revision it replaces. A node only confirms
+//! that, and adds what the client cannot know: consent, computed values and private fields. Front
+//! ends call [`prepare`] before they sign.
 
 use std::slice;
 
@@ -7,7 +11,7 @@ use minidlt_core::types::Name;
 use minidlt_rules::advice::Compute;
 use minidlt_rules::{
     advice::ComputedValue,
-    api::rows::{ComparedRow, RowStatus, Rows, SheetRow},
+    api::rows::{ComparedRow, Objection, RowStatus, Rows, SheetRow},
     detail::ErrorDetail,
     keyed::Edit,
     registry::Control,
@@ -23,214 +27,357 @@ use crate::{
     move_fields::locate,
     new_names::{NamingRow, NewNames},
     private::{agree_on_secret, check_holders, content_of},
-    sheet::{Change, fields_of},
+    sheet::{Change, private_fields},
     verdict::replaced,
 };
 
+/// An edit with the holders of its record.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HeldEdit {
     pub edit: Edit,
-    /// Those of its record, in order. Empty if that is public, or if its type decides.
+    /// The holders of the record, in order. Empty if it is public, or if its type decides.
     #[serde(default)]
     pub holders: Vec<Name>,
 }
 
-impl HeldEdit {
-    fn has_private_type(&self, types: &KeyedTypes) -> bool {
-        types.get(&self.edit.record_type).is_some_and(|rules| rules.private.is_some())
-    }
-
-    /// An edit that states its consent is left as it is.
-    fn lacks_consent(&self, types: &TypeCatalog) -> bool {
-        self.edit.consent.is_none() && types.needs_consent(&self.edit.record_type)
-    }
-
-    /// Whether a comparison may add to it.
-    fn is_incomplete(&self, types: &TypeCatalog) -> bool {
-        self.lacks_consent(types)
-            || (types.computes(&self.edit.record_type) && self.edit.content != self.edit.before)
-    }
-
-    /// The version that its own consent chooses for a new or upgraded record.
-    fn chosen_version(&self) -> Option<u64> {
-        let chooses = self.edit.replaces.is_none() || upgrade_of(&self.edit).is_some();
-        self.edit.consent.as_ref().filter(|_| chooses).map(|consent| consent.after.terms)
-    }
-
-    /// Whether only nodes of the user's organisation may see it.
-    pub fn may_be_private(&self, types: &KeyedTypes) -> bool {
-        !self.holders.is_empty() || self.has_private_type(types)
-    }
-
-    /// Has the node check it.
-    pub async fn check<H: Host>(
-        &self,
-        host: &H,
-        types: &KeyedTypes,
-        accept_keys: bool,
-    ) -> Result<Change, H::Error> {
-        self.compare(host, &types.clone().into(), accept_keys, &[]).await
-    }
-
-    /// Checks with `refs` are left to the gateway if one of `all` edits of its transaction may
-    /// change what they read.
-    async fn compare<H: Host>(
-        &self,
-        host: &H,
-        types: &TypeCatalog,
-        accept_keys: bool,
-        all: &[Self],
-    ) -> Result<Change, H::Error> {
-        let Self { edit, holders } = self.clone();
-        let private = self.has_private_type(types);
-        let content =
-            content_of(&edit).ok_or_else(|| Error::refused("bad-request", "it has no content"))?;
-        let rows = vec![SheetRow { content, revision: edit.replaces, owner: edit.owner.clone() }];
-        let insist = accept_keys || edit.replaces.is_some();
-        let cancel = edit.content.is_none();
-        let asked =
-            Rows { rows, insist, cancel, holders: holders.clone(), private, ..Rows::default() };
-        // An edit repeats the fields that its author has not touched.
-        #[cfg(feature = "unstable-types")]
-        let asked = Rows {
-            compute: types.computes(&edit.record_type).then_some(Compute::Unchanged),
-            ..asked
-        };
-        let ask =
-            |asked| compare_all_under(host, &self.edit.record_type, self.chosen_version(), asked);
-        let mut verdict = ask(asked.clone()).await?.remove(0);
-        let reads_refs = |error: &ErrorDetail| {
-            error.values.get("rule").is_some_and(|rule| rule.contains("refs"))
-        };
-        if let Some(refusal) = &verdict.refusal
-            && (((private || (all.len() > 1 && self.is_incomplete(types)))
-                && refusal.kind == "bad-reference")
-                || (all.len() > 1 && refusal.errors.iter().any(reads_refs)))
-        {
-            verdict = ask(Rows { skip_references: true, ..asked.clone() }).await?.remove(0);
-        } else if verdict.status == RowStatus::Unchanged
-            && edit.replaces.is_some()
-            && !edit.documents.is_empty()
-        {
-            match ask(Rows { attach: true, ..asked.clone() }).await {
-                // Nodes of release 0.3 need a change of the content.
-                Err(error) if error.is("bad-request") => {}
-                again => verdict = again?.remove(0),
-            }
-        }
-        computed::verify(host, &edit.record_type, &asked, slice::from_mut(&mut verdict)).await?;
-        if replaced(&verdict) == Some(edit.replaces.unwrap_or(0)) {
-            let mut private = fields_of::<H::Error>(&verdict, &holders, private)?;
-            private.consent = private
-                .consent
-                .map(|found| edit.consent.as_ref().map_or(found, |it| it.after.clone()));
-            let content =
-                edit.content.map(|content| ComputedValue::apply_all(verdict.computed(), content));
-            return Ok(Change { private, ..Change::new(0, Edit { content, ..edit }, verdict) });
-        }
-        if let Some(refusal) = &mut verdict.refusal
-            && let Some((rules, content)) = types.get(&edit.record_type).zip(edit.content.as_ref())
-        {
-            locate(rules, content, refusal);
-        }
-        Err(verdict.refusal.map(Error::Refused).unwrap_or_else(|| match verdict.status {
-            RowStatus::Cancelled => Error::refused("record-cancelled", "it was cancelled"),
-            _ if (private || self.is_incomplete(types)) && edit.replaces.is_none() => {
-                Error::refused("record-exists", "it exists already")
-            }
-            RowStatus::Unchanged => Error::refused("no-change", "it already has this content"),
-            _ => Error::refused("stale-revision", "it has changed meanwhile; read it again"),
-        }))
-    }
-}
-
-/// The changes of one transaction. The node checks private ones and those with moves. `commit` gets
-/// missing secrets.
+/// Returns the changes of one transaction. A node checks the private edits, and those with moves or
+/// computed fields. `commit` is called only for secrets that holders still lack.
 pub async fn prepare<H: Host, T>(
     (host, types): (&H, &TypeCatalog),
     edits: &[HeldEdit],
     accept_keys: bool,
     commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
 ) -> Result<Vec<Change>, H::Error> {
+    let has_several_edits = edits.len() > 1;
+    let checker = EditChecker { host, types, accept_keys, has_several_edits };
+
     let mut changes = Vec::new();
-    for (row, one) in edits.iter().enumerate() {
-        // Documents for a public record need no comparison.
-        let only_attaches = one.holders.is_empty()
-            && one.edit.before == one.edit.content
-            && !one.edit.documents.is_empty()
-            && types.get(&one.edit.record_type).is_none_or(|rules| !rules.is_all_private());
-        let mut checked =
-            if (one.may_be_private(types) && !only_attaches) || one.is_incomplete(types) {
-                one.compare(host, types, accept_keys, edits).await
-            } else {
-                Ok(Change::new(row, one.edit.clone(), ComparedRow::default()))
-            };
-        if let (Err(Error::Refused(refusal)), 2..) = (&mut checked, edits.len()) {
-            refusal.detail = format!("record {row}: {}", refusal.detail);
-            refusal.errors.iter_mut().for_each(|error| error.index = Some(row));
+    for (row, held_edit) in edits.iter().enumerate() {
+        if !held_edit.needs_comparison(types) {
+            changes.push(Change::new(row, held_edit.edit.clone(), ComparedRow::default()));
+            continue;
         }
-        changes.push(Change { row, ..checked? });
+
+        match checker.check(held_edit).await {
+            Ok(change) => changes.push(Change { row, ..change }),
+            Err(Error::Refused(refusal)) if has_several_edits => {
+                return Err(Error::Refused(with_index(refusal, row)));
+            }
+            Err(error) => return Err(error),
+        }
     }
-    check_kept::<H::Error>(types, &changes)?;
+
+    check_private_books::<H::Error>(types, &changes)?;
     check_holders::<H::Error>(&changes)?;
     if !accept_keys {
         check_names(host, types, &changes).await?;
     }
-    let mut funding = Funding::default();
-    changes.iter().for_each(|change| funding.add(change.row, &change.name, &change.funds, &[]));
-    if let Some(short) = funding.cover().shortfalls.pop()
-        && are_funds_known(types, edits)
-    {
-        return Err(refused(short));
+    check_cover::<H::Error>(types, edits, &changes)?;
+
+    // A secret takes a transaction of its own, so it comes after all checks.
+    for change in &mut changes {
+        if change.lacks_tag() {
+            agree_on_secret(host, (&change.edit.record_type, &change.private.holders), &commit)
+                .await?;
+            change.private = checker.check(&edits[change.row]).await?.private;
+        }
     }
-    for change in changes.iter_mut().filter(|change| change.lacks_tag()) {
-        agree_on_secret(host, (&change.edit.record_type, &change.private.holders), &commit).await?;
-        change.private = edits[change.row].compare(host, types, accept_keys, edits).await?.private;
-    }
+
     Ok(changes)
 }
 
-/// What an edit with its own consent pays is not known, nor what a credit limit lets the other
-/// edits pay.
-fn are_funds_known(types: &TypeCatalog, edits: &[HeldEdit]) -> bool {
-    let rules = edits.iter().flat_map(|held| types.all_rules(&held.edit.record_type));
-    let has_limits =
-        rules.flat_map(|rules| &rules.moves).any(|stated| stated.control() == Some(Control::Limit));
-    edits.iter().all(|held| held.edit.consent.is_none()) && (edits.len() == 1 || !has_limits)
+impl HeldEdit {
+    /// Has a node check this edit on its own, and returns its change.
+    pub async fn check<H: Host>(
+        &self,
+        host: &H,
+        types: &KeyedTypes,
+        accept_keys: bool,
+    ) -> Result<Change, H::Error> {
+        let types = TypeCatalog::from(types.clone());
+        let checker = EditChecker { host, types: &types, accept_keys, has_several_edits: false };
+        checker.check(self).await
+    }
+
+    /// Returns whether only nodes of the user's organisation may see this edit.
+    pub fn may_be_private(&self, types: &KeyedTypes) -> bool {
+        !self.holders.is_empty() || self.has_private_type(types)
+    }
+
+    fn has_private_type(&self, types: &KeyedTypes) -> bool {
+        types.get(&self.edit.record_type).is_some_and(|rules| rules.private.is_some())
+    }
+
+    fn needs_comparison(&self, types: &TypeCatalog) -> bool {
+        if self.is_incomplete(types) {
+            return true;
+        }
+
+        // Documents for a public record need no comparison.
+        let edit = &self.edit;
+        let only_attaches = edit.before == edit.content && !edit.documents.is_empty();
+        let may_be_public = self.holders.is_empty()
+            && types.get(&edit.record_type).is_none_or(|rules| !rules.is_all_private());
+        if only_attaches && may_be_public {
+            return false;
+        }
+
+        self.may_be_private(types)
+    }
+
+    /// Returns whether a comparison may add consent or computed values to this edit. Consent that
+    /// it states is left as it is.
+    fn is_incomplete(&self, types: &TypeCatalog) -> bool {
+        let edit = &self.edit;
+        let lacks_consent = edit.consent.is_none() && types.needs_consent(&edit.record_type);
+        let may_lack_values = types.computes(&edit.record_type) && edit.content != edit.before;
+        lacks_consent || may_lack_values
+    }
+
+    /// Returns the type version that the edit's consent chooses for a new or upgraded record.
+    fn chosen_version(&self) -> Option<u64> {
+        let consent = self.edit.consent.as_ref()?;
+        let keeps_version = self.edit.replaces.is_some() && upgrade_of(&self.edit).is_none();
+        if keeps_version { None } else { Some(consent.after.terms) }
+    }
 }
 
-fn check_kept<E>(types: &TypeCatalog, changes: &[Change]) -> Result<(), E> {
-    let is_kept =
-        |change: &&Change| change.is_private() && types.has_moves(&change.edit.record_type);
-    let Some(kept) = changes.iter().find(is_kept) else { return Ok(()) };
-    let Some(other) = changes.iter().find(|change| !is_kept(change)) else { return Ok(()) };
-    let [kept, other] = [kept, other].map(|change| &change.edit.record_type);
+/// Has a node compare the edits of one transaction with the ledger, one at a time.
+struct EditChecker<'a, H> {
+    host: &'a H,
+    types: &'a TypeCatalog,
+    accept_keys: bool,
+    has_several_edits: bool,
+}
+
+impl<H: Host> EditChecker<'_, H> {
+    async fn check(&self, held_edit: &HeldEdit) -> Result<Change, H::Error> {
+        let edit = &held_edit.edit;
+        let request = self.request(held_edit)?;
+
+        let mut verdict = self.fetch_verdict(held_edit, &request).await?;
+        let verdicts = slice::from_mut(&mut verdict);
+        computed::verify(self.host, &edit.record_type, &request, verdicts).await?;
+
+        let expected_revision = edit.replaces.unwrap_or(0);
+        if replaced(&verdict) != Some(expected_revision) {
+            return Err(self.refusal(held_edit, verdict));
+        }
+
+        self.complete(held_edit, verdict)
+    }
+
+    /// Returns the request that compares an edit as a sheet of one row.
+    fn request(&self, held_edit: &HeldEdit) -> Result<Rows, H::Error> {
+        let HeldEdit { edit, holders } = held_edit;
+        let Some(content) = content_of(edit) else {
+            return Err(Error::refused("bad-request", "it has no content"));
+        };
+
+        Ok(Rows {
+            rows: vec![SheetRow { content, revision: edit.replaces, owner: edit.owner.clone() }],
+            insist: self.accept_keys || edit.replaces.is_some(),
+            cancel: edit.content.is_none(),
+            holders: holders.clone(),
+            private: held_edit.has_private_type(self.types),
+            // An edit repeats the fields that its author has not touched.
+            #[cfg(feature = "unstable-types")]
+            compute: self.types.computes(&edit.record_type).then_some(Compute::Unchanged),
+            ..Rows::default()
+        })
+    }
+
+    /// Returns the node's verdict on an edit. It asks again if the first verdict may be due to what
+    /// the node has not seen: other records, or attached files.
+    async fn fetch_verdict(
+        &self,
+        held_edit: &HeldEdit,
+        request: &Rows,
+    ) -> Result<ComparedRow, H::Error> {
+        let edit = &held_edit.edit;
+        let verdict = self.send(held_edit, request.clone()).await?;
+
+        if let Some(refusal) = &verdict.refusal
+            && self.leaves_references_to_gateway(held_edit, refusal)
+        {
+            return self.send(held_edit, Rows { skip_references: true, ..request.clone() }).await;
+        }
+
+        let only_attaches = verdict.status == RowStatus::Unchanged
+            && edit.replaces.is_some()
+            && !edit.documents.is_empty();
+        if !only_attaches {
+            return Ok(verdict);
+        }
+
+        match self.send(held_edit, Rows { attach: true, ..request.clone() }).await {
+            // Nodes of release 0.3 need a change of the content.
+            Err(error) if error.is("bad-request") => Ok(verdict),
+            result => result,
+        }
+    }
+
+    /// Returns whether a refusal is about references that the gateway should judge instead. Another
+    /// edit of the transaction may create their targets, or change what a check reads from `refs`.
+    fn leaves_references_to_gateway(&self, held_edit: &HeldEdit, refusal: &Objection) -> bool {
+        let is_bad_reference = refusal.kind == "bad-reference";
+        if is_bad_reference && held_edit.has_private_type(self.types) {
+            return true;
+        }
+        if !self.has_several_edits {
+            return false;
+        }
+
+        (is_bad_reference && held_edit.is_incomplete(self.types))
+            || refusal.errors.iter().any(reads_references)
+    }
+
+    async fn send(&self, held_edit: &HeldEdit, request: Rows) -> Result<ComparedRow, H::Error> {
+        let record_type = &held_edit.edit.record_type;
+        let version = held_edit.chosen_version();
+
+        let mut verdicts = compare_all_under(self.host, record_type, version, request).await?;
+        Ok(verdicts.remove(0))
+    }
+
+    /// Makes the change of an edit that the node has confirmed.
+    fn complete(&self, held_edit: &HeldEdit, verdict: ComparedRow) -> Result<Change, H::Error> {
+        let mut edit = held_edit.edit.clone();
+
+        let is_private_type = held_edit.has_private_type(self.types);
+        let mut private =
+            private_fields::<H::Error>(&verdict, &held_edit.holders, is_private_type)?;
+        if private.consent.is_some()
+            && let Some(stated_consent) = &edit.consent
+        {
+            private.consent = Some(stated_consent.after.clone());
+        }
+
+        if let Some(content) = edit.content {
+            edit.content = Some(ComputedValue::apply_all(verdict.computed(), content));
+        }
+
+        Ok(Change { private, ..Change::new(0, edit, verdict) })
+    }
+
+    /// Returns the error for an edit that the node has not confirmed.
+    fn refusal(&self, held_edit: &HeldEdit, verdict: ComparedRow) -> Error<H::Error> {
+        let edit = &held_edit.edit;
+
+        if let Some(mut refusal) = verdict.refusal {
+            if let Some(rules) = self.types.get(&edit.record_type)
+                && let Some(content) = &edit.content
+            {
+                locate(rules, content, &mut refusal);
+            }
+            return Error::Refused(refusal);
+        }
+
+        if verdict.status == RowStatus::Cancelled {
+            return Error::refused("record-cancelled", "it was cancelled");
+        }
+        if edit.replaces.is_none()
+            && (held_edit.has_private_type(self.types) || held_edit.is_incomplete(self.types))
+        {
+            return Error::refused("record-exists", "it exists already");
+        }
+        if verdict.status == RowStatus::Unchanged {
+            return Error::refused("no-change", "it already has this content");
+        }
+
+        Error::refused("stale-revision", "it has changed meanwhile; read it again")
+    }
+}
+
+/// Returns whether an error comes from a check that reads referenced records.
+fn reads_references(error: &ErrorDetail) -> bool {
+    error.values.get("rule").is_some_and(|rule| rule.contains("refs"))
+}
+
+/// Refuses a transaction in which some changes move a private book, and others do not.
+fn check_private_books<E>(types: &TypeCatalog, changes: &[Change]) -> Result<(), E> {
+    let mover = changes.iter().find(|change| moves_private_book(types, change));
+    let other = changes.iter().find(|change| !moves_private_book(types, change));
+    let (Some(mover), Some(other)) = (mover, other) else { return Ok(()) };
+
     let detail = format!(
-        "type {kept} moves a private book, and type {other} does not; send them separately"
+        "type {} moves a private book, and type {} does not; send them separately",
+        mover.edit.record_type, other.edit.record_type
     );
     Err(Error::refused("bad-move", detail))
 }
 
+fn moves_private_book(types: &TypeCatalog, change: &Change) -> bool {
+    change.is_private() && types.has_moves(&change.edit.record_type)
+}
+
+/// Refuses the first change that names an asset or a sub-account which is probably misspelt.
 async fn check_names<H: Host>(
     host: &H,
     types: &TypeCatalog,
     changes: &[Change],
 ) -> Result<(), H::Error> {
     let mut names = NewNames::default();
-    for Change { row, edit, name, funds, .. } in changes {
-        if let Some((rules, content)) = types.of_edit(edit).zip(edit.content.as_ref()) {
-            let before = edit.before.as_ref();
-            names.add(
-                rules,
-                &NamingRow { number: *row, record: name.as_deref(), content, before, funds },
-            );
-        }
+    for change in changes {
+        let Some(rules) = types.of_edit(&change.edit) else { continue };
+        let Some(content) = &change.edit.content else { continue };
+
+        let naming_row = NamingRow {
+            number: change.row,
+            record: change.name.as_deref(),
+            content,
+            before: change.edit.before.as_ref(),
+            funds: &change.funds,
+        };
+        names.add(rules, &naming_row);
     }
-    names.errors(host).await?.into_values().next().map_or(Ok(()), |error| Err(refused(error)))
+
+    match names.errors(host).await?.into_values().next() {
+        Some(error) => Err(named_refusal(error)),
+        None => Ok(()),
+    }
 }
 
-fn refused<E>(error: RowError) -> Error<E> {
+/// Refuses changes that balances are known not to cover.
+fn check_cover<E>(types: &TypeCatalog, edits: &[HeldEdit], changes: &[Change]) -> Result<(), E> {
+    let mut funding = Funding::default();
+    for change in changes {
+        funding.add(change.row, &change.name, &change.funds, &[]);
+    }
+
+    match funding.cover().shortfalls.pop() {
+        Some(shortfall) if are_funds_known(types, edits) => Err(named_refusal(shortfall)),
+        _ => Ok(()),
+    }
+}
+
+fn are_funds_known(types: &TypeCatalog, edits: &[HeldEdit]) -> bool {
+    // It is not known what an edit pays that states its own consent.
+    if edits.iter().any(|held_edit| held_edit.edit.consent.is_some()) {
+        return false;
+    }
+
+    // Nor is it known what a credit limit lets the other edits pay.
+    let sets_credit_limit = edits
+        .iter()
+        .flat_map(|held_edit| types.all_rules(&held_edit.edit.record_type))
+        .flat_map(|rules| &rules.moves)
+        .any(|definition| definition.control() == Some(Control::Limit));
+    edits.len() == 1 || !sets_credit_limit
+}
+
+/// Adds to a refusal which of several edits it is about.
+fn with_index(mut refusal: Objection, index: usize) -> Objection {
+    refusal.detail = format!("record {index}: {}", refusal.detail);
+    for error in &mut refusal.errors {
+        error.index = Some(index);
+    }
+    refusal
+}
+
+/// Turns the error of a row into a refusal that begins with the name of its record.
+fn named_refusal<E>(error: RowError) -> Error<E> {
     let mut refusal = error.reason.into_objection();
     refusal.detail = format!("{}: {}", error.name.unwrap_or_default(), refusal.detail);
     Error::Refused(refusal)

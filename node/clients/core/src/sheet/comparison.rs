@@ -1,0 +1,262 @@
+//! Gets a node's verdict on each row of a page, for the survey and the load.
+//!
+//! Most pages take one request. A row is sent again if its first verdict shows that it was
+//! incomplete, or that it may mean a private record.
+
+use minidlt_core::content::Content;
+use minidlt_rules::{
+    api::rows::{ComparedRow, PrivateFields, RowStatus, Rows, SheetRow},
+    keyed::FieldChange,
+};
+use serde_json::Value;
+
+use super::{Amend, InputRow, Sheet};
+use crate::{
+    computed,
+    error::Result,
+    host::{Host, compare_all_under},
+    merge::complete,
+    move_fields::locate,
+    private_matches::PrivateMatches,
+    states::{advise, keep_state, with_first_state},
+    verdict::takes_step,
+};
+
+/// Which private records a node compares rows with.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Lookup {
+    /// The node looks only at the records of the holders that the user has named, if any.
+    ByHolders,
+    /// The node finds private records by their keys, and tells the holders of each.
+    ByKey,
+}
+
+impl Sheet {
+    /// Returns the verdict on each row. In a public sheet, a verdict has `private` if its row has
+    /// the key of a private record.
+    pub async fn compare<H: Host>(
+        &self,
+        host: &H,
+        rows: &[InputRow],
+    ) -> Result<Vec<ComparedRow>, H::Error> {
+        let private_matches = self.options.private_matches;
+        private_matches.check_type::<H::Error>(&self.record_type, self.has_private_type())?;
+
+        let lookup = if self.has_private_type() { Lookup::ByKey } else { Lookup::ByHolders };
+        let mut verdicts = self.fetch_verdicts(host, rows, lookup).await?;
+
+        if !self.is_private() && private_matches != PrivateMatches::Ignore {
+            self.compare_with_private_records(host, rows, &mut verdicts).await?;
+        }
+        Ok(verdicts)
+    }
+
+    /// Replaces the verdicts on those rows of a public sheet that have the key of a private record.
+    async fn compare_with_private_records<H: Host>(
+        &self,
+        host: &H,
+        rows: &[InputRow],
+        verdicts: &mut [ComparedRow],
+    ) -> Result<(), H::Error> {
+        let mut indices = Vec::new();
+        let mut candidates = Vec::new();
+        for (index, row) in rows.iter().enumerate() {
+            if self.may_mean_private_record(&verdicts[index]) {
+                indices.push(index);
+                candidates.push(row.clone());
+            }
+        }
+
+        let private_verdicts = match self.fetch_verdicts(host, &candidates, Lookup::ByKey).await {
+            // Nodes of release 0.3 need the holders.
+            Err(error) if error.is("bad-request") || error.is("forbidden") => return Ok(()),
+            result => result?,
+        };
+
+        let refuses_matches = self.options.private_matches == PrivateMatches::Refuse;
+        for (index, verdict) in indices.into_iter().zip(private_verdicts) {
+            verdicts[index] = match verdict.status {
+                // The row means no private record, so its first verdict stands.
+                RowStatus::New => continue,
+                RowStatus::Changed if verdict.private.is_none() => continue,
+
+                RowStatus::Changed if refuses_matches => PrivateMatches::refusal(verdict),
+                RowStatus::Changed | RowStatus::Refused => verdict,
+
+                // There is nothing to send, but the survey must know that the record is private.
+                _ => ComparedRow { private: Some(PrivateFields::default()), ..verdict },
+            };
+        }
+        Ok(())
+    }
+
+    fn may_mean_private_record(&self, verdict: &ComparedRow) -> bool {
+        if verdict.name.is_none() {
+            return false;
+        }
+
+        match verdict.status {
+            // A node refuses to publish a private record, except by force.
+            RowStatus::Refused => true,
+            // A user who forces amendments does not mean to publish.
+            RowStatus::New => self.options.force && self.options.amend != Amend::None,
+            _ => false,
+        }
+    }
+
+    /// Returns the verdict on each row, with computed values verified and refusals explained.
+    async fn fetch_verdicts<H: Host>(
+        &self,
+        host: &H,
+        rows: &[InputRow],
+        lookup: Lookup,
+    ) -> Result<Vec<ComparedRow>, H::Error> {
+        let mut verdicts = self.compare_as_given(host, rows, lookup).await?;
+        self.compare_completed_rows(host, rows, lookup, &mut verdicts).await?;
+
+        if verdicts.iter().any(|verdict| !verdict.computed().is_empty()) {
+            let request = self.request(given_rows(rows), lookup);
+            computed::verify(host, &self.record_type, &request, &mut verdicts).await?;
+        }
+
+        for (row, verdict) in rows.iter().zip(&mut verdicts) {
+            self.explain_refusal(row, verdict);
+        }
+        Ok(verdicts)
+    }
+
+    async fn compare_as_given<H: Host>(
+        &self,
+        host: &H,
+        rows: &[InputRow],
+        lookup: Lookup,
+    ) -> Result<Vec<ComparedRow>, H::Error> {
+        // Without a match step, `matching` only has the node fill in the first state of new rows.
+        let fills_state = !self.is_matching() && self.rules_for(None).states.is_some();
+        let mut request = self.request(given_rows(rows), lookup);
+        request.matching |= fills_state;
+
+        match self.send(host, request).await {
+            // Nodes of release 0.3 do not know `matching`.
+            Err(error) if fills_state && error.is("bad-request") => {
+                self.send(host, self.request(given_rows(rows), lookup)).await
+            }
+            result => result,
+        }
+    }
+
+    /// Completes the rows that turned out to lack something, and replaces their verdicts.
+    async fn compare_completed_rows<H: Host>(
+        &self,
+        host: &H,
+        rows: &[InputRow],
+        lookup: Lookup,
+        verdicts: &mut [ComparedRow],
+    ) -> Result<(), H::Error> {
+        let mut indices = Vec::new();
+        let mut completed_rows = Vec::new();
+        for (index, row) in rows.iter().enumerate() {
+            if let Some(content) = self.complete_content(&row.given, &verdicts[index]) {
+                indices.push(index);
+                completed_rows.push(SheetRow { content, ..row.given.clone() });
+            }
+        }
+
+        let new_verdicts = self.send(host, self.request(completed_rows, lookup)).await?;
+        for (index, verdict) in indices.into_iter().zip(new_verdicts) {
+            verdicts[index] = verdict;
+        }
+        Ok(())
+    }
+
+    /// Returns a row's content with its first state, or with the values that it keeps from its
+    /// record. Returns `None` if there is nothing to add.
+    fn complete_content(&self, row: &SheetRow, verdict: &ComparedRow) -> Option<Content> {
+        let is_refused = verdict.status == RowStatus::Refused;
+        if is_refused && verdict.changes.is_empty() && row.revision.is_none() {
+            // An older node does not fill in the first state.
+            return with_first_state(self.rules_for(None), &row.content);
+        }
+        if !is_refused && self.options.columns.is_empty() {
+            return None;
+        }
+
+        let changes = self.changes_from_row(verdict);
+        if changes.is_empty() {
+            return None;
+        }
+
+        // A refused row comes without its record, so that is rebuilt from the differences.
+        let given = row.content.to_json().ok()?;
+        let record = undo_changes(&given, &changes)?;
+
+        let mut content = given.clone();
+        complete(&mut content, &record, &self.options.columns);
+        keep_state(self.state_rules(), &mut content, &record);
+
+        if content == given { None } else { Some(Content::from_json(&content)) }
+    }
+
+    /// Returns the changes whose new values come from the row: neither computed values, nor the
+    /// state that a match step leads to.
+    fn changes_from_row<'a>(&'a self, verdict: &'a ComparedRow) -> Vec<&'a FieldChange> {
+        let mut changes: Vec<_> = if takes_step(verdict.matching) {
+            self.changes_besides_state(verdict).collect()
+        } else {
+            verdict.changes.iter().collect()
+        };
+
+        changes.retain(|change| verdict.computed().iter().all(|value| value.field != change.field));
+        changes
+    }
+
+    /// Adds to the refusal of a row the line that it is about, and advice on states.
+    fn explain_refusal(&self, row: &InputRow, verdict: &mut ComparedRow) {
+        let Some(mut refusal) = verdict.refusal.take() else { return };
+        let rules = self.rules_for(None);
+
+        locate(rules, &row.with_computed(verdict), &mut refusal);
+        verdict.refusal = Some(refusal);
+        advise(rules, verdict);
+    }
+
+    fn request(&self, rows: Vec<SheetRow>, lookup: Lookup) -> Rows {
+        let options = &self.options;
+
+        Rows {
+            rows,
+            fields: options.fields.as_ref().map(|fields| fields.iter().cloned().collect()),
+            insist: options.force,
+            accept_keys: options.accept_keys,
+            holders: options.holders.clone().unwrap_or_default(),
+            private: lookup == Lookup::ByKey,
+            matching: self.is_matching(),
+            #[cfg(feature = "unstable-types")]
+            compute: options.compute,
+            ..Rows::default()
+        }
+    }
+
+    /// Sends a request to the node, unless it has no rows.
+    async fn send<H: Host>(&self, host: &H, request: Rows) -> Result<Vec<ComparedRow>, H::Error> {
+        compare_all_under(host, &self.record_type, self.options.version, request).await
+    }
+}
+
+fn given_rows(rows: &[InputRow]) -> Vec<SheetRow> {
+    rows.iter().map(|row| row.given.clone()).collect()
+}
+
+/// Returns a row with the old value of each changed field, or `None` if it is not an object.
+fn undo_changes(row: &Value, changes: &[&FieldChange]) -> Option<Value> {
+    let mut record = row.as_object()?.clone();
+
+    for change in changes {
+        record.remove(&change.field);
+        if let Some(old_value) = &change.from {
+            record.insert(change.field.clone(), old_value.clone());
+        }
+    }
+
+    Some(Value::Object(record))
+}

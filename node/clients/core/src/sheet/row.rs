@@ -1,0 +1,87 @@
+//! A row as the user gave it. Front ends make one of each record of their input.
+
+use std::borrow::Cow;
+
+use minidlt_core::{content::Content, types::Name};
+use minidlt_rules::{
+    advice::ComputedValue,
+    api::rows::{ComparedRow, SheetRow},
+};
+use serde_json::Value;
+
+use crate::merge::{OWNER, REVISION};
+
+/// A row before its comparison with the ledger.
+#[derive(Debug, Clone)]
+pub struct InputRow {
+    /// The position of the row in its sheet, counted from 0.
+    pub number: usize,
+    pub given: SheetRow,
+    /// Whether the row must share a transaction with the next one.
+    pub(crate) is_tied: bool,
+}
+
+impl InputRow {
+    pub(crate) fn new(number: usize, given: SheetRow) -> Self {
+        Self { number, given, is_tied: false }
+    }
+
+    /// Makes a row of any record, without interpreting its fields.
+    pub fn whole(number: usize, content: Content) -> Self {
+        Self::new(number, SheetRow { content, revision: None, owner: None })
+    }
+
+    /// Makes a row of a type with a key. The revision and the owner that an export adds are taken
+    /// out of the content.
+    pub fn keyed(number: usize, content: Content) -> Result<Self, String> {
+        if !has_export_cells(&content)? {
+            return Ok(Self::whole(number, content));
+        }
+
+        let mut record = content.to_json().unwrap_or_default();
+        let revision = take_cell(&mut record, REVISION).map(parse_revision).transpose()?;
+        let owner = take_cell(&mut record, OWNER).map(parse_owner).transpose()?;
+
+        let content = Content::from_json(&record);
+        Ok(Self::new(number, SheetRow { content, revision, owner }))
+    }
+
+    /// Returns the row's content with the computed values of its verdict.
+    pub fn with_computed(&self, verdict: &ComparedRow) -> Cow<'_, Content> {
+        match verdict.computed() {
+            [] => Cow::Borrowed(&self.given.content),
+            values => Cow::Owned(ComputedValue::apply_all(values, self.given.content.clone())),
+        }
+    }
+
+    /// Returns the size of the row's encoded content.
+    pub fn bytes(&self) -> usize {
+        self.given.content.as_bytes().len()
+    }
+}
+
+/// Returns whether a row has a revision or an owner, without decoding its values.
+fn has_export_cells(content: &Content) -> Result<bool, String> {
+    let json = content.in_place().map_err(|error| error.to_string())?;
+    let Some(members) = json.members().map_err(|error| error.to_string())? else {
+        return Err("a keyed record must be a JSON object".into());
+    };
+
+    Ok(members.iter().any(|(name, _)| [REVISION, OWNER].contains(name)))
+}
+
+/// Removes a cell that an export has added, and returns it unless it is empty, as in a new row.
+fn take_cell(record: &mut Value, name: &str) -> Option<Value> {
+    let cell = record.as_object_mut()?.remove(name)?;
+    let is_empty = cell.is_null() || cell == "" || cell == 0;
+    if is_empty { None } else { Some(cell) }
+}
+
+fn parse_revision(cell: Value) -> Result<u64, String> {
+    cell.as_u64().ok_or_else(|| format!("{REVISION} {cell} is not a revision"))
+}
+
+fn parse_owner(cell: Value) -> Result<Name, String> {
+    let owner = cell.as_str().and_then(|name| name.parse().ok());
+    owner.ok_or_else(|| format!("{OWNER} {cell} is not an organisation"))
+}

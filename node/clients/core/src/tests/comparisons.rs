@@ -170,9 +170,8 @@ impl Depository {
         sheet.options.holders = read(&self.private.borrow()["holders"]);
         sheet.options.batch = true;
         let mut refuse = |error| panic!("{error:?}");
-        let plan =
-            survey_into(kept, (self, &sheet), in_memory(rows), &mut |_, _, _| (), &mut refuse)
-                .now_or_never();
+        let plan = survey_into(kept, self, &sheet, in_memory(rows), &mut |_, _, _| (), &mut refuse)
+            .now_or_never();
         Load::new(self, sheet, || in_memory(rows), plan.unwrap().unwrap())
     }
 

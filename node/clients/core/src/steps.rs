@@ -1,5 +1,5 @@
-//! Takes a step for all selected records that balances cover. It is a load of rows with only a key
-//! and the new fields.
+//! Takes a step for all selected records that balances cover, as in a settlement run. Front ends
+//! call [`StepRun::run`]. A run is a load of rows with only a key and the new fields.
 //!
 //! ```text
 //! list records ─▶ rows ─ survey ─▶ round ─▶ announce payments ─▶ load ─▶ report
@@ -8,89 +8,101 @@
 //! ```
 
 mod runner;
+mod selector;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use minidlt_core::{content::Content, types::Name};
-use minidlt_rules::{
-    api::rows::{Record, SheetRow},
-    inventory::Gaps,
-    registry::{KeyRules, Policy, Step},
-};
+use minidlt_core::types::Name;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use self::runner::{Ending, Runner};
+use self::{
+    runner::{RoundOutcome, Runner},
+    selector::{Selection, Selector},
+};
 use crate::{
-    consent::{ConsentGuard, may_ask},
-    error::{Error, Result, RowError},
+    consent::ConsentGuard,
+    error::{Result, RowError},
     host::Host,
     payments::Payment,
-    selection::{check_count, for_each_record, is_party, selects_key, unseen},
-    sheet::{Amend, Change, InputRow, Options, Sheet},
-    states::scalar_of,
+    selection::{selects_key, unseen},
+    sheet::{Amend, Change, Options, Sheet},
 };
 
+/// A request to take the selected records of a type to a state.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct StepRun {
     /// The state that the records get.
     pub state: String,
-    /// Each is `FIELD:OP:VALUE`.
+    /// The conditions that select the records, each as `FIELD:OP:VALUE`.
     #[serde(rename = "where")]
     pub conditions: Vec<String>,
-    /// Fields of the step, with their values.
+    /// The fields that the step sets, with their values.
     pub set: Map<String, Value>,
-    /// Whether nothing is sent.
+    /// Whether this is a dry run, which sends nothing.
     pub check: bool,
     /// Whether other people's signatures are added to each transaction.
     pub endorsers: bool,
 }
 
+/// What a run has done, or what a dry run would do.
 #[derive(Debug, Clone, serde::Serialize)]
 pub struct StepReport<T, E = RowError> {
+    /// The number of records that took the step.
     pub stepped: u64,
     pub transactions: Vec<T>,
-    /// The records that were skipped, such as shortfalls.
+    /// The records that were skipped, for example for a shortfall.
     pub errors: Vec<E>,
+    /// The payments that took effect.
     pub payments: Vec<Payment>,
 }
 
 impl StepRun {
-    /// `own` is the user's organisation. `progress` gets how many records are done, and of how
-    /// many.
+    /// Takes the step for all selected records, as a user of `organisation`.
+    ///
+    /// `commit` signs and commits one transaction. `progress` gets the number of records that are
+    /// done, and their total.
     pub async fn run<H: Host, T>(
         &self,
-        target: (&H, Sheet, &Name),
+        (host, sheet, organisation): (&H, Sheet, &Name),
         commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
         progress: impl FnMut(u64, u64),
     ) -> Result<StepReport<T>, H::Error> {
-        self.run_announcing(target, commit, progress, |_| {}).await
+        self.run_announcing((host, sheet, organisation), commit, progress, |_| {}).await
     }
 
-    /// The same. `announce` gets each payment before it is signed. The report has those that took
-    /// effect.
+    /// Takes the step like [`Self::run`], and passes each payment to `announce` before it is
+    /// signed.
     pub async fn run_announcing<H: Host, T>(
         &self,
-        (host, mut sheet, own): (&H, Sheet, &Name),
+        (host, mut sheet, organisation): (&H, Sheet, &Name),
         commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
         mut progress: impl FnMut(u64, u64),
         mut announce: impl FnMut(Payment),
     ) -> Result<StepReport<T>, H::Error> {
-        self.prepare(host, &mut sheet.options, own).await?;
-        let mut runner = Runner::new(host, &sheet, own);
+        self.configure_load(host, &mut sheet.options, organisation).await?;
+        let selector = Selector::new(self, &sheet, organisation);
+        let mut runner = Runner::new(host, &sheet, organisation);
+
         loop {
-            let (rows, gaps) = self.rows_after_arrivals(host, &sheet, own).await?;
-            let round = runner.plan(&rows).await?;
-            let ending = if self.check {
-                runner.pretend(round)?
+            let Selection { rows, gaps } = selector.select(host).await?;
+            let round = runner.plan_round(&rows).await?;
+
+            let outcome = if self.check {
+                runner.dry_run(round)?
             } else {
-                runner.new_payments(&round)?.into_iter().for_each(&mut announce);
+                for payment in runner.new_payments(&round)? {
+                    announce(payment);
+                }
                 runner.send(round, &commit, &mut progress).await?
             };
-            let Ending::Done { errors } = ending else { continue };
 
-            let mut report = runner.into_report(errors);
+            let mut report = match outcome {
+                RoundOutcome::Repeat => continue,
+                RoundOutcome::Done { errors } => runner.into_report(errors),
+            };
+
             // A missing record may be due, unless the user has named another one.
             if !selects_key(&self.conditions, &sheet.options.rules) || report.stepped == 0 {
                 report.errors.extend(unseen(&gaps));
@@ -99,136 +111,31 @@ impl StepRun {
         }
     }
 
-    async fn prepare<H: Host>(
+    /// Sets the options under which the rows of a run are loaded.
+    async fn configure_load<H: Host>(
         &self,
         host: &H,
         options: &mut Options,
-        own: &Name,
+        organisation: &Name,
     ) -> Result<(), H::Error> {
+        // A record keeps every field that its row lacks.
         options.fields = Some(BTreeSet::new());
         options.amend = Amend::All;
-        // Otherwise a record could not return to an earlier state.
+        // Without force, a record could not return to an earlier state.
         options.force = true;
+
+        // A run neither signs proposals nor makes any.
         options.signer = None;
         options.is_alone = !self.endorsers;
         options.sends_waiting = self.endorsers;
+
         // A type with moves has versions under just those rules under which its keeper nets.
         options.nets_rings = options.rules.private.is_some() && options.versions.is_some();
+
         if !options.consent && !options.rules.moves.is_empty() {
-            options.consent_guard = Some(ConsentGuard::read(host, own, self.endorsers).await?);
+            let guard = ConsentGuard::read(host, organisation, self.endorsers).await?;
+            options.consent_guard = Some(guard);
         }
         Ok(())
     }
-
-    /// The latest revisions may still be on their way to the node.
-    async fn rows_after_arrivals<H: Host>(
-        &self,
-        host: &H,
-        sheet: &Sheet,
-        own: &Name,
-    ) -> Result<(Vec<InputRow>, Gaps), H::Error> {
-        let (rows, gaps) = self.rows(host, sheet, own).await?;
-        if gaps.missing == 0 {
-            return Ok((rows, gaps));
-        }
-        host.pause().await;
-        self.rows(host, sheet, own).await
-    }
-
-    /// The steps of one version that lead to the state, each with the field that holds states.
-    fn steps_in<'a>(&self, rules: &'a KeyRules) -> impl Iterator<Item = (&'a String, &'a Step)> {
-        let all = rules
-            .states
-            .iter()
-            .flat_map(|states| states.steps.iter().map(|step| (&states.field, step)));
-        all.filter(|(_, step)| step.to == self.state && step.from != self.state)
-    }
-
-    /// A condition for each state from which any version of the type has such a step.
-    fn starts<E>(&self, sheet: &Sheet) -> Result<BTreeSet<String>, E> {
-        let state = &self.state;
-        let refused = |what: String| Error::refused("bad-request", what);
-        let steps: Vec<_> = sheet.all_rules().flat_map(|rules| self.steps_in(rules)).collect();
-        if steps.is_empty() {
-            let others =
-                sheet.all_rules().flat_map(KeyRules::steps).filter(|step| step.from != step.to);
-            let known: Vec<_> =
-                others.map(|step| &step.to).collect::<BTreeSet<_>>().into_iter().collect();
-            let name = &sheet.record_type;
-            return Err(refused(format!(
-                "type {name} has no step to '{state}'; its steps lead to {known:?}"
-            )));
-        }
-        if let Some(field) =
-            self.set.keys().find(|field| steps.iter().all(|(_, step)| !step.fields.contains(field)))
-        {
-            return Err(refused(format!(
-                "the step to '{state}' does not set {field}; amend that field separately"
-            )));
-        }
-        Ok(steps.iter().map(|(field, step)| format!("{field}:eq:{}", step.from)).collect())
-    }
-
-    /// The records that have been unchanged longest come first.
-    async fn rows<H: Host>(
-        &self,
-        host: &H,
-        sheet: &Sheet,
-        own: &Name,
-    ) -> Result<(Vec<InputRow>, Gaps), H::Error> {
-        let skips_others = !self.endorsers && !selects_key(&self.conditions, &sheet.options.rules);
-        let mut rows = BTreeMap::new();
-        let mut gaps = Gaps::default();
-        for start in self.starts::<H::Error>(sheet)? {
-            let add = |record: Record| {
-                let value = |field: &str| scalar_of(&record.content, field);
-                let rules = sheet.rules_for(Some(&record));
-                // A condition also finds nested fields of that name, and records whose version
-                // lacks the step.
-                let Some((field, step)) =
-                    self.steps_in(rules).find(|(field, step)| value(field) == step.from)
-                else {
-                    return Ok(());
-                };
-                if skips_others && is_for_others(rules, step, &record, own) {
-                    return Ok(());
-                }
-                let mut row = self.set.clone();
-                row.retain(|field, _| step.fields.contains(field));
-                row.extend(rules.key.iter().map(|field| (field.clone(), value(field))));
-                row.insert(field.clone(), self.state.as_str().into());
-                let content = Content::from_json(&row.into());
-                let row = SheetRow {
-                    content,
-                    revision: Some(record.revision),
-                    owner: Some(record.owner),
-                };
-                rows.insert((record.height, record.name), row);
-                check_count(rows.len())
-            };
-            let conditions = [self.conditions.clone(), vec![start]].concat();
-            gaps.merge(for_each_record(host, sheet, &conditions, add).await?);
-        }
-        let rows = rows.into_values().enumerate().map(|(number, given)| InputRow {
-            number,
-            given,
-            is_tied: false,
-        });
-        Ok((rows.collect(), gaps))
-    }
-}
-
-/// Whether each record decides who takes a step, and this one leaves the user's organisation out.
-/// If the type decides, nothing is skipped: the wrong user must learn who can take the step.
-fn is_for_others(rules: &KeyRules, step: &Step, record: &Record, own: &Name) -> bool {
-    if record.owner == *own {
-        return false;
-    }
-    let policy = step.policy.as_ref().or(rules.amend.as_ref().filter(|_| !step.is_match()));
-    let names_others = |policy: &Policy| {
-        policy.looks_into_records()
-            && !may_ask(policy, &record.content.to_json().unwrap_or_default(), own)
-    };
-    // Without a policy, the step is for the owner or the parties.
-    policy.is_none_or(names_others) && !is_party(rules, record, own)
 }

@@ -1,4 +1,5 @@
-//! The rounds of a run of steps, and their totals.
+//! Plans and sends the rounds of a [`StepRun`](super::StepRun), keeps their totals, and decides
+//! whether another round is needed. A round is one survey and one load.
 
 use std::collections::BTreeSet;
 
@@ -19,67 +20,83 @@ use crate::{
 
 const SENDING: Sending = Sending { most: COMPARED_ROWS, in_order: false, before_proposals: false };
 
+/// What a run remembers from one round to the next. `T` identifies a transaction.
 pub(super) struct Runner<'a, H, T> {
     host: &'a H,
     sheet: &'a Sheet,
-    own: &'a Name,
-    /// The records and revisions whose payments the user has seen. A later round repeats those that
-    /// were left.
-    announced: BTreeSet<(Option<String>, u64)>,
-    stepped: u64,
-    transactions: Vec<T>,
-    paid: PaymentSums,
+    /// The user's organisation.
+    organisation: &'a Name,
+
+    /// The revisions whose payments the user has seen. A later round may have them again.
+    announced_revisions: BTreeSet<RevisionId>,
+    /// The number of consecutive rounds, up to the latest, that have committed nothing.
     idle_rounds: u32,
+
+    stepped_records: u64,
+    transactions: Vec<T>,
+    payments: PaymentSums,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RevisionId {
+    record: Option<String>,
+    revision: u64,
 }
 
 /// What a run would do with the records as they are now.
 pub(super) struct Round<'a> {
     rows: &'a [InputRow],
-    /// Only the rows that can take the step are open.
+    /// The plan of the load, in which only the rows that can take the step are open.
     plan: Plan,
     /// The name of each row's record.
     names: Vec<Option<String>>,
     payments: RowPayments,
+    /// The rows that cannot take the step.
     errors: Vec<RowError>,
 }
 
-pub(super) enum Ending {
+pub(super) enum RoundOutcome {
+    /// The run is over, and has skipped the records of these errors.
     Done { errors: Vec<RowError> },
+    /// Records or balances have changed, so the run must select its records again.
     Repeat,
 }
 
 impl<'a, H: Host, T> Runner<'a, H, T> {
-    pub fn new(host: &'a H, sheet: &'a Sheet, own: &'a Name) -> Self {
+    pub fn new(host: &'a H, sheet: &'a Sheet, organisation: &'a Name) -> Self {
         Self {
             host,
             sheet,
-            own,
-            announced: BTreeSet::new(),
-            stepped: 0,
-            transactions: Vec::new(),
-            paid: PaymentSums::default(),
+            organisation,
+            announced_revisions: BTreeSet::new(),
             idle_rounds: 0,
+            stepped_records: 0,
+            transactions: Vec::new(),
+            payments: PaymentSums::default(),
         }
     }
 
-    pub async fn plan<'r>(&self, rows: &'r [InputRow]) -> Result<Round<'r>, H::Error> {
+    /// Surveys the rows. Unlike a file, a round goes ahead without the rows that are refused.
+    pub async fn plan_round<'r>(&self, rows: &'r [InputRow]) -> Result<Round<'r>, H::Error> {
         let mut names = Vec::new();
+        let mut errors = Vec::new();
         let mut payments = RowPayments::default();
-        let mut summed = Ok(());
-        let each = |_: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
+        // The callback cannot fail, so its first error waits for the end of the survey.
+        let mut payments_result = Ok(());
+
+        let on_row = |_: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
             names.push(verdict.name.clone());
             if let Some(derived) = &finding.derived
                 && finding.is_acceptable
-                && summed.is_ok()
+                && payments_result.is_ok()
             {
-                summed = self.add_payments(&mut payments, derived);
+                payments_result = self.add_payments(&mut payments, derived);
             }
         };
-        let mut errors = Vec::new();
-        let mut plan =
-            survey((self.host, self.sheet), in_memory(rows), each, |error| errors.push(error))
-                .await?;
-        summed?;
+        let on_refusal = |error| errors.push(error);
+        let mut plan = survey((self.host, self.sheet), in_memory(rows), on_row, on_refusal).await?;
+        payments_result?;
+
         plan.skip_failed(&mut errors);
         Ok(Round { rows, plan, names, payments, errors })
     }
@@ -92,96 +109,116 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
         if self.sheet.options.rules.moves.is_empty() {
             return Ok(());
         }
-        let moves = derived.moves(self.own).map_err(Error::unfit)?;
-        payments
-            .add(derived.change.row, &derived.change.edit, moves, self.own)
-            .map_err(Error::unfit)
+
+        let change = &derived.change;
+        let moves = derived.moves(self.organisation).map_err(Error::unfit)?;
+        payments.add(change.row, &change.edit, moves, self.organisation).map_err(Error::unfit)
     }
 
-    /// The payments of a round that no earlier one had.
+    /// Returns the payments of a round that no earlier round had, and notes them as announced.
     pub fn new_payments(&mut self, round: &Round<'_>) -> Result<Vec<Payment>, H::Error> {
-        let mut is_new = Vec::new();
-        for (open, name) in round.plan.open.iter().zip(&round.names) {
-            is_new
-                .push(open.is_some_and(|revision| self.announced.insert((name.clone(), revision))));
+        let mut is_new = vec![false; round.names.len()];
+        for (row, name) in round.names.iter().enumerate() {
+            if let Some(revision) = round.plan.open[row] {
+                let id = RevisionId { record: name.clone(), revision };
+                is_new[row] = self.announced_revisions.insert(id);
+            }
         }
+
         let mut sums = PaymentSums::default();
         sums.add_rows(&round.payments, |row| is_new[row]).map_err(Error::unfit)?;
         Ok(sums.into_payments())
     }
 
-    /// Counts a round as if all of it were committed.
-    pub fn pretend(
-        &mut self,
-        Round { plan, payments, errors, .. }: Round<'_>,
-    ) -> Result<Ending, H::Error> {
-        self.stepped += plan.open.iter().flatten().count() as u64;
-        self.paid.add_rows(&payments, |row| plan.open[row].is_some()).map_err(Error::unfit)?;
-        Ok(Ending::Done { errors })
+    /// Counts a round as if all its open rows were committed.
+    pub fn dry_run(&mut self, round: Round<'_>) -> Result<RoundOutcome, H::Error> {
+        let Round { plan, payments, errors, .. } = round;
+
+        self.stepped_records += plan.open.iter().flatten().count() as u64;
+        self.payments.add_rows(&payments, |row| plan.is_open(row)).map_err(Error::unfit)?;
+
+        Ok(RoundOutcome::Done { errors })
     }
 
+    /// Loads the open rows of a round, and counts those that are committed.
     pub async fn send(
         &mut self,
-        Round { rows, plan, names, payments, errors }: Round<'_>,
+        round: Round<'_>,
         commit: &impl AsyncFn(&[Change]) -> Result<T, H::Error>,
         progress: &mut impl FnMut(u64, u64),
-    ) -> Result<Ending, H::Error> {
+    ) -> Result<RoundOutcome, H::Error> {
+        let Round { rows, plan, names, payments, errors } = round;
+
         let load = Load::new(self.host, self.sheet.clone(), || in_memory(rows), plan);
         load.agree_on_secrets(commit).await?;
 
-        let total = self.stepped + load.left();
+        let total = self.stepped_records + load.left();
         let mut is_committed = vec![false; rows.len()];
-        let report = |changes: &[Change], id| {
-            changes.iter().for_each(|change| is_committed[change.row] = true);
-            self.stepped += changes.len() as u64;
-            self.transactions.push(id);
-            progress(self.stepped, total);
+        let on_commit = |changes: &[Change], transaction| {
+            for change in changes {
+                is_committed[change.row] = true;
+            }
+            self.stepped_records += changes.len() as u64;
+            self.transactions.push(transaction);
+            progress(self.stepped_records, total);
         };
-        let ended = load.run(SENDING, commit, report).await;
-        self.paid.add_rows(&payments, |row| is_committed[row]).map_err(Error::unfit)?;
-        self.idle_rounds = if is_committed.contains(&true) { 0 } else { self.idle_rounds + 1 };
+        let result = load.run(SENDING, commit, on_commit).await;
 
-        // Others have changed records or balances.
-        let is_overtaken =
-            |error: &Error<H::Error>| error.is_conflict() || matches!(error, Error::Row(_));
-        match ended {
-            Ok(()) => self.conclude(load.take_unsent(), &names, errors),
-            Err(error) if is_overtaken(&error) && self.idle_rounds < IDLE_ROUNDS => {
-                Ok(Ending::Repeat)
+        // Even a load that fails may have committed some rows.
+        self.payments.add_rows(&payments, |row| is_committed[row]).map_err(Error::unfit)?;
+        if is_committed.contains(&true) {
+            self.idle_rounds = 0;
+        } else {
+            self.idle_rounds += 1;
+        }
+
+        match result {
+            Ok(()) => self.finish_round(load.take_unsent(), &names, errors),
+            Err(error) if is_concurrent_change(&error) && self.idle_rounds < IDLE_ROUNDS => {
+                Ok(RoundOutcome::Repeat)
             }
             Err(error) => Err(error),
         }
     }
 
-    /// Decides about the rows that a round has set aside.
-    fn conclude(
+    /// Decides what becomes of the rows that the load has set aside.
+    fn finish_round(
         &self,
         unsent: Vec<Unsent<H::Error>>,
         names: &[Option<String>],
         mut errors: Vec<RowError>,
-    ) -> Result<Ending, H::Error> {
-        let (refused, mut not_held): (Vec<_>, Vec<_>) =
+    ) -> Result<RoundOutcome, H::Error> {
+        let (keeper_refusals, mut holder_failures): (Vec<_>, Vec<_>) =
             unsent.into_iter().partition(|group| group.is_refused);
-        if let Some(Unsent { cause, .. }) = not_held.pop() {
-            return Err(Error::Host { kind: String::new(), cause });
+
+        if let Some(failure) = holder_failures.pop() {
+            return Err(Error::Host { kind: String::new(), cause: failure.cause });
         }
-        // The records that took the step since may have funded the refused ones.
-        if self.idle_rounds == 0 && !refused.is_empty() {
-            return Ok(Ending::Repeat);
+
+        // The records that have taken the step since may have funded the refused ones.
+        let has_committed = self.idle_rounds == 0;
+        if has_committed && !keeper_refusals.is_empty() {
+            return Ok(RoundOutcome::Repeat);
         }
-        for row in refused.into_iter().flat_map(|group| group.rows) {
+
+        for row in keeper_refusals.into_iter().flat_map(|group| group.rows) {
             let reason = Reason::refused(REFUSED_BY_KEEPER, KEEPER_REFUSAL);
-            errors.push(RowError { row, name: names[row].clone(), changes: vec![], reason });
+            errors.push(RowError { row, name: names[row].clone(), changes: Vec::new(), reason });
         }
-        Ok(Ending::Done { errors })
+        Ok(RoundOutcome::Done { errors })
     }
 
     pub fn into_report(self, errors: Vec<RowError>) -> StepReport<T> {
         StepReport {
-            stepped: self.stepped,
+            stepped: self.stepped_records,
             transactions: self.transactions,
             errors,
-            payments: self.paid.into_payments(),
+            payments: self.payments.into_payments(),
         }
     }
+}
+
+/// Returns whether a load failed because others have changed records or balances since the survey.
+fn is_concurrent_change<E>(error: &Error<E>) -> bool {
+    error.is_conflict() || matches!(error, Error::Row(_))
 }

@@ -1,9 +1,10 @@
-//! A settlement run.
+//! Takes a step for many records, as in a settlement run, for the command line and the Rust client.
+//! The core's [`StepRun`] decides what is sent. This module signs it, and reports the payments.
 
 use std::cell::RefCell;
 
 use minidlt_client_core::{
-    error::{Error, RowError},
+    error::Error,
     payments::Payment,
     sheet::{Change, Options, Sheet},
     steps::{self, StepRun},
@@ -24,7 +25,7 @@ use crate::{
 /// How long a transaction may wait for its commit, by default.
 pub(crate) const RUN_LIFETIME_MILLIS: u64 = 600_000;
 
-/// Each error has the name of its record.
+/// What a run has done. Each error comes with the name of its record.
 pub type StepReport = steps::StepReport<Hash, (String, Objection)>;
 
 /// How a [`StepRun`] is signed.
@@ -34,75 +35,114 @@ pub struct StepOptions {
     /// Whether the run may agree to pay or issue what the records say. Otherwise it lists those
     /// records as errors.
     pub consent: bool,
+    /// The signer of the transactions. With `None`, the session's user signs.
     pub signer: Option<Signer>,
 }
 
 /// Takes a step for all selected records that balances cover. It is safe to repeat.
 pub async fn step_all(
     session: &Session,
-    of: &Name,
+    record_type: &Name,
     run: &StepRun,
     signer: Option<Signer>,
     progress: &mut dyn Progress,
 ) -> Result<StepReport, ClientError> {
-    step_all_with(session, of, run, StepOptions { signer, consent: false }, progress).await
+    let options = StepOptions { signer, consent: false };
+    step_all_with(session, record_type, run, options, progress).await
 }
 
-/// The same, with any options. `progress` gets a note of each payment before it is signed.
+/// Takes a step like [`step_all`], with any options. `progress` gets a note of each payment before
+/// it is signed.
 pub async fn step_all_with(
     session: &Session,
-    of: &Name,
+    record_type: &Name,
     run: &StepRun,
-    StepOptions { consent, signer }: StepOptions,
+    options: StepOptions,
     progress: &mut dyn Progress,
 ) -> Result<StepReport, ClientError> {
-    let first = session.first_to_sign_for().await?.0;
+    let StepOptions { consent, signer } = options;
+
+    let first_node = session.first_to_sign_for().await?.0;
     let mut session = session.clone();
-    let node = session.node_for(first, &[of]).await?;
+    let node = session.node_for(first_node, &[record_type]).await?;
+
     let types = node.type_catalog().await?;
-    node.note_authorities(types.books(of), &AuthorityNotices::default()).await?;
-    let sheet = Sheet::new(of, &types, Options { consent, ..Options::default() });
+    node.note_authorities(types.books(record_type), &AuthorityNotices::default()).await?;
+    let sheet = Sheet::new(record_type, &types, Options { consent, ..Options::default() });
+
     let signer = RefCell::new(signer);
-    let commit = async |part: &[Change]| -> Result<Hash, Error<ClientError>> {
-        let ready =
-            signer.take().map_or_else(|| Signer::new(&session.user, RUN_LIFETIME_MILLIS), Ok)?;
-        let signed = signer.borrow_mut().insert(ready).sign_changes(part)?;
-        commit_changes(&session, part, &signed).await
-    };
-    let own = &session.user.identity.organisation;
     let progress = RefCell::new(progress);
-    let update = |done, total| progress.borrow_mut().update(done, total, "done");
-    let mut announced = Vec::new();
-    let announce = |payment: Payment| {
-        progress.borrow().note(&payment.text);
-        announced.push(payment);
-    };
-    let report = run.run_announcing((&node, sheet, own), commit, update, announce).await;
-    let steps::StepReport { stepped, transactions, errors, payments } =
-        report.map_err(|error| node.error_of(error))?;
-    if !run.check && payments != announced {
-        let progress = progress.into_inner();
-        progress.note(if payments.is_empty() {
-            "none of that took effect"
-        } else {
-            "of that, this took effect:"
-        });
-        payments.iter().for_each(|payment| progress.note(&payment.text));
+    let mut announced_payments = Vec::new();
+    let report = run
+        .run_announcing(
+            (&node, sheet, &session.user.identity.organisation),
+            async |changes: &[Change]| sign_and_commit(&session, &signer, changes).await,
+            |done, total| progress.borrow_mut().update(done, total, "done"),
+            |payment| {
+                progress.borrow().note(&payment.text);
+                announced_payments.push(payment);
+            },
+        )
+        .await
+        .map_err(|error| node.error_of(error))?;
+
+    if !run.check && report.payments != announced_payments {
+        note_actual_payments(progress.into_inner(), &report.payments);
     }
-    let named = |error: RowError| (error.name.unwrap_or_default(), error.reason.into_objection());
-    Ok(StepReport {
-        stepped,
-        transactions,
-        errors: errors.into_iter().map(named).collect(),
-        payments,
-    })
+
+    Ok(with_named_errors(report))
 }
 
+/// Signs and commits one transaction. The default signer is made at the first call, so a run that
+/// sends nothing needs none.
+async fn sign_and_commit(
+    session: &Session,
+    shared_signer: &RefCell<Option<Signer>>,
+    changes: &[Change],
+) -> Result<Hash, Error<ClientError>> {
+    let signer = match shared_signer.take() {
+        Some(signer) => signer,
+        None => Signer::new(&session.user, RUN_LIFETIME_MILLIS)?,
+    };
+    let envelope = shared_signer.borrow_mut().insert(signer).sign_changes(changes)?;
+
+    commit_changes(session, changes, &envelope).await
+}
+
+/// Submits the signed transaction of these changes, waits for its commit, and returns its id.
 pub(crate) async fn commit_changes(
     session: &Session,
-    part: &[Change],
-    signed: &Envelope,
+    changes: &[Change],
+    envelope: &Envelope,
 ) -> Result<Hash, Error<ClientError>> {
-    let decided = decide(&nodes_for(part, &session.nodes), &signed.id, &signed.bytes).await;
-    failure(signed.id, decided).map_or(Ok(signed.id), |(error, _)| Err(error))
+    let nodes = nodes_for(changes, &session.nodes);
+    let outcome = decide(&nodes, &envelope.id, &envelope.bytes).await;
+
+    match failure(envelope.id, outcome) {
+        Some((error, _)) => Err(error),
+        None => Ok(envelope.id),
+    }
+}
+
+/// Tells the user which of the announced payments took effect.
+fn note_actual_payments(progress: &dyn Progress, payments: &[Payment]) {
+    if payments.is_empty() {
+        progress.note("none of that took effect");
+        return;
+    }
+
+    progress.note("of that, this took effect:");
+    for payment in payments {
+        progress.note(&payment.text);
+    }
+}
+
+fn with_named_errors(report: steps::StepReport<Hash>) -> StepReport {
+    let steps::StepReport { stepped, transactions, errors, payments } = report;
+    let errors = errors
+        .into_iter()
+        .map(|error| (error.name.unwrap_or_default(), error.reason.into_objection()))
+        .collect();
+
+    StepReport { stepped, transactions, errors, payments }
 }

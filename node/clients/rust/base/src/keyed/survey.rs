@@ -1,4 +1,6 @@
-//! Compares all rows of a sheet before any is signed: half a file on the ledger is worse than none.
+//! Runs the core's survey on a file, which compares all rows before any is signed: half a file on
+//! the ledger is worse than none. The result has what `submit` shows to the user, and the plan for
+//! the load.
 
 use std::time::Instant;
 
@@ -26,17 +28,17 @@ const LISTED_ROWS: usize = 1_000;
 /// The rows that prevent the load.
 #[derive(Debug, Default)]
 pub struct Objections {
-    /// The first ones, each with the reason.
+    /// The first refused rows, each with the reason.
     pub listed: Vec<(Place, String)>,
-    /// Those that differ from their records, if amending was not asked for.
+    /// The number of rows that differ from their records, if amending was not asked for.
     pub differing: u64,
-    /// Those that would bring an earlier revision back.
+    /// The number of rows that would restore an earlier revision.
     pub earlier: u64,
-    /// Those that would be public, and whose records are private.
+    /// The number of rows that would be public, though their records are private.
     pub private: u64,
-    /// Those whose keys look damaged, or like other keys.
+    /// The number of rows whose keys look damaged, or like other keys.
     pub suspicious: u64,
-    /// All, with these.
+    /// The number of all objections, whatever their reason.
     pub count: u64,
 }
 
@@ -47,17 +49,21 @@ pub struct Survey {
     pub objections: Objections,
     /// The first rows that would amend their records, each with the record and what differs.
     pub amendments: Vec<(Place, String)>,
-    /// The same for the first breaks.
+    /// The first rows that dispute another party's terms, each with the record and what differs.
     pub breaks: Vec<(Place, String)>,
     /// The first new records, as they would be on the ledger.
     pub first: Vec<Value>,
     /// The people who must sign the first row that needs any, in words.
     pub waits_for: Option<String>,
-    /// Also tells who will see the private rows, and what the user's organisation pays.
+    /// The plan of the load. It also tells who will see the private rows, and what the user's
+    /// organisation pays.
     pub plan: Plan,
+
     pub(super) options: Options,
+    /// The place of each row in the file.
     pub(super) places: Vec<Place>,
     pub(super) rows: CheckedRows,
+    /// When the survey ended.
     pub(super) finished: Option<Instant>,
 }
 
@@ -72,168 +78,212 @@ pub struct SurveyOptions {
     /// Whether the caller has the load sign equal proposals: all with `propose`, and otherwise
     /// those of match steps.
     pub may_sign: bool,
+    /// Whether rows that other people must sign will be proposed.
     pub propose: bool,
     pub private_matches: PrivateMatches,
-    /// The version of the type that all rows get. `None`: new rows get the current one, and records
+    /// The type version that all rows get. With `None`, new rows get the current one, and records
     /// keep theirs.
     pub version: Option<u64>,
 }
 
 impl Sheet<'_> {
-    /// Compares all rows with the ledger. Rows that cannot even be read are an error.
+    /// Calls [`Self::survey_by`] with the default options, except that `insist` implies
+    /// [`PrivateMatches::Refuse`].
     pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
         let private_matches =
             if self.insist { PrivateMatches::Refuse } else { PrivateMatches::Compare };
-        self.survey_by(SurveyOptions { private_matches, ..SurveyOptions::default() }, progress)
-            .await
+        let options = SurveyOptions { private_matches, ..SurveyOptions::default() };
+        self.survey_by(options, progress).await
     }
 
-    /// The same, with the first four [`SurveyOptions`].
+    /// Calls [`Self::survey_by`] with the first four [`SurveyOptions`].
     pub async fn survey_with(
         &self,
         (accept_keys, batch, may_sign, propose): (bool, bool, bool, bool),
         progress: &mut dyn Progress,
     ) -> Result<Survey, ClientError> {
-        self.survey_by(
-            SurveyOptions { accept_keys, batch, may_sign, propose, ..SurveyOptions::default() },
-            progress,
-        )
-        .await
+        let options =
+            SurveyOptions { accept_keys, batch, may_sign, propose, ..SurveyOptions::default() };
+        self.survey_by(options, progress).await
     }
 
-    /// The same, with any options.
+    /// Compares all rows with the ledger. A row that cannot be read is an error, and one that
+    /// cannot be loaded is among the survey's objections.
     pub async fn survey_by(
         &self,
         options: SurveyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Survey, ClientError> {
-        let terms = self.terms(options).await?;
+        let core_sheet = self.core_sheet(options).await?;
         let (rows, places) = CheckedRows::read(self)?;
-        let mut found = Survey::default();
-        let each = |row: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
+
+        let mut samples = Samples::default();
+        let on_row = |row: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
             if verdict.status == RowStatus::New {
-                found.list_new(&terms, row, verdict);
+                samples.add_new(&core_sheet, row, verdict);
             } else if verdict.status == RowStatus::Changed && finding.is_acceptable {
-                found.list_changed(self, &terms, places[row.number], verdict);
+                samples.add_changed(self, &core_sheet, places[row.number], verdict);
             }
-            if (places.len() - 1 - row.number).is_multiple_of(COMPARED_ROWS) {
-                progress.update(row.number as u64 + 1, places.len() as u64, "compared");
-            }
+            report_progress(progress, row.number + 1, places.len());
         };
+
         let mut objections = Objections::default();
-        let refuse = |error| objections.add(self, &error, &places);
-        let plan = survey((self.node, &terms), rows.all(self), each, refuse).await;
-        let plan = plan.map_err(|error| self.survey_error(error, &terms, &places))?;
-        found.waits_for = plan.waits_for.clone().map(|(_, people)| people);
-        found.finished = Some(Instant::now());
+        let on_refusal = |error| objections.add(self, &error, &places);
+
+        let plan = survey((self.node, &core_sheet), rows.all(self), on_row, on_refusal)
+            .await
+            .map_err(|error| self.survey_error(error, &core_sheet, &places))?;
+
         Ok(Survey {
             counts: plan.counts,
             objections,
+            amendments: samples.amendments,
+            breaks: samples.breaks,
+            first: samples.new_records,
+            waits_for: plan.waits_for.clone().map(|(_, people)| people),
             plan,
-            options: terms.options,
+            options: core_sheet.options,
             places,
             rows,
-            ..found
+            finished: Some(Instant::now()),
         })
     }
 
-    /// How the core is to load the rows.
-    async fn terms(&self, options: SurveyOptions) -> Result<sheet::Sheet, ClientError> {
-        let SurveyOptions { accept_keys, batch, may_sign, propose, private_matches, version } =
-            options;
-        let columns = self.layout.merged_columns();
-        let fields = fields(&columns).or_else(|| Some(self.file.origins.as_ref()?.fields.clone()));
-        let holders = self.holders.map(|holders| holders.names.clone());
-        let amend = if self.amend { Amend::All } else { Amend::None };
-        let attachments = AttachmentFile::named(self.files());
+    /// Reads the record type from the node, and returns how the core is to load the rows.
+    async fn core_sheet(&self, options: SurveyOptions) -> Result<sheet::Sheet, ClientError> {
+        let record_type = self.record_type;
         let types = self.node.type_catalog().await?;
-        let rules = types.get(self.record_type).cloned().unwrap_or_default();
-        if rules.private.is_some() && !self.node.is_own().await? {
-            let what =
-                format!("type {} is private; use a node of your organisation", self.record_type);
-            return Err(ClientError::Usage(what));
+
+        let is_private_type = types.get(record_type).is_some_and(|rules| rules.private.is_some());
+        if is_private_type && !self.node.is_own().await? {
+            let message = format!("type {record_type} is private; use a node of your organisation");
+            return Err(ClientError::Usage(message));
         }
-        let may_sign = may_sign && (propose || types.all_rules(self.record_type).any(has_match));
-        let signer =
-            self.node.asker.as_ref().filter(|_| may_sign).map(|asker| asker.organisation.clone());
-        let options = Options {
-            holders,
-            batch,
-            version,
+
+        let columns = self.layout.merged_columns();
+        let origin_fields = self.file.origins.as_ref().map(|origins| &origins.fields);
+        let fields = fields(&columns).or_else(|| origin_fields.cloned());
+
+        let signs_proposals =
+            options.may_sign && (options.propose || types.all_rules(record_type).any(has_match));
+        let signer = if signs_proposals { self.user_organisation().cloned() } else { None };
+
+        let core_options = Options {
+            holders: self.holders.map(|holders| holders.names.clone()),
+            batch: options.batch,
+            version: options.version,
             fields,
             columns,
+
             force: self.insist,
-            accept_keys,
-            amend,
-            private_matches,
-            attachments,
+            accept_keys: options.accept_keys,
+            amend: if self.amend { Amend::All } else { Amend::None },
+            private_matches: options.private_matches,
+
+            attachments: AttachmentFile::named(self.files()),
             originals: self.file.originals().map(|file| Some(file?.attachment.clone())).collect(),
+
             signer,
-            only_commits: !propose,
-            sends_waiting: propose,
-            payments_of: self.node.asker.as_ref().map(|asker| asker.organisation.clone()),
+            only_commits: !options.propose,
+            sends_waiting: options.propose,
+            payments_of: self.user_organisation().cloned(),
             ..Options::default()
         };
-        Ok(sheet::Sheet::new(self.record_type, &types, options))
+        Ok(sheet::Sheet::new(record_type, &types, core_options))
     }
 
-    /// Names the rows if the user may not compare private records.
+    /// Converts the error that ended a survey. If the user may not compare private records, the
+    /// message names the rows.
     fn survey_error(
         &self,
         error: Error<ClientError>,
-        terms: &sheet::Sheet,
+        core_sheet: &sheet::Sheet,
         places: &[Place],
     ) -> ClientError {
         let mut error = self.node.error_of(error);
-        if terms.has_private_type()
+
+        if core_sheet.has_private_type()
             && error.is(ProblemKind::Forbidden)
-            && let (ClientError::Refused { problem, .. }, Some(first)) =
-                (&mut error, places.first())
+            && let ClientError::Refused { problem, .. } = &mut error
+            && let Some(first_row) = places.first()
         {
-            problem.detail =
-                format!("{}: {first} and all later rows: {}", self.file.name(), problem.detail);
+            let file = self.file.name();
+            problem.detail = format!("{file}: {first_row} and all later rows: {}", problem.detail);
         }
+
         error
     }
 }
 
-impl Survey {
-    fn list_new(&mut self, terms: &sheet::Sheet, row: &InputRow, verdict: &ComparedRow) {
-        if self.first.len() < SHOWN {
-            let content = row.with_computed(verdict);
-            let completed = with_first_state(terms.rules_for(None), &content);
-            self.first.extend(completed.as_ref().unwrap_or(&content).to_json());
+/// Reports progress about once a page. It counts from the end, so that the last row is reported.
+fn report_progress(progress: &mut dyn Progress, done: usize, total: usize) {
+    if (total - done).is_multiple_of(COMPARED_ROWS) {
+        progress.update(done as u64, total as u64, "compared");
+    }
+}
+
+/// The first rows of each kind, which a [`Survey`] shows to the user.
+#[derive(Default)]
+struct Samples {
+    new_records: Vec<Value>,
+    amendments: Vec<(Place, String)>,
+    breaks: Vec<(Place, String)>,
+}
+
+impl Samples {
+    fn add_new(&mut self, core_sheet: &sheet::Sheet, row: &InputRow, verdict: &ComparedRow) {
+        if self.new_records.len() >= SHOWN {
+            return;
+        }
+
+        let content = row.with_computed(verdict);
+        let with_state = with_first_state(core_sheet.rules_for(None), &content);
+        if let Ok(record) = with_state.as_ref().unwrap_or(&content).to_json() {
+            self.new_records.push(record);
         }
     }
 
-    fn list_changed(
+    fn add_changed(
         &mut self,
         sheet: &Sheet<'_>,
-        terms: &sheet::Sheet,
+        core_sheet: &sheet::Sheet,
         place: Place,
         verdict: &ComparedRow,
     ) {
+        if verdict.matching == Some(Matching::Match) {
+            return;
+        }
+
         let is_break = verdict.matching == Some(Matching::Break) && !verdict.waits_for.is_empty();
-        let list = if is_break { &mut self.breaks } else { &mut self.amendments };
-        if verdict.matching != Some(Matching::Match) && list.len() < LISTED_ROWS {
-            let changes = if is_break {
-                terms.changes_besides_state(verdict).cloned().collect()
-            } else {
-                verdict.changes.clone()
-            };
-            list.push((place, sheet.described(&verdict.name, &changes)));
+        if is_break {
+            if self.breaks.len() < LISTED_ROWS {
+                let changes: Vec<_> = core_sheet.changes_besides_state(verdict).cloned().collect();
+                self.breaks.push((place, sheet.described(&verdict.name, &changes)));
+            }
+        } else if self.amendments.len() < LISTED_ROWS {
+            self.amendments.push((place, sheet.described(&verdict.name, &verdict.changes)));
         }
     }
 }
 
 impl Objections {
     fn add(&mut self, sheet: &Sheet<'_>, error: &RowError, places: &[Place]) {
-        let is = |kind: ProblemKind| u64::from(error.reason.kind() == kind.name());
-        self.earlier += is(ProblemKind::EarlierRevision);
-        self.private += is(ProblemKind::HeldPrivately);
-        self.suspicious += is(ProblemKind::SuspiciousKey);
-        self.differing += u64::from(matches!(error.reason, Reason::Differs {}));
         self.count += 1;
+
+        let kind = error.reason.kind();
+        if kind == ProblemKind::EarlierRevision.name() {
+            self.earlier += 1;
+        }
+        if kind == ProblemKind::HeldPrivately.name() {
+            self.private += 1;
+        }
+        if kind == ProblemKind::SuspiciousKey.name() {
+            self.suspicious += 1;
+        }
+        if matches!(error.reason, Reason::Differs {}) {
+            self.differing += 1;
+        }
+
         if self.listed.len() < LISTED_ROWS {
             self.listed.push((sheet.place_of(error, places), sheet.explained(error, places)));
         }

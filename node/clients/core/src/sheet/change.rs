@@ -35,7 +35,7 @@ pub struct Change {
     /// The seed of the private content, if the core must know it.
     pub(crate) seed: Option<Hash>,
 
-    /// What the edit adds to each account, or takes from it.
+    /// What a single edit adds to each account, or takes from it. Empty for a row of a sheet.
     pub(crate) funds: Vec<Funds>,
     /// The rows that this change must not precede.
     pub(crate) after: Vec<usize>,

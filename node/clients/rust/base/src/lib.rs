@@ -1,5 +1,6 @@
 //! Connects to a network, signs, submits and verifies. Applications use it through the crate
-//! `minidlt-client`.
+//! `minidlt-client`, whose documentation says which items are stable, and lists the superseded
+//! ones. Items marked `#[doc(hidden)]` are only for minidlt's own crates.
 
 #![forbid(unsafe_code)]
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]

@@ -1,4 +1,7 @@
 //! Signs records and other operations as transactions.
+//!
+//! [`Signer::sign_edits`] is superseded by [`Signer::sign_changes`], which also signs changes of
+//! private records.
 
 use std::{fmt::Display, time::Duration};
 

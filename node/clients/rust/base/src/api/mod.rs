@@ -1,6 +1,9 @@
 //! The requests to one node, a file for each resource. Most are methods of [`crate::NodeClient`],
 //! and return types of [`minidlt_wire`]. What commands pass on is read as [`serde_json::Value`], so
 //! that it keeps what a newer node adds.
+//!
+//! The methods `record_history` and `warn_of_lacking` are superseded by those that end in
+//! `_with_gaps`, which return what the node lacks. The hidden modules are not stable.
 
 mod archive;
 pub mod attachments;

@@ -4,6 +4,8 @@
 //! rows ─ Batch ─▶ drafts ─ Proposer ─▶ nodes ─▶ Review ─▶ a signature, or a note
 //!                                                 └─▶ ProposalProof, for those who have only the genesis
 //! ```
+//!
+//! [`Batch::propose`] is superseded by [`Batch::propose_changes`].
 
 mod batch;
 mod offers;

@@ -3,7 +3,7 @@
 use minidlt_protocol::{
     books::Control,
     day::Day,
-    statement::{BalanceSpan, BalanceSummary},
+    statement::{BalanceQuestion, BalanceSpan, BalanceSummary},
     types::{Name, Timestamp},
 };
 use schemars::JsonSchema;
@@ -87,13 +87,20 @@ impl BalanceProofQuery {
 
     /// Whether a proof is about what this asks of its book.
     pub fn is_answered_by(&self, proven: &BalanceSummary) -> bool {
-        let BalanceSpan { account, asset, since, at, .. } = &proven.span;
-        self.account.as_deref().unwrap_or_default() == account
-            && (self.asset == *asset || self.control() == Some(Control::Freeze))
-            && self.since == *since
-            && self.at == *at
-            && self.control() == proven.control()
-            && self.value_date() == proven.dated().map(|dated| dated.value_date)
+        self.question().is_answered_by(proven)
+    }
+
+    /// Returns the question that a proof must answer.
+    #[doc(hidden)]
+    pub fn question(&self) -> BalanceQuestion {
+        BalanceQuestion {
+            account: self.account.clone().unwrap_or_default(),
+            asset: self.asset.clone(),
+            since: self.since,
+            at: self.at,
+            value_date: self.value_date(),
+            control: self.control(),
+        }
     }
 
     fn value_date(&self) -> Option<Day> {

@@ -152,6 +152,22 @@ class Fetching(InFolder):
                 ledger.records("lot", private_to=private_to).statement(name, self.path)
         self.assertEqual([one.read_bytes() for one in self.path.parent.iterdir()], [b"before"])
 
+    def test_statement_of_another_private_record_is_not_kept(self):
+        lot = {"name": "lot", "keyed": {"key": ["number"], "private": {"holders": ["buyer"]}}}
+        answers = {"/v1/status": status(), "/v1/record-types": (200, {"record_types": [lot]})}
+        node = FakeNode(self, lambda _, path, __: answers.get(path, (200, PRIVATE_LOT)))
+
+        with self.ledger(node) as ledger:
+            for records in ledger.records("lot"), ledger.records("lot", private_to=["Org03"]):
+                self.path.write_bytes(b"before")
+                for name in "P-2", "P-2@Org01":
+                    self.assertRaisesRegex(BadProof, "not the one", records.statement, name, self.path)
+                self.assertRaisesRegex(BadProof, "not the one", records.statement, "P-1", self.path, disclose=["note"])
+                self.assertEqual(self.path.read_bytes(), b"before")
+
+                for name in "P-1", "P-1@Org01":
+                    self.assertEqual(records.statement(name, self.path), verify_statement(self.path, GENESIS))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -135,6 +135,22 @@ describe("what a node gives", () => {
     await assert.rejects(verifyStatement(out, balances.genesis), /use verifyBalance/);
   });
 
+  test("is refused if it is about another private record", async () => {
+    const type = { name: "lot", keyed: { key: ["number"], private: { holders: ["buyer"] } } };
+    const answers = { "/v1/status": status(), "/v1/record-types": { body: { record_types: [type] } } };
+    const ledger = at(await node(({ path }) => answers[path] ?? { body: privateLot.file }, "Org01"));
+    const { summary } = await verifyStatement(privateLot.file, genesis);
+    const refusal = { name: "BadProof", message: /about something other/ };
+
+    for (const records of [ledger.records("lot"), ledger.records("lot", { privateTo: ["Org03"] })]) {
+      for (const name of ["P-2", "P-2@Org01"]) await assert.rejects(records.statement(name, { out }), refusal);
+      await assert.rejects(records.statement("P-1", { out, disclose: ["note"] }), refusal);
+      assert.deepEqual(await readdir(folder), []);
+
+      for (const name of ["P-1", "P-1@Org01"]) assert.deepEqual((await records.statement(name)).summary, summary);
+    }
+  });
+
   test("begins anew at another node if it breaks off", async () => {
     const breaking = await node(() => undefined);
     breaking.server.removeAllListeners("request").on("request", (_, response) => {

@@ -15,6 +15,7 @@
 //! | `verifier` | divides one into parts, and checks its headers |
 //! | `period`, `history`, `balance`, `dated` | check the parts of each kind |
 //! | `entry`, `summary`, `balance_summary` | what one says of each transaction, and as a whole |
+//! | `question` | checks that one answers what a client asked |
 
 mod balance;
 mod balance_summary;
@@ -24,6 +25,7 @@ mod entry;
 mod history;
 mod neighbours;
 mod period;
+mod question;
 mod roots;
 mod source;
 mod span;
@@ -36,6 +38,11 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use thiserror::Error;
 
+#[doc(hidden)]
+pub use self::question::{
+    BalanceQuestion, DisclosedKeys, PeriodQuestion, QuestionSubject, RecordQuestion,
+    StatementQuestion,
+};
 pub use self::{
     balance_summary::{BalanceSummary, DatedSummary},
     entry::{AccountMovement, Action, Entry, Line, Privacy, Record},

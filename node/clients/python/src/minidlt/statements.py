@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from base64 import b64encode
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
 from pathlib import Path
@@ -21,18 +21,18 @@ _PIECE = 256 << 10
 class StatementReader:
     """Verifies a statement piece by piece. Each step may raise `BadProof`."""
 
-    def __init__(self, genesis: str) -> None:
+    def __init__(self, genesis: str, key_fields: Sequence[str] = ()) -> None:
         self._ask = own_verifier(is_large_job=True)
-        self._ask({"begin_statement": {"genesis": genesis}})
+        self._ask({"begin_statement": {"genesis": genesis, "key_fields": key_fields}})
 
     def read(self, piece: bytes, entries: bool = False) -> list[dict[str, Any]]:
         """Take the next bytes. The `entries` in them are proven only by a good end."""
         given = {"bytes": b64encode(piece).decode(), "entries": entries}
         return list(self._ask({"read_statement": given}))
 
-    def end(self) -> dict[str, Any]:
-        """Return what it proves."""
-        return dict(self._ask({"end_statement": {}}))
+    def end(self, question: Mapping[str, Any] | None = None) -> dict[str, Any]:
+        """Return what it proves. With a `question`, the member `is_answer` tells whether it answers that."""
+        return dict(self._ask({"end_statement": {"question": question}}))
 
 
 @dataclass(frozen=True)

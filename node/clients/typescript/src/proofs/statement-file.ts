@@ -71,8 +71,8 @@ export async function findDocuments(
 }
 
 /** @internal */
-export async function passWith(genesis: string): Promise<Pass> {
-  return beginPass(await theVerifier(), genesis);
+export async function passWith(genesis: string, keyFields?: readonly string[]): Promise<Pass> {
+  return beginPass(await theVerifier(), genesis, keyFields);
 }
 
 /** @internal */

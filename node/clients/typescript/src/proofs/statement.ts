@@ -146,20 +146,21 @@ export interface StatementRecord {
  */
 export interface Pass {
   read(piece: Uint8Array, wantsEntries: boolean): (StatementEntry | ProvenMovement)[];
-  end(): StatementSummary | BalanceSummary;
+  /** With a question, `is_answer` tells whether the statement answers it. */
+  end(question?: object): (StatementSummary | BalanceSummary) & { readonly is_answer?: boolean };
 }
 
 /** @internal */
-export async function beginPass(verifier: Verifier, genesis: string): Promise<Pass> {
+export async function beginPass(verifier: Verifier, genesis: string, keyFields?: readonly string[]): Promise<Pass> {
   // Nothing else uses this instance, so all that it holds goes with it, also after an error.
   const ask = await verifier.instance();
-  ask(writeJson({ begin_statement: { genesis } }));
+  ask(writeJson({ begin_statement: { genesis, key_fields: keyFields } }));
   return {
     read: (piece, entries) => {
       const question = JSON.stringify({ read_statement: { bytes: toBase64(piece), entries } });
       return (ask(question) as object[]).map(withDates) as ReturnType<Pass["read"]>;
     },
-    end: () => withDates(ask(writeJson({ end_statement: {} })) as object) as ReturnType<Pass["end"]>,
+    end: (question) => withDates(ask(writeJson({ end_statement: { question } })) as object) as ReturnType<Pass["end"]>,
   };
 }
 

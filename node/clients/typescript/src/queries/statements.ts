@@ -1,11 +1,11 @@
-/** Fetches statements. One is handed out only if it verifies, and answers what was asked. */
+/** Fetches statements. One is handed out only if the verifier finds that it holds, and answers what was asked. */
 
-import type { Books } from "../api.js";
+import type { Books, RecordTypes } from "../api.js";
 import { platform } from "#platform";
 
 import { BadProof, LedgerError, lost } from "../errors.js";
 import type { Receive, User } from "../platform.js";
-import type { BalanceProof, BalanceSummary, Control, Pass, Statement, StatementSummary } from "../proofs/statement.js";
+import type { BalanceProof, Control, Pass, Statement } from "../proofs/statement.js";
 import { READ_OPTIONS, type ReadOptions, passWith, statementOf } from "../proofs/statement-file.js";
 import { type Names, known } from "../support/option-names.js";
 import { type Connection, type Request, route } from "../transport/connection.js";
@@ -43,8 +43,6 @@ export interface BalanceProofOptions extends Omit<StatementOptions, "disclose"> 
   readonly control?: Control | undefined;
 }
 
-type Summary = StatementSummary | BalanceSummary;
-
 const STATEMENT: Names<StatementOptions> = { ...READ_OPTIONS, disclose: true, out: true };
 const PERIOD: Names<PeriodOptions> = { ...STATEMENT, organisation: true, since: true, until: true };
 const BALANCE: Names<BalanceProofOptions> = {
@@ -68,21 +66,18 @@ interface Question {
   readonly type: string;
   readonly path: string;
   readonly request: Request;
-  readonly isAnswered: (summary: Summary) => boolean;
+  /** What the statement must be about, as the verifier's `QuestionSubject`. */
+  readonly subject: { readonly period: object } | { readonly record: object } | { readonly balance: object };
+  /** The fields of the type's key, by which the verifier identifies a private record. */
+  readonly keyFields?: readonly string[];
 }
 
 export async function fetchPeriod(asker: Asker, type: string, options: PeriodOptions) {
   const { organisation = asker.user.identity.organisation } = known(options, PERIOD);
-  const [since, until] = [timeOf(options.since, "since"), timeOf(options.until, "until")];
-  const isAnswered = (summary: Summary) =>
-    summary.subject === "period" &&
-    summary.organisation === organisation &&
-    // With more fields than were asked for, the user would hand out secrets.
-    summary.disclosed.every((name) => options.disclose?.includes(name)) &&
-    summary.since.getTime() === Math.max(since ?? 0, summary.tally_since.getTime()) &&
-    (until === undefined || summary.until.getTime() === until);
+  const query = { organisation, since: timeOf(options.since, "since"), until: timeOf(options.until, "until") };
+  const subject = { period: { ...query, disclose: options.disclose ?? [] } };
   const path = route`/v1/record-types/${type}/statement`;
-  return fetchStatement(asker, { type, path, request: { query: { organisation, since, until } }, isAnswered }, options);
+  return fetchStatement(asker, { type, path, request: { query }, subject }, options);
 }
 
 /** The record may be private only if the request is restricted to some nodes. */
@@ -94,17 +89,26 @@ export async function fetchHistory(
   options: StatementOptions,
 ) {
   const { type, name, holders } = record;
-  // A reader is not among the holders.
-  const others = (names: readonly string[]) => names.filter((one) => one !== asker.user.identity.organisation).join();
-  const isAnswered = (summary: Summary) => {
-    if (summary.subject !== "record") return false;
-    if (summary.holders.length === 0)
-      return !holders && [summary.name, summary.name.replace(/@[^@]*$/, "")].includes(name);
-    // The name of a private record is a hash, which only its holders' nodes can make.
-    if (!holders) return request.only !== undefined;
-    return [summary.holders, summary.first_holders ?? summary.holders].map(others).includes(others(holders));
+  const { disclose = [], signal } = known(options, STATEMENT);
+  const mayBePrivate = request.only !== undefined;
+  const subject = {
+    record: {
+      name,
+      user_organisation: asker.user.identity.organisation,
+      may_be_public: !holders && disclose.length === 0,
+      may_be_private: mayBePrivate,
+      holders,
+      required_fields: disclose,
+    },
   };
-  return fetchStatement(asker, { type, path, request, isAnswered }, known(options, STATEMENT));
+
+  const keyFields = mayBePrivate ? await fetchKeyFields(asker, type, { ...request, query: {}, signal }) : [];
+  return fetchStatement(asker, { type, path, request, subject, keyFields }, options);
+}
+
+async function fetchKeyFields({ connection }: Asker, type: string, request: Request): Promise<readonly string[]> {
+  const { record_types: types } = await connection.json<RecordTypes>("/v1/record-types", request);
+  return types.find(({ name }) => name === type)?.keyed?.key ?? [];
 }
 
 /** Whose nodes to ask about a book. Only the user's organisation shows a private one. */
@@ -118,18 +122,11 @@ export async function fetchBalance(asker: Asker, book: string, options: BalanceP
   const { account = "", valueDate, control } = known(options, BALANCE);
   const asset = control === "freeze" ? "" : options.asset;
   const [since, at] = [boundOf(options.since, "since", "00:00:00"), boundOf(options.at, "at", "23:59:59.999")];
-  const isAnswered = (summary: Summary) =>
-    summary.subject === "balance" &&
-    summary.account === account &&
-    summary.asset === asset &&
-    summary.value_date === valueDate &&
-    summary.control === control &&
-    summary.since?.getTime() === since &&
-    summary.at?.getTime() === at;
   const path = route`/v1/books/${book}/proof`;
   const query = { account, asset, since, at, value_date: valueDate, control };
   const request = { query, only: await nodesForBook(asker, book) };
-  return fetchStatement<BalanceProof<Blob | string>>(asker, { type: book, path, request, isAnswered }, options);
+  const subject = { balance: query };
+  return fetchStatement<BalanceProof<Blob | string>>(asker, { type: book, path, request, subject }, options);
 }
 
 function boundOf(time: Date | string | undefined, name: string, timeOfDay: string): number | undefined {
@@ -144,20 +141,20 @@ export function disclosed(names: readonly string[]): string | undefined {
   return names.map((name) => name.replaceAll(",", "\\,")).join() || undefined;
 }
 
-/** `isAnswered` ensures that the result is of this kind. */
+/** The `subject` ensures that the result is of this kind. */
 async function fetchStatement<Kind = Statement<Blob | string>>(
   { user, connection }: Asker,
-  { type, path, request, isAnswered }: Question,
+  { type, path, request, subject, keyFields }: Question,
   { disclose = [], out, onProgress, signal }: StatementOptions,
 ): Promise<Kind> {
   const names = disclosed(disclose);
   // No other node may learn the keys and the names of fields.
   const only = names === undefined ? request.only : [user.identity.organisation];
   const download = async (keep: Receive) => {
-    let pass: Pass = await passWith(user.genesis);
+    let pass: Pass = await passWith(user.genesis, keyFields);
     const receive: Receive = async (piece, at) => {
       try {
-        if (at === 0) pass = await passWith(user.genesis);
+        if (at === 0) pass = await passWith(user.genesis, keyFields);
         pass.read(piece, false);
         await keep(piece, at);
         onProgress?.(at + piece.length);
@@ -173,9 +170,8 @@ async function fetchStatement<Kind = Statement<Blob | string>>(
       receive,
       signal,
     });
-    const summary = pass.end();
-    const [of, shown] = summary.subject === "balance" ? [summary.book] : [summary.type, summary.disclosed];
-    if (of === type && disclose.every((name) => shown?.includes(name)) && isAnswered(summary)) return summary;
+    const { is_answer: isAnswer, ...summary } = pass.end({ record_type: type, subject });
+    if (isAnswer) return summary;
     throw new BadProof(`${node}: its statement is about something other than what was requested: ${summary.says}`);
   };
   if (out !== undefined) return statementOf(await platform.write(out, download), out, user.genesis) as Kind;

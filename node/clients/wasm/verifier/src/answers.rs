@@ -21,6 +21,7 @@ use minidlt_proofs::{
     genesis::Genesis,
     receipt::Receipt,
     state_proof::StateProof,
+    statement::StatementQuestion,
 };
 use minidlt_rules::{
     api::rows::TypeVersions,
@@ -51,13 +52,14 @@ pub enum Question {
     Verify { genesis: String, proof: String },
     /// What does this proof of a record prove? With `about`, it must be of that record.
     VerifyRecord { genesis: String, proof: String, about: Option<RecordName> },
-    /// Begins to read a statement, in place of any other.
-    BeginStatement { genesis: String },
+    /// Begins to read a statement, in place of any other. The key of a private record is checked
+    /// only if its type's `key_fields` are given.
+    BeginStatement { genesis: String, key_fields: Option<Vec<String>> },
     /// Its next bytes, in base64. With `entries`, the answer lists those in them, which are proven
     /// only by a good end.
     ReadStatement { bytes: String, entries: bool },
-    /// What does it prove?
-    EndStatement {},
+    /// What does it prove? With a `question`, `is_answer` tells whether the statement answers it.
+    EndStatement { question: Option<StatementQuestion> },
     /// The printable file for the proof of a record, or for a statement, which is in base64.
     Printable { genesis: String, proof: String },
     /// The proof in a printable file, in base64, unless the file was altered.
@@ -143,9 +145,11 @@ impl Question {
                 receipt.verify(&genesis)?;
                 proven("receipt", &receipt)
             }
-            Self::BeginStatement { genesis } => Ok(statements::begin(read(&genesis)?)),
+            Self::BeginStatement { genesis, key_fields } => {
+                Ok(statements::begin(read(&genesis)?, key_fields.unwrap_or_default()))
+            }
             Self::ReadStatement { bytes, entries } => Ok(statements::read(&bytes, entries)?),
-            Self::EndStatement {} => Ok(statements::end()?),
+            Self::EndStatement { question } => Ok(statements::end(question.as_ref())?),
             Self::Disclose { receipt, content, fields } => {
                 let receipt = Receipt::from_text(&receipt).map_err(text)?;
                 Ok(Disclosure::new(receipt, &content, &fields).map_err(text)?.to_text().into())

@@ -1,8 +1,8 @@
-"""Fetches statements. One is kept only if it verifies, and answers what was asked."""
+"""Fetches statements. One is kept only if the verifier finds that it holds, and answers what was asked."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, datetime, time, timezone
 from pathlib import Path
 from typing import Any
@@ -15,6 +15,7 @@ from ..values import text
 from .connection import route
 from .io import aside
 from .node import AsyncNode
+from .privacy import TYPES_PATH
 from .table import AsyncTable, Scope
 
 
@@ -34,41 +35,35 @@ async def fetch_period(
     disclose: Iterable[str],
 ) -> Statement:
     """Fetch the statement of a period."""
-    whose = table.ledger.user.identity.organisation if organisation is None else text(organisation, "organisation")
-    begin, end, names = millis(since), millis(until), sorted(set(field_names(disclose, "disclose")))
+    user_organisation = table.ledger.user.identity.organisation
+    query = {
+        "organisation": user_organisation if organisation is None else text(organisation, "organisation"),
+        "since": _timestamp(since),
+        "until": _timestamp(until),
+    }
+    names = sorted(set(field_names(disclose, "disclose")))
 
-    def is_answer(said: Mapping[str, Any]) -> bool:
-        # With more fields than were asked for, the user would hand out secrets.
-        return (
-            (said["subject"], said.get("organisation"), said["disclosed"]) == ("period", whose, names)
-            and said["since"] == max(int(begin or 0), said["tally_since"])
-            and end in {None, str(said["until"])}
-        )
-
-    query = {"organisation": whose, "since": begin, "until": end, "disclose": listed(names) or None}
     # No other node may learn the fields of private records.
-    scope = Scope(query, [table.ledger.user.identity.organisation] if names else None)
-    return await _fetch(table, route("record-types", table.record_type, "statement"), scope, path, is_answer)
+    scope = Scope({**query, "disclose": listed(names) or None}, [user_organisation] if names else None)
+    url = route("record-types", table.record_type, "statement")
+    return await _fetch(table, url, scope, path, {"period": {**query, "disclose": names}})
 
 
 async def fetch_history(table: AsyncTable, url: str, name: str, path: Path, disclose: Iterable[str]) -> Statement:
     """Fetch the statement of a record."""
     names = field_names(disclose, "disclose")
-    # A reader is not among the holders.
-    own = table.ledger.user.identity.organisation
-
-    def is_answer(scope: Scope, said: Mapping[str, Any]) -> bool:
-        if said["subject"] != "record":
-            return False
-        if not (holders := said["holders"]):
-            return not table.holders and name in {said["name"], said["name"].rsplit("@", 1)[0]}
-        # The name of a private record is a hash, which only its holders' nodes can make. They add its key's fields.
-        fits = {own, *(table.holders or holders)} in ({own, *holders}, {own, *said.get("first_holders", holders)})
-        return fits and scope.only is not None and set(names) <= set(said["disclosed"])
 
     async def fetch(scope: Scope) -> Statement:
-        asked = scope._replace(query={**scope.query, "disclose": listed(names) or None})
-        return await _fetch(table, url, asked, path, lambda said: is_answer(scope, said))
+        record = {
+            "name": name,
+            "user_organisation": table.ledger.user.identity.organisation,
+            "may_be_public": not table.holders,
+            "may_be_private": scope.only is not None,
+            "holders": table.holders,
+            "required_fields": names,
+        }
+        scope = scope._replace(query={**scope.query, "disclose": listed(names) or None})
+        return await _fetch(table, url, scope, path, {"record": record})
 
     return await table.find(fetch, True if names else None)
 
@@ -78,12 +73,8 @@ async def fetch_balance(
 ) -> Statement:
     """Fetch the proof of a balance. `subject` has its account, asset, value date and control."""
     query = {**subject, "since": _bound(since, time.min), "at": _bound(at, time.max)}
-
-    def is_answer(said: Mapping[str, Any]) -> bool:
-        return said["subject"] == "balance" and all(said.get(name) == value for name, value in query.items())
-
     scope = Scope(query, await book.ledger._privacy.nodes_for_book(book.record_type))
-    return await _fetch(book, route("books", book.record_type, "proof"), scope, path, is_answer)
+    return await _fetch(book, route("books", book.record_type, "proof"), scope, path, {"balance": query})
 
 
 def _bound(given: date | str | None, time_of_day: time) -> int | None:
@@ -92,21 +83,23 @@ def _bound(given: date | str | None, time_of_day: time) -> int | None:
     if given is None:
         return None
     exact = given if isinstance(given, datetime) else datetime.combine(given, time_of_day, timezone.utc)
-    return int(millis(exact) or 0)
+    return _timestamp(exact)
 
 
-async def _fetch(
-    table: AsyncTable,
-    url: str,
-    scope: Scope,
-    path: Path,
-    is_answer: Callable[[Mapping[str, Any]], bool],
-) -> Statement:
+def _timestamp(moment: datetime | None) -> int | None:
+    digits = millis(moment)
+    return None if digits is None else int(digits)
+
+
+async def _fetch(table: AsyncTable, url: str, scope: Scope, path: Path, subject: Mapping[str, Any]) -> Statement:
+    """Download and verify a statement. `subject` is the verifier's `QuestionSubject`."""
     user = table.ledger.user
     path = await aside(_destination, path)
+    needs_key = "record" in subject and subject["record"]["may_be_private"]
+    key_fields = await _key_fields(table, scope) if needs_key else []
 
     async def download(node: AsyncNode, params: Any) -> Statement:
-        reader = await aside(StatementReader, user.genesis)
+        reader = await aside(StatementReader, user.genesis, key_fields)
         with replacement_of(path, 0o600) as file:
 
             def take(piece: bytes) -> None:
@@ -115,14 +108,23 @@ async def _fetch(
 
             try:
                 await node.ask("GET", url, params=params, take=take)
-                said = reader.end()
+                summary = reader.end({"record_type": table.record_type, "subject": subject})
             except BadProof as error:
                 raise _BadAnswer(f"{node.url}: its statement does not hold: {error}") from error
-            if said.get("type", said.get("book")) != table.record_type or not is_answer(said):
+            if not summary.pop("is_answer"):
                 raise _BadAnswer(f"{node.url}: its statement is not the one that was asked for")
-        return Statement(path, user.genesis, said)
+        return Statement(path, user.genesis, summary)
 
     return await table.ask(scope, {}, download)
+
+
+async def _key_fields(table: AsyncTable, scope: Scope) -> Sequence[str]:
+    """Ask the nodes of a scope for the fields of the type's key, by which the verifier identifies a private record."""
+    answer = await table.read(TYPES_PATH, {}, scope._replace(query={}))
+    for record_type in answer["record_types"]:
+        if record_type["name"] == table.record_type and record_type.get("keyed"):
+            return list(record_type["keyed"]["key"])
+    return []
 
 
 def _destination(path: Path) -> Path:

@@ -1,9 +1,12 @@
 //! Fetches and reads statements. One is kept only if it verifies, and answers what was asked.
+//!
+//! The protocol crate makes both decisions, for the clients in all languages. This module adds the
+//! requests and the files.
 
 use std::{
     collections::BTreeSet,
     fs::File,
-    io::{Read as _, Write as _},
+    io::{self, Read as _, Write as _},
     path::Path,
     slice,
 };
@@ -12,9 +15,10 @@ use futures_util::StreamExt as _;
 use minidlt_import::names::of_parameter;
 use minidlt_protocol::{
     genesis::Genesis,
-    keyed::key_of,
-    registry::KeyRules,
-    statement::{Entry, Line, MAGIC, StatementError, Subject, Summary, Verifier},
+    statement::{
+        DisclosedKeys, Entry, Line, MAGIC, PeriodQuestion, QuestionSubject, RecordQuestion,
+        StatementError, StatementQuestion, Summary, Verifier,
+    },
     types::Name,
 };
 use minidlt_wire::{BalanceProofQuery, RecordStatementQuery, StatementQuery};
@@ -28,7 +32,10 @@ use crate::{
     error::ClientError,
     notices::Progress,
     session::Session,
-    transport::url::{record_path, with_query},
+    transport::{
+        node::NodeClient,
+        url::{record_path, with_query},
+    },
 };
 
 /// What a statement is to be about, within a record type or, for a balance, a book.
@@ -41,139 +48,142 @@ pub enum Question {
 }
 
 impl Question {
-    fn path(&self, of: &Name) -> String {
+    fn url_path(&self, type_or_book: &Name) -> String {
         match self {
-            Self::Period(query) => with_query(&format!("/v1/record-types/{of}/statement"), query),
+            Self::Period(query) => {
+                with_query(&format!("/v1/record-types/{type_or_book}/statement"), query)
+            }
             Self::Record(name, query) => {
-                with_query(&format!("{}/statement", record_path(of, name)), query)
+                with_query(&format!("{}/statement", record_path(type_or_book, name)), query)
             }
-            Self::Balance(query) => with_query(&format!("/v1/books/{of}/proof"), query),
+            Self::Balance(query) => with_query(&format!("/v1/books/{type_or_book}/proof"), query),
         }
     }
 
-    /// Whether it asks for private content, whatever the type.
-    fn is_private(&self) -> bool {
+    /// Returns whether the question may involve private content. Only nodes of the user's
+    /// organisation may then see it.
+    async fn is_private(&self, session: &Session, type_name: &Name) -> Result<bool, ClientError> {
         match self {
-            Self::Period(query) => query.disclose.is_some(),
-            Self::Record(_, query) => query.holders.is_some() || query.private == Some(true),
-            Self::Balance(_) => false,
+            Self::Period(query) => Ok(query.disclose.is_some()),
+            Self::Record(_, query) => {
+                if query.holders.is_some() || query.private == Some(true) {
+                    return Ok(true);
+                }
+
+                let (node, _) = session.first_alive().await?;
+                is_any_private(&node, &[type_name], &session.user.genesis).await
+            }
+            Self::Balance(_) => Ok(false),
         }
     }
 
-    /// Whether an entry shows a private record with another key than the one that was asked for.
-    fn is_of_other_key(&self, entry: &Entry, rules: Option<&KeyRules>) -> bool {
-        let (Self::Record(asked, _), Some(rules), Some(_)) = (self, rules, &entry.private) else {
-            return false;
+    /// Fetches the fields that make the type's key, if the question is about one record.
+    async fn key_fields(
+        &self,
+        node: &NodeClient,
+        type_name: &Name,
+    ) -> Result<Vec<String>, ClientError> {
+        if !matches!(self, Self::Record(..)) {
+            return Ok(Vec::new());
+        }
+        let Some((definition, _)) = record_type(node, type_name).await? else {
+            return Ok(Vec::new());
         };
-        let mut keys = entry
-            .records
-            .iter()
-            .filter_map(|record| key_of(rules, record.content.in_place().ok()?).ok());
-        keys.any(|key| {
-            key != *asked && asked.rsplit_once('@').is_none_or(|(asked, _)| asked != key)
-        })
+
+        Ok(definition.keyed.map(|rules| rules.key).unwrap_or_default())
     }
 
-    fn is_answered(&self, by: &Summary, own: &Name, is_private: bool) -> bool {
-        let names = |list: &Option<String>| {
-            of_parameter(list.as_deref()).into_iter().collect::<BTreeSet<_>>()
-        };
-        match (self, &by.subject) {
-            (
-                Self::Period(asked),
-                Subject::Period { organisation, since, until, tally_since, .. },
-            ) => {
-                organisation == asked.organisation.as_ref().unwrap_or(own)
-                    && *since == asked.since.map_or(*tally_since, |asked| asked.max(*tally_since))
-                    && asked.until.is_none_or(|asked| asked == *until)
-                    && by.disclosed.iter().eq(&names(&asked.disclose))
-            }
-            // The name of a private record is a hash, which only its holders' nodes can make.
-            (Self::Record(_, query), Subject::Record { holders, first_holders, .. })
-                if !holders.is_empty() =>
-            {
-                let asked: BTreeSet<String> =
-                    names(&query.holders).into_iter().chain([own.to_string()]).collect();
-                let fits = |these: &[Name]| {
-                    !these.is_empty()
-                        && asked
-                            == these
-                                .iter()
-                                .chain([own])
-                                .map(Name::to_string)
-                                .collect::<BTreeSet<_>>()
-                };
-                is_private && (query.holders.is_none() || fits(holders) || fits(first_holders))
-            }
-            (Self::Record(asked, query), Subject::Record { name, .. }) => {
-                query.holders.is_none()
-                    && (name == asked || name.rsplit_once('@').is_some_and(|(key, _)| key == asked))
-            }
-            (Self::Balance(asked), Subject::Balance(proven)) => asked.is_answered_by(proven),
-            _ => false,
+    /// Returns what the statement must be about, with the query's defaults filled in.
+    fn subject(&self, user_organisation: Name, may_be_private: bool) -> QuestionSubject {
+        match self {
+            Self::Period(query) => QuestionSubject::Period(PeriodQuestion {
+                organisation: query.organisation.clone().unwrap_or(user_organisation),
+                since: query.since,
+                until: query.until,
+                disclose: query.disclose.as_deref().map(parse_names).unwrap_or_default(),
+            }),
+            Self::Record(name, query) => QuestionSubject::Record(RecordQuestion {
+                name: name.clone(),
+                user_organisation,
+                may_be_public: query.holders.is_none(),
+                may_be_private,
+                holders: query.holders.as_deref().map(parse_names),
+                // The caller learns from the summary which fields the node disclosed.
+                required_fields: BTreeSet::new(),
+            }),
+            Self::Balance(query) => QuestionSubject::Balance(query.question()),
         }
     }
+}
+
+fn parse_names(list: &str) -> BTreeSet<String> {
+    of_parameter(Some(list)).into_iter().collect()
 }
 
 /// Fetches a statement. The file appears complete and verified, or not at all, and only its owner
 /// can read it.
 pub async fn fetch(
     mut session: Session,
-    of: &Name,
+    type_or_book: &Name,
     question: &Question,
     path: &Path,
     progress: &mut dyn Progress,
 ) -> Result<Summary, ClientError> {
-    let own = &session.user.identity.organisation.clone();
-    let has_key = matches!(question, Question::Record(..));
-    let is_private = question.is_private()
-        || (has_key
-            && is_any_private(&session.first_alive().await?.0, &[of], &session.user.genesis)
-                .await?);
+    let organisation = session.user.identity.organisation.clone();
+    let is_private = question.is_private(&session, type_or_book).await?;
     if is_private {
-        session.only_of(slice::from_ref(own)).await?;
+        session.only_of(slice::from_ref(&organisation)).await?;
     }
+
     let (node, _) = session.first_alive().await?;
-    let genesis = &session.user.genesis;
-    let rules =
-        if has_key { record_type(&node, of).await?.and_then(|it| it.0.keyed) } else { None };
-    let failed = |reason| ClientError::File { path: path.into(), action: "be written", reason };
-    let bad = |reason| ClientError::BadStatement {
-        url: node.url().to_string(),
-        reason: Box::new(reason),
+    let key_fields = question.key_fields(&node, type_or_book).await?;
+    let mut file = temporary_file_for(path)?;
+    let mut response = node.download(&question.url_path(type_or_book)).await?;
+
+    let mut verifier = Verifier::new(session.user.genesis.clone());
+    let mut keys = DisclosedKeys::new(key_fields);
+    let mut record_count = 0;
+    while let Some(chunk) = response.next().await {
+        let chunk = chunk.map_err(|error| node.unreachable(error))?;
+        verifier
+            .read(&chunk, |entry| {
+                record_count += entry.records.len() as u64;
+                keys.add(&entry);
+            })
+            .map_err(|error| bad_statement(&node, error))?;
+
+        file.write_all(&chunk).map_err(|error| unwritable(path, error))?;
+        progress.update(record_count, record_count, "");
+    }
+    let summary = verifier.finish().map_err(|error| bad_statement(&node, error))?;
+
+    let question = StatementQuestion {
+        record_type: type_or_book.clone(),
+        subject: question.subject(organisation, is_private),
     };
-    if path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
+    if !question.is_answered_by(&summary, &keys) {
+        return Err(bad_statement(&node, StatementError::Part("it is about something else")));
+    }
+
+    file.as_file().sync_all().map_err(|error| unwritable(path, error))?;
+    file.persist(path).map_err(|failure| unwritable(path, failure.error))?;
+    Ok(summary)
+}
+
+/// Creates a file in the directory of `path`, so that it can replace `path` atomically.
+fn temporary_file_for(path: &Path) -> Result<NamedTempFile, ClientError> {
+    if path.symlink_metadata().is_ok_and(|metadata| !metadata.is_file()) {
         return Err(ClientError::Usage(format!(
             "--out: {} is not a regular file; specify one",
             path.display()
         )));
     }
-    let mut part = NamedTempFile::new_in(path.with_file_name(".")).map_err(failed)?;
-    let mut response = node.download(&question.path(of)).await?;
-    let mut verifier = Verifier::new(genesis.clone());
-    let mut count = 0;
-    let mut is_other = false;
-    while let Some(chunk) = response.next().await {
-        let chunk = chunk.map_err(|error| node.unreachable(error))?;
-        let take = |entry: Entry| {
-            count += entry.records.len() as u64;
-            is_other |= question.is_of_other_key(&entry, rules.as_ref());
-        };
-        verifier.read(&chunk, take).map_err(bad)?;
-        part.write_all(&chunk).map_err(failed)?;
-        progress.update(count, count, "");
-    }
-    let summary = verifier.finish().map_err(bad)?;
-    if is_other || summary.record_type != *of || !question.is_answered(&summary, own, is_private) {
-        return Err(bad(StatementError::Part("it is about something else")));
-    }
-    part.as_file().sync_all().map_err(failed)?;
-    part.persist(path).map_err(|error| failed(error.error))?;
-    Ok(summary)
+
+    NamedTempFile::new_in(path.with_file_name(".")).map_err(|error| unwritable(path, error))
 }
 
-/// Whether a file begins as a statement of any version does. A pipe is not looked at, which would
-/// take from it.
+/// Returns whether a file begins like a statement of any version. A pipe is not examined, because
+/// that would consume its bytes.
 pub fn is_statement(path: &Path) -> bool {
     let mut beginning = [0; MAGIC.len() - "1\n".len()];
     path.is_file()
@@ -181,33 +191,52 @@ pub fn is_statement(path: &Path) -> bool {
         && MAGIC.starts_with(&beginning)
 }
 
-/// Verifies a file. What `take` gets is proven only if this succeeds.
+/// Verifies a file, and passes its entries to `take`. They are proven only if this succeeds.
 pub fn verify(
     path: &Path,
     genesis: &Genesis,
     mut take: impl FnMut(Entry),
 ) -> Result<Summary, ClientError> {
-    verify_lines(path, genesis, |line| line.entry().into_iter().for_each(&mut take))
+    verify_lines(path, genesis, |line| {
+        if let Line::Entry(entry) = line {
+            take(entry);
+        }
+    })
 }
 
-/// The same, with the movements of a balance.
+/// Verifies a file, and passes its entries or the movements of its balance to `take`. They are
+/// proven only if this succeeds.
 pub fn verify_lines(
     path: &Path,
     genesis: &Genesis,
     mut take: impl FnMut(Line),
 ) -> Result<Summary, ClientError> {
-    let unreadable = |reason| ClientError::Unreadable { path: path.into(), reason };
-    let bad = |reason: StatementError| ClientError::Content {
-        path: path.into(),
-        what: reason.to_string(),
-    };
-    let mut file = File::open(path).map_err(unreadable)?;
+    let mut file = File::open(path).map_err(|error| unreadable(path, error))?;
     let mut chunk = vec![0; CHUNK];
     let mut verifier = Verifier::new(genesis.clone());
+
     loop {
-        match file.read(&mut chunk).map_err(unreadable)? {
-            0 => return verifier.finish().map_err(bad),
-            read => verifier.read_lines(&chunk[..read], &mut take).map_err(bad)?,
+        let size = file.read(&mut chunk).map_err(|error| unreadable(path, error))?;
+        if size == 0 {
+            return verifier.finish().map_err(|error| bad_file(path, &error));
         }
+
+        verifier.read_lines(&chunk[..size], &mut take).map_err(|error| bad_file(path, &error))?;
     }
+}
+
+fn bad_statement(node: &NodeClient, reason: StatementError) -> ClientError {
+    ClientError::BadStatement { url: node.url().to_string(), reason: Box::new(reason) }
+}
+
+fn bad_file(path: &Path, reason: &StatementError) -> ClientError {
+    ClientError::Content { path: path.into(), what: reason.to_string() }
+}
+
+fn unreadable(path: &Path, reason: io::Error) -> ClientError {
+    ClientError::Unreadable { path: path.into(), reason }
+}
+
+fn unwritable(path: &Path, reason: io::Error) -> ClientError {
+    ClientError::File { path: path.into(), action: "be written", reason }
 }

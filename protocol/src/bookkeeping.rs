@@ -13,16 +13,16 @@
 //! | `extract` | what a decision does to one organisation's accounts in one book |
 //! | `keeper`, `progress` | make a decision, and judge each of its transactions |
 //! | `groups`, `netting` | await and accept transactions that are covered only together |
-//! | `recheck`, `passed` | repeat the holders' check for it, and remember what needs no repeating |
+//! | `holders_check`, `passed` | repeat the holders' check for it, and remember what needs no repeating |
 //! | `audit` | follows a committed one, and compares it with the records |
-//! | `inspection`, `breach` | its check of each record and its signatures |
+//! | `record_audit`, `breach` | its check of each record and its signatures |
 //! | `registries`, `definitions`, `audited_contents` | what that check reads |
 //! | `findings`, `finding_proof`, `finding_prover` | what it finds, and the proof for a third party |
 //! | `following` | whose decisions a node follows, and when it begins again |
-//! | `pass`, `recount` | its work on each extract, and on the records |
+//! | `extract_audit`, `recomputation` | its work on each extract, and on the records |
 //! | `gaps`, `rows` | what is missing, and where to continue when it arrives |
 //! | `worksheet`, `stated_move`, `restating` | prepare a restatement, and follow one |
-//! | `replaced`, `review` | find what it replaces, and check it before it is endorsed |
+//! | `replaced`, `restatement_check` | find what it replaces, and check it before it is endorsed |
 //! | `reset` | empties one keeper's books, to rebuild them |
 //! | `charges` | whose quota extracts count against |
 //!
@@ -35,25 +35,25 @@ mod charges;
 mod definitions;
 mod entry;
 mod extract;
+mod extract_audit;
 mod finding_proof;
 mod finding_prover;
 mod findings;
 mod following;
 mod gaps;
 mod groups;
-mod inspection;
+mod holders_check;
 mod keeper;
 mod netting;
 mod open_days;
-mod pass;
 mod passed;
 mod progress;
-mod recheck;
-mod recount;
+mod recomputation;
+mod record_audit;
 mod registries;
 mod reset;
+mod restatement_check;
 mod restating;
-mod review;
 mod rows;
 mod stated_move;
 mod view;
@@ -68,11 +68,11 @@ pub use self::{
     findings::{Finding, SkipReason, SkippedChecks},
     gaps::{BlockedAccounts, MAX_LISTED_GAPS, UncheckedDecision},
     groups::WaitingGroups,
+    holders_check::{CheckOutcome, Recheck},
     keeper::{DecisionDraft, KeeperChecks, Round},
     passed::PassedChecks,
-    recheck::{CheckOutcome, Recheck},
+    restatement_check::RestatementError,
     restating::{RestatedAccounts, SkippedRoots},
-    review::RestatementError,
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position},
     visit::{BookUpdate, CommittedDecision, Erased, Visit},
     worksheet::{StatedExtract, StatedRecord, Worksheet},

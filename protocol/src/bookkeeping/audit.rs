@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 
 use super::{
     audited_contents::AuditedContents,
+    extract_audit::Pass,
     findings::note_skipped,
     gaps::note_progress,
-    inspection::{Inspection, Inspector},
     open_days::OpenDays,
-    pass::Pass,
+    record_audit::{Inspection, Inspector},
     registries::RegistryHistory,
     restating::{begun_key, correctable_key, misstated_key, note_restatement},
     rows::{DecisionProgress, Evidence, Rows, Stage},

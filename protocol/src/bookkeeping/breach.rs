@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use super::recheck::CheckOutcome;
+use super::holders_check::CheckOutcome;
 use crate::{
     keyed::Demand,
     private::{PrivateRecord, PrivateRefused},

@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{breach::Breach, definitions::definition_keys, recheck::Recheck};
+use super::{breach::Breach, definitions::definition_keys, holders_check::Recheck};
 use crate::{
     canonical_text::{self, CanonicalTextError},
     codec::{self, CodecError},

@@ -13,9 +13,9 @@ use std::{collections::BTreeSet, mem, ops::ControlFlow};
 use super::{
     extract::Drafts,
     groups::WaitingGroups,
+    holders_check::Recheck,
     netting::{NettingOutcome, NettingSet},
     progress::{Predecessors, Progress, Scrutiny, Verdict},
-    recheck::Recheck,
     view::Bookkeeping,
 };
 use crate::{

@@ -9,7 +9,7 @@ use super::{
     definitions::has_references,
     entry::{Entry, Obstacle},
     extract::Drafts,
-    recheck::{CheckOutcome, Recheck},
+    holders_check::{CheckOutcome, Recheck},
     view::Bookkeeping,
 };
 use crate::{

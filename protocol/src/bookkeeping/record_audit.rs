@@ -19,7 +19,7 @@ use super::{
     definitions::{definition_keys, has_references, versions_for},
     extract::Extract,
     findings::{Finding, SkipReason, SkippedTransaction},
-    recheck::{CheckOutcome, Recheck},
+    holders_check::{CheckOutcome, Recheck},
     registries::RegistryHistory,
     view::Bookkeeping,
     visit::{AuditStore, CommittedDecision},

@@ -8,7 +8,7 @@ use thiserror::Error;
 use super::{
     extract::{Extract, ExtractLine},
     open_days::OpenDays,
-    recount::{Expectation, Recount, Sums, have_same_effect},
+    recomputation::{Expectation, Recount, Sums, have_same_effect},
     restating::release_key,
     rows::{Rows, Source},
     view::Bookkeeping,

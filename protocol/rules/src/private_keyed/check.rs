@@ -1,56 +1,73 @@
-//! What a holder checks of a content before it endorses. That is no rule of blocks, because only
-//! holders can do it. A keeper repeats it when it decides, and its auditors do so after the commit.
+//! The holders' check: whether what a private record declares on the ledger is true to its content.
+//! It is no rule of blocks, because only holders have the content. Each holder's peer runs it
+//! before it endorses. A keeper repeats it when it decides, and its auditors do so after the
+//! commit.
+//!
+//! [`Holdings::report`] takes all private records of a transaction through each stage in turn:
+//!
+//! | stage | checks | in |
+//! |---|---|---|
+//! | 1 | the tag, the key and the replaced revision; all of a record without a key | `check_row`, with the module `revision` |
+//! | 2 | the holders, the signatures in `needs`, dates and moves | `check_declarations` |
+//! | 3 | references, and the checks of the type | the module `content_checks` |
+//!
+//! Cover is not checked here, because that needs the keeper's balances.
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use super::{
     content_checks::{ContentChecks, check_lifetime},
     endorsers::names_due_endorsers,
-    holdings::{HeldRecord, Holdings, HoldingsError, Occasion},
+    holdings::{Holdings, HoldingsError, Occasion},
     move_checks::{check_cancellable, check_joining_dates},
     needs::needs,
     parties::{holders_after, privacy_of},
-    table::{Scope, TagEntry},
+    revision::{PrivateRevision, PrivateRow},
+    table::Scope,
     targets::Referrer,
 };
 use crate::{
     books::ExtractSizes,
     edits::{Candidate, Demand, Derivation, Targets, check_joining},
-    keyed::{Edit, EditRefusal, RecordId, TypeVersion, are_same, check_size, json, keyed_type},
+    keyed::{Edit, RecordId, TypeVersion, keyed_type},
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
-    registry::{KeyRules, MAX_CHECK_FUEL, Policy, VERSIONS_SINCE},
+    registry::{MAX_CHECK_FUEL, Policy, RecordType, VERSIONS_SINCE},
 };
 use minidlt_core::{
     private::PrivateContent,
-    types::{Hash, Name, RulesVersion, Timestamp},
+    types::{Name, Timestamp},
 };
 use minidlt_state::StateReader;
-
-const OTHER_KEY: PrivateRefused = PrivateRefused::Claim("its tag is not that of its key");
-
-type Row<'a> = (&'a PrivateRecord, &'a PrivateContent);
-
-/// A private record with a key, as the edit that it makes.
-struct RowEdit<'a> {
-    /// Among the private records.
-    position: usize,
-    row: Row<'a>,
-    id: RecordId,
-    edit: Edit,
-    /// The record that it amends.
-    held: Option<HeldRecord>,
-}
 
 /// What a check has found, short of a refusal.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct CheckReport {
-    /// In an audit: the signatures that each private record needs, by its position.
+    /// The signatures that each private record requires, by its position. Only an audit lists them.
     pub demands: Vec<(usize, Demand)>,
-    /// In an audit: whether the `needs` of one say something else.
+    /// Whether the `needs` of a record differ from its demands. Outside an audit, that is refused.
     pub has_other_needs: bool,
     /// Whether a part was skipped, because this organisation does not get what that needs.
     pub is_partial: bool,
+}
+
+/// How refusals number the rows of a transaction: its public edits come first.
+#[derive(Clone, Copy)]
+struct RowNumbering {
+    public_rows: usize,
+    private_rows: usize,
+}
+
+impl RowNumbering {
+    /// Adds the row of a private record to its refusal, unless the transaction has only that row.
+    fn locate(self, position: usize, error: HoldingsError) -> HoldingsError {
+        match error {
+            HoldingsError::Refused(reason) if self.public_rows + self.private_rows > 1 => {
+                reason.in_row(Some(self.public_rows + position)).into()
+            }
+            error => error,
+        }
+    }
 }
 
 impl<R: StateReader + ?Sized> Holdings<'_, R> {
@@ -60,156 +77,203 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     pub fn check(
         &self,
         edits: &[Edit],
-        rows: &[Row<'_>],
+        rows: &[(&PrivateRecord, &PrivateContent)],
         author: &Name,
         lifetime: &RangeInclusive<Timestamp>,
     ) -> Result<(), HoldingsError> {
-        self.report(edits, rows, author, lifetime).map(drop)
+        self.report(edits, rows, author, lifetime)?;
+        Ok(())
     }
 
-    /// The same, with what an auditor needs to know.
+    /// [Checks](Self::check) the private records of a transaction, and returns what an auditor
+    /// needs to know.
     pub fn report(
         &self,
         edits: &[Edit],
-        rows: &[Row<'_>],
+        rows: &[(&PrivateRecord, &PrivateContent)],
         author: &Name,
         lifetime: &RangeInclusive<Timestamp>,
     ) -> Result<CheckReport, HoldingsError> {
+        let numbering = RowNumbering { public_rows: edits.len(), private_rows: rows.len() };
         let mut report = CheckReport::default();
-        let in_row = |at: usize, error| match error {
-            HoldingsError::Refused(refused) => {
-                refused.in_row((edits.len() + rows.len() > 1).then_some(edits.len() + at)).into()
-            }
-            other => other,
-        };
+
+        // An error of the first stage is deferred: a missing content must not hide what is wrong
+        // with an earlier row.
         let mut revisions = Vec::with_capacity(rows.len());
-        let reading = rows.iter().enumerate().try_for_each(|(position, row)| {
-            let revision = self.check_row(position, *row, author, lifetime);
-            revision
-                .map(|revision| revisions.extend(revision))
-                .map_err(|error| in_row(position, error))
-        });
+        let mut deferred_error = None;
+        for (position, &(private, content)) in rows.iter().enumerate() {
+            match self.check_row(PrivateRow { position, private, content }, author, lifetime) {
+                Ok(Some(revision)) => revisions.push(revision),
+                Ok(None) => {}
+                Err(error) => {
+                    deferred_error = Some(numbering.locate(position, error));
+                    break;
+                }
+            }
+        }
 
         let mut sizes = ExtractSizes::default();
         let mut candidates = Vec::with_capacity(revisions.len());
         for revision in &revisions {
-            let checked =
-                self.check_terms(revision, author, *lifetime.start(), &mut sizes, &mut report);
-            candidates.push(checked.map_err(|error| in_row(revision.position, error))?);
+            let candidate = self
+                .check_declarations(revision, author, *lifetime.start(), &mut sizes, &mut report)
+                .map_err(|error| numbering.locate(revision.row.position, error))?;
+            candidates.push(candidate);
         }
-        // A missing content must not hide what is wrong with an earlier row.
-        reading?;
+        if let Some(error) = deferred_error {
+            return Err(error);
+        }
 
         // References come last, so the order of the rows does not matter.
-        let batch = self
-            .batch(edits, &revisions, author)
-            .map_err(|position| in_row(position, PrivateRefused::Duplicate.into()))?;
+        let batch = self.edits_by_record(edits, &revisions, author, numbering)?;
         let mut checks =
             ContentChecks { holdings: self, lifetime, pool: MAX_CHECK_FUEL, is_partial: false };
-        for (RowEdit { position, row: (private, _), id, edit, held }, candidate) in
-            revisions.iter().zip(candidates)
-        {
-            let from = Referrer {
+        for (revision, candidate) in revisions.iter().zip(candidates) {
+            let PrivateRevision { row, id, edit, held } = revision;
+            let referrer = Referrer {
                 edit,
                 held: held.as_ref(),
                 author,
-                holders: &private.holders,
+                holders: &row.private.holders,
                 batch: &batch,
                 moment: self.moment,
                 sources: Default::default(),
             };
-            checks.run(private, id, &from, candidate).map_err(|error| in_row(*position, error))?;
+            checks
+                .run(row.private, id, &referrer, candidate)
+                .map_err(|error| numbering.locate(row.position, error))?;
         }
+
         report.is_partial |= checks.is_partial;
         Ok(report)
     }
 
-    /// The edits of a transaction that its references can name, or the position of a row whose
-    /// record comes twice.
-    fn batch<'e>(
+    /// Returns the revision of a record with a key, whose holders, signers, moves and content are
+    /// still to be checked. Any other row is checked in full.
+    fn check_row<'r>(
         &self,
-        public: &'e [Edit],
-        private: &'e [RowEdit<'_>],
+        row: PrivateRow<'r>,
         author: &Name,
-    ) -> Result<BTreeMap<RecordId, &'e Edit>, usize> {
-        let counts = |edit: &Edit| edit.content.is_some() || self.registry.rules >= VERSIONS_SINCE;
-        let mut batch = BTreeMap::new();
-        for RowEdit { position, id, edit, .. } in private {
-            if counts(edit) && batch.insert(id.clone(), edit).is_some() {
-                return Err(*position);
-            }
+        lifetime: &RangeInclusive<Timestamp>,
+    ) -> Result<Option<PrivateRevision<'r>>, HoldingsError> {
+        let private = row.private;
+        let Some(type_name) = &private.record_type else { return Ok(None) };
+        let Some(current_type) = self.registry.record_types.get(type_name) else { return Ok(None) };
+        let record_type = private.definition(self.registry).unwrap_or(current_type);
+
+        if let Some(scope) = Scope::of(private)
+            && let Some(tag) = private.keyed.as_ref().and_then(PrivateEdit::tag)
+            && let Some(rules) = &record_type.keyed
+        {
+            let revision = self.reconstruct_revision(row, scope, *tag, rules, author)?;
+            return Ok(Some(revision));
         }
-        let rules_of =
-            |edit: &Edit| keyed_type(&edit.record_type, self.registry).ok().map(|(_, rules)| rules);
-        let public = public.iter().filter(|edit| counts(edit));
-        batch
-            .extend(public.filter_map(|edit| Some((edit.id(rules_of(edit)?, author).ok()?, edit))));
-        Ok(batch)
+
+        if private.is_secret() {
+            self.check_secret_row(row, type_name, author)?;
+        } else {
+            check_unkeyed_row(row, type_name, record_type, author, lifetime)?;
+        }
+        Ok(None)
     }
 
-    /// Checks a revision's holders, signers and moves. Returns its content, unless no check
-    /// concerns that.
-    fn check_terms<'e>(
+    /// Checks the record that holds the secret under which holders compute their tags.
+    fn check_secret_row(
+        &self,
+        row: PrivateRow<'_>,
+        type_name: &Name,
+        author: &Name,
+    ) -> Result<(), PrivateRefused> {
+        if !row.content.attachments.is_empty() {
+            return Err(PrivateRefused::Claim("a secret has no attachments"));
+        }
+        if row.private.needs == self.registry.secret_needs(type_name, author) {
+            return Ok(());
+        }
+        check_needs(row, type_name, [], author)
+    }
+
+    /// Checks a revision's holders, signers, dates and moves. Returns its content for the last
+    /// stage, unless no check concerns that.
+    fn check_declarations<'e>(
         &'e self,
-        revision: &'e RowEdit<'_>,
+        revision: &'e PrivateRevision<'_>,
         author: &'e Name,
         created: Timestamp,
         sizes: &mut ExtractSizes,
         report: &mut CheckReport,
     ) -> Result<Option<Candidate<'e>>, HoldingsError> {
-        let (private, content) = revision.row;
+        let PrivateRow { private, content, .. } = revision.row;
         let derivation = Derivation::new(&revision.edit, &revision.id, author, self.registry)?;
         let TypeVersion { name, record_type, rules } = derivation.versions.after;
+
+        // A joining holder lacks the replaced content, so it cannot derive holders or signers.
         if private.joining.contains(self.own) {
             report.is_partial = true;
             check_joining_dates(self.own, &derivation, created)?;
             self.check_moves(private, &derivation, sizes)?;
             return Ok(Some(Candidate::joining(record_type, &content.record)));
         }
-        if let Some(privacy) = privacy_of(name, rules, self.registry)
-            && holders_after(&privacy, &derivation, &private.holders_before())?
-                != private.holders_after()
-        {
-            return Err(PrivateRefused::OtherHolders.into());
+
+        if let Some(privacy) = privacy_of(name, rules, self.registry) {
+            let due_holders = holders_after(&privacy, &derivation, &private.holders_before())?;
+            if due_holders != private.holders_after() {
+                return Err(PrivateRefused::OtherHolders.into());
+            }
         }
-        self.check_signers(revision, &derivation, report)?;
+
+        self.check_signers(revision.row, &derivation, report)?;
+        if self.is_duplicate_in_audit(revision, author)? {
+            report.is_partial = true;
+        }
         derivation.check_dates(created)?;
         self.check_moves(private, &derivation, sizes)?;
         Ok(Candidate::of_edit(&derivation))
     }
 
-    /// Checks that a revision's `needs` are the signatures that it requires.
+    /// Checks that a revision's `needs` are the signatures that it requires. Validators then check
+    /// that the transaction has them.
     fn check_signers(
         &self,
-        &RowEdit { position, row, .. }: &RowEdit<'_>,
+        row: PrivateRow<'_>,
         derivation: &Derivation<'_>,
         report: &mut CheckReport,
     ) -> Result<(), HoldingsError> {
-        let Derivation { edit, id, author, .. } = *derivation;
         let demands = derivation.signatures()?;
-        let checked = if names_due_endorsers(row.0, derivation, &demands) {
+        let verdict = if names_due_endorsers(row.private, derivation, &demands) {
             Ok(())
         } else {
-            check_needs(
-                row,
-                &id.record_type,
-                demands.iter().map(|demand| demand.policy.clone()),
-                author,
-            )
+            let policies = demands.iter().map(|demand| demand.policy.clone());
+            check_needs(row, &derivation.id.record_type, policies, derivation.author)
         };
         if self.occasion != Occasion::Audit {
-            return Ok(checked?);
+            return Ok(verdict?);
         }
-        report.is_partial |= !self.is_isolated
-            && edit.before.is_none()
-            && self.reads_as_keeper(&id.record_type)
-            && self.sees_duplicate(id, author)?;
-        report.has_other_needs |= checked.is_err();
-        report.demands.extend(demands.into_iter().map(|demand| (position, demand)));
+
+        // An auditor does not refuse wrong `needs`. It compares the demands with the real signers.
+        report.has_other_needs |= verdict.is_err();
+        report.demands.extend(demands.into_iter().map(|demand| (row.position, demand)));
         Ok(())
     }
 
-    /// Checks what a row's moves need because they are private.
+    /// Returns whether an auditor sees another record with the key of a new one. That proves no
+    /// fault, because an honest keeper may have lost the other record.
+    fn is_duplicate_in_audit(
+        &self,
+        revision: &PrivateRevision<'_>,
+        author: &Name,
+    ) -> Result<bool, HoldingsError> {
+        if self.occasion != Occasion::Audit || self.is_isolated {
+            return Ok(false);
+        }
+        if revision.edit.before.is_some() || !self.reads_as_keeper(&revision.id.record_type) {
+            return Ok(false);
+        }
+        self.sees_duplicate(&revision.id, author)
+    }
+
+    /// Checks the rules that hold only for private moves. `sizes` adds up the moves of the whole
+    /// transaction, which must fit into an extract.
     fn check_moves(
         &self,
         private: &PrivateRecord,
@@ -219,204 +283,88 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let Some(consent) = &private.consent else {
             return Ok(());
         };
+
         let [_, after] = derivation.moves()?;
         after.check_private(derivation.id, &private.holders_after(), self.registry)?;
         if private.joining.contains(self.own) {
             check_joining(self.own, after, consent, private.needs.as_ref(), self.registry)?;
         }
         check_cancellable(private, after, self.registry)?;
-        sizes.add(derivation.transfers()?).then_some(()).ok_or(PrivateRefused::ManyMoves)
-    }
 
-    /// Returns a revision, whose holders, signers, moves and content are still to be checked. Other
-    /// rows are checked in full.
-    fn check_row<'r>(
-        &self,
-        position: usize,
-        row @ (private, content): Row<'r>,
-        author: &Name,
-        lifetime: &RangeInclusive<Timestamp>,
-    ) -> Result<Option<RowEdit<'r>>, HoldingsError> {
-        let types = &self.registry.record_types;
-        let Some((name, record_type)) =
-            private.record_type.as_ref().and_then(|it| types.get_key_value(it))
-        else {
-            return Ok(None);
-        };
-        let record_type = private.definition(self.registry).unwrap_or(record_type);
-        let tag = private.keyed.as_ref().and_then(PrivateEdit::tag);
-        match (Scope::of(private).zip(tag), &record_type.keyed) {
-            (Some((scope, tag)), Some(rules)) => {
-                return self.check_revision(position, row, (scope, *tag), rules, author).map(Some);
-            }
-            _ if !private.is_secret() => {
-                let candidate = Candidate::new(record_type, &content.record);
-                let held = candidate.run(
-                    |_| true,
-                    &Targets::default(),
-                    *lifetime.start(),
-                    &mut candidate.fuel(),
-                );
-                check_lifetime(held, lifetime)?;
-                check_needs(row, name, record_type.policy_for_private(&content.record), author)?
-            }
-            _ if !content.attachments.is_empty() => {
-                return Err(PrivateRefused::Claim("a secret has no attachments").into());
-            }
-            _ if private.needs == self.registry.secret_needs(name, author) => {}
-            _ => check_needs(row, name, None, author)?,
+        let fits = sizes.add(derivation.transfers()?);
+        if !fits {
+            return Err(PrivateRefused::ManyMoves);
         }
-        Ok(None)
-    }
-
-    fn check_revision<'r>(
-        &self,
-        position: usize,
-        row @ (private, content): Row<'r>,
-        (scope, tag): (Scope, Hash),
-        rules: &KeyRules,
-        author: &Name,
-    ) -> Result<RowEdit<'r>, HoldingsError> {
-        let registry = self.registry;
-        let replaced = self.replaced(private, &scope)?;
-        let owner = replaced.as_ref().map(|entry| entry.owner.clone());
-        let mut edit =
-            Edit { owner, ..Edit::create(scope.record_type.clone(), content.record.clone()) };
-        edit.state_consent(
-            replaced.as_ref().and_then(|entry| entry.consent.as_ref()),
-            private.consent.clone(),
-            registry,
-        );
-        let id = edit.id(rules, author)?;
-        let privacy = privacy_of(&id.record_type, rules, registry);
-        let privacy = privacy.as_deref();
-        if self.occasion != Occasion::Audit {
-            check_size(&content.record)?;
-        }
-        if private.joining.contains(self.own) {
-            // It has neither the secret nor the old content, and relies on the other holders for
-            // the rest.
-            let named = privacy.map(|privacy| {
-                privacy.named(&json(&content.record), &private.holders_before(), registry)
-            });
-            if named.is_none_or(|named| !named.contains(self.own)) {
-                return Err(PrivateRefused::OtherHolders.into());
-            }
-            return self.check_unique(&id, &scope, Some(&tag), author).map(|()| RowEdit {
-                position,
-                row,
-                id,
-                edit,
-                held: None,
-            });
-        }
-        if registry.rules >= RulesVersion::FOURTH {
-            edit.documents.clone_from(&content.attachments);
-        }
-        let held =
-            replaced.map(|last| HeldRecord { id: id.clone(), scope: scope.clone(), tag, last });
-        match &held {
-            Some(held) => self.add_replaced(&mut edit, row, held)?,
-            None if !self.is_isolated && self.has_other_tag(&scope, &id, &tag)? => {
-                return Err(OTHER_KEY.into());
-            }
-            None if privacy.is_some() => self.check_new_key(&id, private, author)?,
-            None => {}
-        }
-        // This is now the key of the replaced content.
-        if held.is_some() && edit.id(rules, author)? != id {
-            return Err(OTHER_KEY.into());
-        }
-        Ok(RowEdit { position, row, id, edit, held })
-    }
-
-    /// After the endorsement, a tag counts as right without its secret, which readers never get.
-    fn has_other_tag(
-        &self,
-        scope: &Scope,
-        id: &RecordId,
-        tag: &Hash,
-    ) -> Result<bool, HoldingsError> {
-        match self.tag(scope, id) {
-            Ok(None) | Err(HoldingsError::Refused(_)) if self.occasion != Occasion::Endorsement => {
-                Ok(false)
-            }
-            own => Ok(own?.ok_or(PrivateRefused::NotHere)? != *tag),
-        }
-    }
-
-    /// The entry that a revision replaces. Its holders are checked before any content is read, or
-    /// others could test guesses against that.
-    fn replaced(
-        &self,
-        private: &PrivateRecord,
-        scope: &Scope,
-    ) -> Result<Option<TagEntry>, HoldingsError> {
-        let Some((keyed, revision)) = private.keyed.and_then(|it| Some((it, it.replaces()?)))
-        else {
-            return Ok(None);
-        };
-        let entry =
-            self.table().get(scope, keyed.tag(), revision)?.ok_or(PrivateRefused::NotHere)?;
-        if entry.holders_in(scope) != private.holders_before() {
-            return Err(EditRefusal::OtherHolders.into());
-        }
-        Ok(Some(entry))
-    }
-
-    /// Turns a creation into the edit that replaces the last revision of `held`.
-    fn add_replaced(
-        &self,
-        edit: &mut Edit,
-        (private, content): Row<'_>,
-        held: &HeldRecord,
-    ) -> Result<(), HoldingsError> {
-        let (entry, before) =
-            self.revision(held, held.last.revision)?.ok_or(PrivateRefused::NotHere)?;
-        if matches!(private.keyed, Some(PrivateEdit::Cancel { .. })) {
-            if !are_same(&before.record, &content.record) {
-                return Err(PrivateRefused::Claim(
-                    "a cancellation repeats the content that it replaces",
-                )
-                .into());
-            }
-            edit.content = None;
-        }
-        if !private.joining.is_empty() && self.is_isolated {
-            // Each file may be a repeated one.
-            edit.documents.clear();
-        } else if !private.joining.is_empty() {
-            let repeated = self.attachments(held, &json(&content.record))?;
-            if !repeated
-                .iter()
-                .all(|file| content.attachments.iter().any(|given| given.name == file.name))
-            {
-                return Err(PrivateRefused::Claim(
-                    "a revision with a joining holder repeats the attachments",
-                )
-                .into());
-            }
-            edit.documents.retain(|file| !repeated.contains(file));
-        }
-        edit.replaces = Some(entry.revision);
-        edit.before = Some(before.record);
         Ok(())
+    }
+
+    /// Returns the edits of a transaction that its references can name. Refuses a private record
+    /// that comes twice.
+    fn edits_by_record<'e>(
+        &self,
+        public: &'e [Edit],
+        private: &'e [PrivateRevision<'_>],
+        author: &Name,
+        numbering: RowNumbering,
+    ) -> Result<BTreeMap<RecordId, &'e Edit>, HoldingsError> {
+        let skips_cancellations = self.registry.rules < VERSIONS_SINCE;
+        let mut edits = BTreeMap::new();
+
+        for PrivateRevision { row, id, edit, .. } in private {
+            if skips_cancellations && edit.content.is_none() {
+                continue;
+            }
+            if edits.insert(id.clone(), edit).is_some() {
+                return Err(numbering.locate(row.position, PrivateRefused::Duplicate.into()));
+            }
+        }
+
+        for edit in public {
+            if skips_cancellations && edit.content.is_none() {
+                continue;
+            }
+            let Ok((_, rules)) = keyed_type(&edit.record_type, self.registry) else { continue };
+            let Ok(id) = edit.id(rules, author) else { continue };
+            edits.insert(id, edit);
+        }
+        Ok(edits)
     }
 }
 
+/// Runs the checks of its type on a record without a key, and checks its `needs`.
+fn check_unkeyed_row(
+    row: PrivateRow<'_>,
+    type_name: &Name,
+    record_type: &RecordType,
+    author: &Name,
+    lifetime: &RangeInclusive<Timestamp>,
+) -> Result<(), PrivateRefused> {
+    let record = &row.content.record;
+    let candidate = Candidate::new(record_type, record);
+    let mut fuel = candidate.fuel();
+    let valid_until = candidate.run(|_| true, &Targets::default(), *lifetime.start(), &mut fuel);
+    check_lifetime(valid_until, lifetime)?;
+
+    check_needs(row, type_name, record_type.policy_for_private(record), author)
+}
+
+/// Checks that a record declares exactly the `needs` that follow from these policies.
 fn check_needs(
-    (private, content): Row<'_>,
-    record_type: &Name,
+    row: PrivateRow<'_>,
+    type_name: &Name,
     policies: impl IntoIterator<Item = Policy>,
     author: &Name,
 ) -> Result<(), PrivateRefused> {
-    if needs(record_type, policies, &private.holders, author)? == private.needs {
+    let due_needs = needs(type_name, policies, &row.private.holders, author)?;
+    if due_needs == row.private.needs {
         return Ok(());
     }
-    Err(PrivateRefused::Claim(if content.attachments.is_empty() {
+
+    let reason = if row.content.attachments.is_empty() {
         "its `needs` are not the signatures that its type asks for"
     } else {
         "its `needs` are not the signatures that its type asks for; attach files to a step only if \
          that has `documents: true`"
-    }))
+    };
+    Err(PrivateRefused::Claim(reason))
 }

@@ -21,7 +21,7 @@
 //! | `parties` | who holds a revision, and what a new holder gets |
 //! | `targets` | which records a private one may name |
 //! | `kept_targets`, `bought` | the same for a keeper, and for the buyer of an asset |
-//! | `check`, `content_checks`, `move_checks` | what a holder checks before it endorses, and a keeper and its auditors again |
+//! | `check`, `revision`, `content_checks`, `move_checks` | what a holder checks before it endorses, and a keeper and its auditors again |
 //! | `purge` | the same for a purge |
 
 mod absence;
@@ -36,6 +36,7 @@ mod move_checks;
 mod needs;
 mod parties;
 mod purge;
+mod revision;
 mod scope;
 mod secret;
 mod table;

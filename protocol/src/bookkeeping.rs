@@ -1,32 +1,74 @@
-//! A node's own copy of private books. The keeper and those who check it run the same code.
+//! A node's copy of private books: how a keeper decides, and how other nodes audit that.
+//!
+//! Validators cannot see whether a private move is covered. So the book's *keeper* accepts or
+//! refuses each transaction in a *decision*. The movements of one organisation's accounts in one
+//! book form an *extract*. The ledger gets only two roots for each: that of the extract, and that
+//! of the balances after it.
 //!
 //! ```text
 //! contents ─▶ Entry ─ by book and organisation ─▶ Extract ─▶ balances ─▶ their root
 //!                                                    └── its root ──────────┴─▶ Decision
 //! ```
 //!
-//! | module | holds |
+//! The keeper and its auditors compute these with the same code. The copy has the keys of public
+//! books, so the same tables read it.
+//!
+//! # What a keeper can do wrong
+//!
+//! A false decision is committed like any other. The audit notices it afterwards, and reports a
+//! [`Difference`]; it undoes nothing. A *party* audits its own accounts. The keeper's nodes, and a
+//! reader of all records, have the *whole book*: they also notice all that any party would.
+//!
+//! | the keeper | noticed by | module, function | [`DifferenceKind`] |
+//! |---|---|---|---|
+//! | accepts a record that lacks a signature, or breaks a rule of its type | its holders | `record_audit`, `find_breach` | `Rules`, with a [`Finding`] |
+//! | accepts invalid moves, or assets that are made of each other | their holders | `recomputation`, `recompute` | `Rules` |
+//! | accepts an overdraft, a payment from a frozen account, or a release of too much | the party | `extract`, `post` | `Rules` |
+//! | accepts a record as an asset twice | the whole book | `extract`, `post` | `Rules` |
+//! | adds, omits or alters a movement | the party | `extract_audit`, `check_extract_root` | `Movements` |
+//! | does so while other records of the extract are absent | the party | `extract_audit`, `check_keepers_extract` | `Movements` |
+//! | gives an absent record a closed or future date, or an act that the authority has not signed | the party | `extract_audit`, `check_dates_and_authority` | `Rules` |
+//! | credits another amount than it debits | the whole book | `extract_audit`, `check_sums` | `Rules` |
+//! | commits to false balances | the party | `extract_audit::posting`, `post` | `Balances` |
+//! | marks accounts as unchanged although they move | the party | `extract_audit`, `audit_extract` | `Balances` |
+//! | restates a lost extract falsely | the party | `extract_audit`, `check_replacement` | `Movements` |
+//! | releases other amounts than a purged record reserves | the party | `extract_audit::posting`, `post` | `Movements` |
+//! | hides a restatement from a reader | that reader | `audit`, `check_restatement_readers` | `Rules` |
+//! | refuses a valid transaction, or lets it expire | no audit | | |
+//!
+//! # Modules
+//!
+//! | shared by all | holds |
 //! |---|---|
 //! | `view` | what an organisation has of the books, and what it has found |
 //! | `entry` | what the private records of a transaction move |
-//! | `open_days` | the value dates to which a committed decision could post |
 //! | `extract` | what a decision does to one organisation's accounts in one book |
-//! | `keeper`, `progress` | make a decision, and judge each of its transactions |
-//! | `groups`, `netting` | await and accept transactions that are covered only together |
-//! | `holders_check`, `passed` | repeat the holders' check for it, and remember what needs no repeating |
-//! | `audit` | follows a committed one, and compares it with the records |
-//! | `record_audit`, `breach` | its check of each record and its signatures |
-//! | `registries`, `definitions`, `audited_contents` | what that check reads |
-//! | `findings`, `finding_proof`, `finding_prover` | what it finds, and the proof for a third party |
-//! | `following` | whose decisions a node follows, and when it begins again |
-//! | `extract_audit`, `recomputation` | its work on each extract, and on the records |
+//! | `holders_check`, `passed` | the holders' check, repeated within a decision, and what needs no repeating |
+//!
+//! | the decision | holds |
+//! |---|---|
+//! | `keeper` | the choice of its transactions, and its roots |
+//! | `progress` | the verdict on one transaction, including its cover |
+//! | `groups`, `netting` | transactions that are covered only together |
+//!
+//! | the audit | holds |
+//! |---|---|
+//! | `following`, `reset` | whose decisions a node follows, and how it begins again |
+//! | `audit`, `visit` | the steps for one committed decision, and their inputs and results |
+//! | `record_audit`, `breach` | step 1: was the keeper right to accept each record? |
+//! | `registries`, `definitions`, `audited_contents` | what step 1 reads |
+//! | `findings`, `finding_proof`, `finding_prover` | what step 1 finds, and the proof for a third party |
+//! | `recomputation`, `open_days` | step 2: which extracts follow from the records, on which value dates? |
+//! | `extract_audit` | step 3: do the keeper's extracts and balances agree? |
 //! | `gaps`, `rows` | what is missing, and where to continue when it arrives |
-//! | `worksheet`, `stated_move`, `restating` | prepare a restatement, and follow one |
-//! | `replaced`, `restatement_check` | find what it replaces, and check it before it is endorsed |
-//! | `reset` | empties one keeper's books, to rebuild them |
 //! | `charges` | whose quota extracts count against |
 //!
-//! The copy has the keys of public books, so the same tables read it.
+//! | a restatement | holds |
+//! |---|---|
+//! | `worksheet`, `stated_move` | the form in which people state lost moves |
+//! | `prefill` | what the keeper's node enters there |
+//! | `restatement_check` | what the keeper's peer checks before it endorses |
+//! | `restating` | what a committed one means for the books |
 
 mod audit;
 mod audited_contents;
@@ -47,6 +89,7 @@ mod keeper;
 mod netting;
 mod open_days;
 mod passed;
+mod prefill;
 mod progress;
 mod recomputation;
 mod record_audit;

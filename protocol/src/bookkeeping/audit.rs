@@ -1,19 +1,26 @@
-//! Follows a committed decision: repeats the holders' checks of its records, recomputes its
-//! extracts from them, and compares these and the balances with the keeper's roots. A party does so
-//! for its own accounts, a reader of all records and the keeper's nodes for all.
+//! Audits a committed decision, and posts it to the node's books. A party does so for its own
+//! accounts; a reader of all records and the keeper's nodes do so for all. A node calls
+//! [`Bookkeeping::inspect`] for each decision of a keeper that it follows:
 //!
-//! A missing content never stops this. The decision stays open, and is visited again when the
+//! 1. `record_audit` repeats the holders' check of each accepted record.
+//! 2. `recomputation` derives the extracts from the records.
+//! 3. `extract_audit` compares these and the balances with the keeper's roots, and posts them.
+//!
+//! This module then stores the progress, and chooses the difference that each book shows.
+//!
+//! A missing content never stops the audit. The decision stays open, and is visited again when the
 //! content arrives.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, mem};
 
 use super::{
     audited_contents::AuditedContents,
-    extract_audit::Pass,
+    charges::Authors,
+    extract_audit::ExtractAuditor,
     findings::note_skipped,
     gaps::note_progress,
     open_days::OpenDays,
-    record_audit::{Inspection, Inspector},
+    record_audit::{RecordAuditor, RecordReport},
     registries::RegistryHistory,
     restating::{begun_key, correctable_key, misstated_key, note_restatement},
     rows::{DecisionProgress, Evidence, Rows, Stage},
@@ -21,7 +28,7 @@ use super::{
         BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position, audit_key,
         position_key,
     },
-    visit::{AuditStore, Audits, BookUpdate, CommittedDecision, Erased, Visit},
+    visit::{AuditStore, BookAudits, BookUpdate, CommittedDecision, Erased, Visit},
 };
 use crate::{
     decision::{Decision, ExtractRoots, KeeperEntry},
@@ -33,63 +40,8 @@ use crate::{
 };
 
 impl<'a> Bookkeeping<'a> {
-    /// Whether it has an extract that this node gets, or one of a book that this has whole.
-    pub fn concerns(&self, decision: &Decision) -> Result<bool, StateError> {
-        let is_own = self.tenants().contains_any(
-            decision
-                .extracts
-                .iter()
-                .flat_map(|extract| extract.readers.iter().chain([&extract.organisation])),
-        );
-        Ok(is_own || self.audits(decision)?.values().any(|audit| !audit.is_partial))
-    }
-
-    /// Those of the decision's books. A book is partial from the first extract on that this
-    /// organisation does not get.
-    fn audits<'d>(&self, decision: &'d Decision) -> Result<Audits<'d>, StateError> {
-        let books = decision.extracts.chunk_by(|one, next| one.book == next.book).map(|extracts| {
-            let book = &extracts[0].book;
-            let gets =
-                |it: &ExtractRoots| it.organisation == *self.own || it.readers.contains(self.own);
-            let audit = self.audit(book)?;
-            let is_partial = audit.is_partial || !(self.keeps(book) || extracts.iter().all(gets));
-            Ok((book, BookAudit { is_partial, ..audit }))
-        });
-        books.collect()
-    }
-
-    /// The contents of the decision's records that this node posts, in their order.
-    #[doc(hidden)]
-    pub fn needed_contents(
-        &self,
-        committed: &CommittedDecision<'a>,
-    ) -> Result<Vec<ContentId>, StateError> {
-        let audits = self.audits(committed.decision)?;
-        let is_whole = |book: &Name| audits.get(book).is_some_and(|audit| !audit.is_partial);
-        let mut needed = Vec::new();
-        for transaction in &committed.accepted {
-            let is_held = self.tenants().contains_any(transaction.holders().unwrap_or_default());
-            for (record, private) in transaction.private_ids() {
-                if is_held || self.books_of(private).into_iter().any(is_whole) {
-                    needed.push(ContentId { record, root: private.root });
-                }
-            }
-        }
-        Ok(needed)
-    }
-
-    /// [Visits](Self::visit) the next decision of its keeper. `None` while a content is missing.
-    pub fn follow(
-        &self,
-        committed: &CommittedDecision<'a>,
-    ) -> Result<Option<BookUpdate>, StateError> {
-        let number = self.position(&committed.author.organisation)?.decisions + 1;
-        let Visit { update, lacks_contents } = self.visit(committed, number, &|_| Ok(false))?;
-        Ok((!lacks_contents).then_some(update))
-    }
-
-    /// Posts and checks as much as possible of a decision: the next of its keeper, or an
-    /// [open](Self::next_open) one.
+    /// Audits and posts as much as possible of a decision: the next of its keeper, or an
+    /// [open](Self::next_open) one. `number` counts that keeper's decisions from 1.
     #[doc(hidden)]
     pub fn inspect(
         &self,
@@ -98,185 +50,297 @@ impl<'a> Bookkeeping<'a> {
         store: &dyn AuditStore,
         registries: &mut RegistryHistory,
     ) -> Result<Visit, StateError> {
-        let height = committed.entry.height;
-        let version = store.state_version(height.previous().unwrap_or_default())?;
+        let previous_block = committed.entry.height.previous().unwrap_or_default();
+        let state_version = store.state_version(previous_block)?;
         let contents = AuditedContents::new(self.contents, store);
-        let mut inspection = Inspection::default();
+
+        let mut record_report = RecordReport::default();
         if !committed.accepted.is_empty() {
-            let registry = &registries.at(self.ledger, &store.registry(), version)?;
-            let keeper = &committed.author.organisation;
-            let inspector = Inspector {
+            let registry = registries.at(self.ledger, &store.registry(), state_version)?;
+            let auditor = RecordAuditor {
                 books: self,
                 store,
                 contents: &contents,
                 registries,
-                keeper,
-                height,
-                has_whole_book: self
-                    .audits(committed.decision)?
-                    .values()
-                    .any(|audit| !audit.is_partial),
-                registry,
-                version,
-                found: Inspection { registry: Some(registry.clone()), ..inspection },
+                keeper: &committed.author.organisation,
+                height: committed.entry.height,
+                has_whole_book: self.book_audits(committed.decision)?.has_whole_book(),
+                registry: &registry,
+                state_version,
+                report: &mut record_report,
             };
-            inspection = inspector.run(committed, number)?;
+            auditor.run(committed, number)?;
+            record_report.registry = Some(registry);
         } else if committed.decision.restatement().is_some() {
-            inspection.registry = Some(registries.at(self.ledger, &store.registry(), version)?);
+            let registry = registries.at(self.ledger, &store.registry(), state_version)?;
+            record_report.registry = Some(registry);
         }
+
+        // Both steps read through `contents`, so a record that arrives in between is not posted
+        // unchecked.
         let books = Bookkeeping { contents: &|id| contents.content(id), ..*self };
-        books.post_inspected(committed, number, &|id| store.is_erased(id), &inspection)
+        books.audit_extracts(committed, number, &|id| store.is_erased(id), &record_report)
     }
 
-    /// The same for its movements and balances alone, without the holders' checks.
+    /// Audits and posts the movements and balances of a decision, without repeating the holders'
+    /// check.
     pub fn visit(
         &self,
         committed: &CommittedDecision<'a>,
         number: u64,
         is_erased: Erased<'_>,
     ) -> Result<Visit, StateError> {
-        self.post_inspected(committed, number, is_erased, &Inspection::default())
+        self.audit_extracts(committed, number, is_erased, &RecordReport::default())
     }
 
-    fn post_inspected(
+    /// [Visits](Self::visit) a keeper's next decision. Returns `None` while a content is missing.
+    pub fn follow(
+        &self,
+        committed: &CommittedDecision<'a>,
+    ) -> Result<Option<BookUpdate>, StateError> {
+        let number = self.position(&committed.author.organisation)?.decisions + 1;
+        let visit = self.visit(committed, number, &|_| Ok(false))?;
+        if visit.lacks_contents {
+            return Ok(None);
+        }
+        Ok(Some(visit.update))
+    }
+
+    /// Returns whether this node gets an extract of a decision, or has one of its books whole.
+    pub fn concerns(&self, decision: &Decision) -> Result<bool, StateError> {
+        if self.tenants().contains_any(decision.extracts.iter().flat_map(recipients)) {
+            return Ok(true);
+        }
+        Ok(self.book_audits(decision)?.has_whole_book())
+    }
+
+    /// Lists the contents of the decision's records that this node posts, in their order.
+    #[doc(hidden)]
+    pub fn needed_contents(
+        &self,
+        committed: &CommittedDecision<'a>,
+    ) -> Result<Vec<ContentId>, StateError> {
+        let audits = self.book_audits(committed.decision)?;
+
+        let mut contents = Vec::new();
+        for transaction in &committed.accepted {
+            let is_holder = self.tenants().contains_any(transaction.holders().unwrap_or_default());
+            for (record, private) in transaction.private_ids() {
+                if is_holder || self.books_of(private).iter().any(|book| audits.is_whole(book)) {
+                    contents.push(ContentId { record, root: private.root });
+                }
+            }
+        }
+        Ok(contents)
+    }
+
+    /// Reads the state of the audit in each book of a decision. A book becomes partial with the
+    /// first extract that this organisation does not get, and stays so.
+    fn book_audits<'d>(&self, decision: &'d Decision) -> Result<BookAudits<'d>, StateError> {
+        let mut audits = BTreeMap::new();
+        for extracts in decision.extracts.chunk_by(|extract, next| extract.book == next.book) {
+            let book = &extracts[0].book;
+            let gets_all_extracts = self.keeps(book)
+                || extracts.iter().all(|extract| recipients(extract).any(|name| name == self.own));
+
+            let mut audit = self.audit(book)?;
+            audit.is_partial |= !gets_all_extracts;
+            audits.insert(book, audit);
+        }
+        Ok(BookAudits(audits))
+    }
+
+    /// Audits and posts the extracts of a decision, and returns all that the visit writes.
+    fn audit_extracts(
         &self,
         committed: &CommittedDecision<'a>,
         number: u64,
         is_erased: Erased<'_>,
-        inspection: &Inspection,
+        record_report: &RecordReport,
     ) -> Result<Visit, StateError> {
         let keeper = &committed.author.organisation;
-        let audits = self.audits(committed.decision)?;
+        let audits = self.book_audits(committed.decision)?;
         let mut rows = Rows::new(self.books);
         let mut update = BookUpdate::default();
-        let mut before = DecisionProgress::default();
-        if number > self.position(keeper)?.decisions {
-            update
-                .differences
-                .extend(self.advance(committed, number, &audits, inspection, &mut rows)?);
+
+        let is_first_visit = number > self.position(keeper)?.decisions;
+        let before = if is_first_visit {
+            self.advance_position(committed, number, &mut rows)?;
+            self.check_restatement_readers(committed, &audits, record_report, &mut update)?;
+            DecisionProgress::default()
         } else {
-            before = rows.get(&DecisionProgress::key(keeper, number))?;
-        }
-        let mut after = DecisionProgress::default();
+            rows.get(&DecisionProgress::key(keeper, number))?
+        };
+
         // A replacement is posted with the decision whose extract it replaces.
-        if committed
-            .decision
-            .restatement()
-            .is_none_or(|restatement| restatement.released().is_some())
-        {
+        let mut after = DecisionProgress::default();
+        if !replaces_extracts(committed.decision) {
             let block = committed.entry.moment();
-            let pass = Pass {
+            let table = TagTable::at(self.ledger, Moment::LATEST);
+            let auditor = ExtractAuditor {
                 books: self,
                 committed,
                 number,
-                rules: TagTable::at(self.ledger, Moment::LATEST)
-                    .rules_of_books(block, self.registry)?,
+                rules: table.rules_of_books(block, self.registry)?,
                 days: OpenDays::new(self, block),
+                authors: Authors::of(committed, self.registry),
                 is_erased,
                 audits: &audits,
-                inspection,
+                record_report,
                 before: &before,
-                after,
+                after: &mut after,
                 rows: &mut rows,
                 update: &mut update,
             };
-            after = pass.run()?;
+            auditor.run()?;
             note_progress(&mut rows, keeper, number, &before, &after)?;
-            note_skipped(&mut rows, keeper, number, &inspection.skipped)?;
+            note_skipped(&mut rows, keeper, number, &record_report.skipped)?;
         }
-        let found = std::mem::take(&mut update.differences);
-        for (book, mut audit) in audits {
+
+        // Of all differences, the update keeps only those that the books show from now on.
+        let differences = mem::take(&mut update.differences);
+        for (book, mut audit) in audits.0 {
             if let Some(evidence) = before.counted.get(book) {
-                *audit.count(*evidence) -= 1;
+                *audit.counter(*evidence) -= 1;
             }
             if let Some(evidence) = after.counted.get(book) {
-                *audit.count(*evidence) += 1;
+                *audit.counter(*evidence) += 1;
             }
-            let found = found.iter().filter(|(of, _)| of == book).map(|(_, difference)| difference);
-            if let Some(difference) = note_difference(&mut rows, book, &audit, committed, found)? {
-                audit.difference = Some(difference.clone());
-                update.differences.push((book.clone(), difference));
+
+            let in_book = differences
+                .iter()
+                .filter(|(name, _)| name == book)
+                .map(|(_, difference)| difference);
+            note_false_restatements(&mut rows, book, committed, in_book.clone())?;
+            if let Some(cause) = choose_difference(&mut rows, book, &audit, committed, in_book)? {
+                audit.difference = Some(cause.clone());
+                update.differences.push((book.clone(), cause.clone()));
             }
             rows.put(audit_key(book), &audit);
         }
-        let lacks_contents = after.is_postponed
-            || after
-                .extracts
-                .values()
-                .any(|extract| extract.stage == Stage::Missing || !extract.missing.is_empty());
-        Ok(Visit { update: BookUpdate { writes: rows.writes, ..update }, lacks_contents })
+
+        update.writes = rows.writes;
+        Ok(Visit { update, lacks_contents: lacks_contents(&after) })
     }
 
-    /// Moves the position to a new decision. Returns a difference if that is a restatement hidden
-    /// from this reader.
-    fn advance(
+    /// Notes that the node has reached a new decision of its keeper.
+    fn advance_position(
         &self,
-        &CommittedDecision { entry, author, decision, .. }: &CommittedDecision<'_>,
+        committed: &CommittedDecision<'_>,
         number: u64,
-        audits: &Audits<'_>,
-        inspection: &Inspection,
         rows: &mut Rows<'_>,
-    ) -> Result<Option<(Name, Difference)>, StateError> {
-        let keeper = &author.organisation;
-        let position =
-            Position { decisions: number, last: Some(entry), arrivals: self.tenants().arrivals() };
+    ) -> Result<(), StateError> {
+        let keeper = &committed.author.organisation;
+        let arrivals = self.tenants().arrivals();
+        let position = Position { decisions: number, last: Some(committed.entry), arrivals };
         rows.put(position_key(keeper), &position);
+
         if number == 1 {
             rows.put(begun_key(keeper), &KeeperEntry::read(self.ledger, keeper)?.decisions);
         }
-        let Some(restatement) = decision.restatement() else { return Ok(None) };
-        note_restatement(rows, &restatement, entry)?;
-        // It was not owed to an organisation that became a reader later.
-        let registry = inspection.registry.as_deref().unwrap_or(self.registry);
-        let view = Bookkeeping { registry, ..*self }.view(restatement.book)?;
-        let is_hidden = view == BookView::Whole && audits.values().any(|audit| audit.is_partial);
-        let difference = Difference::new(entry, restatement.organisation, DifferenceKind::Rules);
-        Ok(is_hidden.then(|| (restatement.book.clone(), difference)))
+        if let Some(restatement) = committed.decision.restatement() {
+            note_restatement(rows, &restatement, committed.entry)?;
+        }
+        Ok(())
+    }
+
+    /// Reports a restatement that is hidden from this organisation, which has read the whole book
+    /// so far.
+    fn check_restatement_readers(
+        &self,
+        committed: &CommittedDecision<'_>,
+        audits: &BookAudits<'_>,
+        record_report: &RecordReport,
+        update: &mut BookUpdate,
+    ) -> Result<(), StateError> {
+        let Some(restatement) = committed.decision.restatement() else { return Ok(()) };
+
+        // The restatement was not owed to an organisation that became a reader later.
+        let registry = record_report.registry.as_deref().unwrap_or(self.registry);
+        let view_before = Bookkeeping { registry, ..*self }.view(restatement.book)?;
+
+        if view_before == BookView::Whole && audits.has_partial_book() {
+            let difference =
+                Difference::new(committed.entry, restatement.organisation, DifferenceKind::Rules);
+            update.differences.push((restatement.book.clone(), difference));
+        }
+        Ok(())
     }
 }
 
-/// The difference that a book shows from now on, if that changes. One of a decision stays for ever,
-/// so it displaces one of a restatement.
-fn note_difference<'d>(
+/// Lists the organisations to which the keeper gives an extract.
+fn recipients(extract: &ExtractRoots) -> impl Iterator<Item = &Name> {
+    extract.readers.iter().chain([&extract.organisation])
+}
+
+fn replaces_extracts(decision: &Decision) -> bool {
+    decision.restatement().is_some_and(|restatement| restatement.released().is_none())
+}
+
+fn lacks_contents(progress: &DecisionProgress) -> bool {
+    let mut extracts = progress.extracts.values();
+    progress.is_postponed
+        || extracts.any(|extract| extract.stage == Stage::Missing || !extract.missing.is_empty())
+}
+
+/// Returns whether a difference in the visited decision is the fault of a restatement, so that
+/// another restatement can correct it.
+fn is_correctable(difference: &Difference, visited: &CommittedDecision<'_>) -> bool {
+    difference.decision != visited.entry.transaction || visited.decision.restatement().is_some()
+}
+
+/// Stores the first restatement with false movements for each organisation's accounts.
+fn note_false_restatements<'d>(
+    rows: &mut Rows<'_>,
+    book: &Name,
+    committed: &CommittedDecision<'_>,
+    differences: impl Iterator<Item = &'d Difference>,
+) -> Result<(), StateError> {
+    for difference in differences {
+        if is_correctable(difference, committed) && difference.kind == DifferenceKind::Movements {
+            rows.change(misstated_key(book), |row: &mut BTreeMap<Name, Difference>| {
+                row.entry(difference.organisation.clone()).or_insert_with(|| difference.clone());
+            })?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the difference that a book shows from now on, if that changes, and notes whether it is
+/// correctable.
+fn choose_difference<'d>(
     rows: &mut Rows<'_>,
     book: &Name,
     audit: &BookAudit,
     committed: &CommittedDecision<'_>,
-    found: impl Iterator<Item = &'d Difference> + Clone,
-) -> Result<Option<Difference>, StateError> {
-    let is_correctable = |difference: &Difference| {
-        difference.decision != committed.entry.transaction
-            || committed.decision.restatement().is_some()
-    };
-    for misstated in found
-        .clone()
-        .filter(|found| is_correctable(found) && found.kind == DifferenceKind::Movements)
-    {
-        rows.change(misstated_key(book), |all: &mut BTreeMap<Name, Difference>| {
-            all.entry(misstated.organisation.clone()).or_insert_with(|| misstated.clone());
-        })?;
-    }
+    differences: impl Iterator<Item = &'d Difference>,
+) -> Result<Option<&'d Difference>, StateError> {
     // The kinds are ordered from cause to consequence.
-    let Some(cause) =
-        found.min_by_key(|difference| (is_correctable(difference), difference.kind as u8))
-    else {
-        return Ok(None);
-    };
-    let is_shown = match &audit.difference {
-        None => true,
-        shown => {
-            !is_correctable(cause)
-                && *shown == rows.get::<Option<Difference>>(&correctable_key(book))?
+    let cause = differences
+        .min_by_key(|difference| (is_correctable(difference, committed), difference.kind as u8));
+    let Some(cause) = cause else { return Ok(None) };
+
+    if audit.difference.is_none() {
+        if is_correctable(cause, committed) {
+            rows.put(correctable_key(book), &Some(cause));
         }
-    };
-    if is_shown && is_correctable(cause) {
-        rows.put(correctable_key(book), &Some(cause));
+        return Ok(Some(cause));
     }
-    Ok(is_shown.then(|| cause.clone()))
+
+    // The difference of a decision stays for ever, so it displaces that of a restatement.
+    if is_correctable(cause, committed) {
+        return Ok(None);
+    }
+    let correctable: Option<Difference> = rows.get(&correctable_key(book))?;
+    if audit.difference != correctable {
+        return Ok(None);
+    }
+    Ok(Some(cause))
 }
 
 impl BookAudit {
-    fn count(&mut self, evidence: Evidence) -> &mut u64 {
+    /// Returns the counter of the decisions that were checked against this kind of evidence.
+    fn counter(&mut self, evidence: Evidence) -> &mut u64 {
         match evidence {
             Evidence::Records => &mut self.checked,
             Evidence::Extracts => &mut self.from_extracts,

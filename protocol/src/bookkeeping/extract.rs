@@ -15,9 +15,11 @@ use crate::{
     codec,
     day::Day,
     decimal::Decimal,
+    decision::ExtractRoots,
     keyed::Moment,
     merkle::inner_hash,
-    private::{PrivateContent, is_false},
+    private::{ContentId, PrivateContent, is_false},
+    restatement::Replacement,
     state::{self, StateError, Writes},
     transaction::Content,
     types::{Hash, Identity, Name, RulesVersion},
@@ -148,11 +150,7 @@ impl Default for Draft {
 
 impl Draft {
     /// `author` is that of the decision.
-    pub fn content(
-        &self,
-        author: &Identity,
-        (book, organisation): (&Name, &Name),
-    ) -> PrivateContent {
+    pub fn content(&self, author: &Identity, book: &Name, organisation: &Name) -> PrivateContent {
         let seed =
             inner_hash(&self.seed, &crate::keyed::digest(&codec::encode(&(book, organisation))));
         PrivateContent::new(author.clone(), *seed.as_bytes(), self.extract.to_content())
@@ -162,6 +160,19 @@ impl Draft {
 /// The extracts of a decision, by book and organisation.
 #[derive(Default)]
 pub(super) struct Drafts(pub BTreeMap<(Name, Name), Draft>);
+
+/// An extract, with the accounts and the block in which it is posted.
+pub(super) struct ExtractPosting<'a> {
+    pub book: &'a Name,
+    pub organisation: &'a Name,
+    pub extract: Extract,
+    /// The secret of the extract's content, which salts the tree of balances.
+    pub secret: Hash,
+    /// The number of the decision among those of its keeper.
+    pub decision: u64,
+    pub moment: Moment,
+    pub rules: RulesVersion,
+}
 
 /// What an extract does to a node's copy.
 pub(super) struct Outcome {
@@ -175,10 +186,11 @@ pub(super) struct Outcome {
 
 impl Bookkeeping<'_> {
     /// Adds the entries of an accepted transaction. `rules` are those of its block.
-    pub(super) fn add(
+    pub(super) fn add_to_drafts(
         &self,
         drafts: &mut Drafts,
-        (transaction, keeper): (Hash, &Name),
+        transaction: Hash,
+        keeper: &Name,
         rules: RulesVersion,
         entries: Vec<Entry<'_>>,
     ) {
@@ -203,6 +215,7 @@ impl Bookkeeping<'_> {
                 }
             }
         }
+
         let records: Vec<_> = entries.into_iter().map(|entry| entry.moved).collect();
         for (id, movement, _) in movements_under(rules, transaction, &records) {
             let organisation = id.organisation(keeper);
@@ -210,6 +223,24 @@ impl Bookkeeping<'_> {
             if let Some(draft) = drafts.0.get_mut(&(book, organisation)) {
                 draft.extract.lines.push(ExtractLine { account, asset, movement });
             }
+        }
+    }
+
+    /// Returns the extract with this content id, if the node has it.
+    pub(super) fn stored_extract(&self, id: &ContentId) -> Result<Option<Extract>, StateError> {
+        let content = (self.contents)(id)?;
+        Ok(content.as_ref().and_then(Extract::of))
+    }
+
+    /// Returns the latest restatement of the extract with this id, if the node has it.
+    pub(super) fn stored_replacement(
+        &self,
+        roots: &ExtractRoots,
+        id: &Hash,
+    ) -> Result<Option<Extract>, StateError> {
+        match Replacement::read(self.ledger, &roots.book, &roots.organisation, id)? {
+            Some(replacement) => self.stored_extract(&replacement.content()),
+            None => Ok(None),
         }
     }
 
@@ -232,26 +263,16 @@ impl Bookkeeping<'_> {
         Ok(if resets == 0 { codec::encode(&true) } else { codec::encode(&resets) })
     }
 
-    /// Writes what an extract does in the next block.
+    /// Writes what an extract does to the balances, even if it breaks a rule.
     pub(super) fn post(
         &self,
-        accounts: (&Name, &Name),
-        extract: (Extract, Hash),
-        when: (u64, Moment),
+        posting: ExtractPosting<'_>,
         writes: &mut Writes,
     ) -> Result<Outcome, StateError> {
-        self.post_under(self.registry.rules, accounts, extract, when, writes)
-    }
+        let ExtractPosting { book, organisation, extract, secret, decision, moment, rules } =
+            posting;
+        let Extract { lines, assets } = extract;
 
-    /// The same in a block of these rules. `secret` is that of the extract's content.
-    pub(super) fn post_under(
-        &self,
-        rules: RulesVersion,
-        (book, organisation): (&Name, &Name),
-        (Extract { lines, assets }, secret): (Extract, Hash),
-        (decision, moment): (u64, Moment),
-        writes: &mut Writes,
-    ) -> Result<Outcome, StateError> {
         let table = BookTable::at(self.books, Moment::LATEST);
         let mut journal = Journal::default();
         let mut breaks_rules = assets.iter().collect::<BTreeSet<_>>().len() < assets.len();
@@ -259,9 +280,12 @@ impl Bookkeeping<'_> {
         let mut movements = Vec::with_capacity(lines.len());
         for ExtractLine { account, asset, movement } in lines {
             let id = BalanceId { book: book.clone(), account, asset };
-            released.extend((movement.reserved < Decimal::ZERO).then(|| id.clone()));
+            if movement.reserved < Decimal::ZERO {
+                released.push(id.clone());
+            }
             movements.push((id, movement));
         }
+
         let lengths = group_lengths(&movements);
         let mut movements = movements.into_iter();
         for length in lengths {
@@ -273,10 +297,12 @@ impl Bookkeeping<'_> {
             .iter()
             .filter_map(|id| journal.balance(id))
             .any(|left| left.reserved < Decimal::ZERO);
+
         for asset in assets {
             breaks_rules |= self.has_asset(book, &asset)?;
             writes.insert(asset_key(book, &asset), Some(self.asset_row(book)?));
         }
+
         let tree = BalanceTree { reader: self.books, book, organisation };
         let root = tree.update(&journal, (decision, secret), writes)?;
         let opened = journal.opened().cloned().collect();

@@ -196,7 +196,7 @@ impl Bookkeeping<'_> {
     }
 }
 
-/// Writes down what a pass over a decision has left open.
+/// Writes down what a visit to a decision has left open.
 pub(super) fn note_progress(
     rows: &mut Rows<'_>,
     keeper: &Name,

@@ -1,6 +1,8 @@
-//! Repeats the holders' check for the transactions of a decision. Its keeper and its auditors see
-//! the same ledger: that of the block which the decision names, with the transactions that it has
-//! accepted so far.
+//! Repeats the holders' check, [`Holdings::report`], for the transactions of a decision. The keeper
+//! does so in `progress`, and its auditors in `record_audit`.
+//!
+//! Both must see the same ledger: that of the block which the decision names, plus the transactions
+//! that the decision has accepted so far. [`Recheck`] is that view.
 
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -19,28 +21,32 @@ use crate::{
     types::{Hash, Height, Name},
 };
 
+/// The result of repeating the holders' check.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum CheckOutcome {
     Passed(CheckReport),
     /// A content that the organisation should have, or its index, is not here.
     Missing,
+    /// A content that the check needs is purged.
     Purged,
-    /// It may quote a content.
+    /// An honest holder refuses the transaction. The refusal may quote a content.
     Refused(Refusal),
 }
 
 impl CheckOutcome {
-    fn of(checked: Result<CheckReport, HoldingsError>) -> Result<Self, StateError> {
-        match checked {
-            Ok(report) => Ok(Self::Passed(report)),
-            Err(HoldingsError::State(error)) => Err(error),
-            Err(HoldingsError::Refused(refused)) => Ok(match refused.cause() {
-                PrivateRefused::NotHere => Self::Missing,
-                PrivateRefused::Edit(edit) if **edit == EditRefusal::Purged => Self::Purged,
-                _ => Self::Refused(refused.into()),
-            }),
-        }
+    /// Tells a refusal from a check that could not be made.
+    fn of_error(error: HoldingsError) -> Result<Self, StateError> {
+        let reason = match error {
+            HoldingsError::State(error) => return Err(error),
+            HoldingsError::Refused(reason) => reason,
+        };
+
+        Ok(match reason.cause() {
+            PrivateRefused::NotHere => Self::Missing,
+            PrivateRefused::Edit(refusal) if **refusal == EditRefusal::Purged => Self::Purged,
+            _ => Self::Refused(reason.into()),
+        })
     }
 }
 
@@ -50,76 +56,78 @@ pub struct Recheck<'a> {
     ledger: &'a dyn StateReader,
     registry: &'a Registry,
     contents: &'a dyn Contents,
-    own: &'a Name,
+    /// The organisation whose check is repeated.
+    holder: &'a Name,
+    /// The block as of which checks read other records.
     moment: Moment,
-    /// Only for the keeper that decides.
-    books: Option<&'a dyn StateReader>,
+    role: Role<'a>,
     /// The entries of the accepted revisions, as if the block of `moment` had them.
-    records: Writes,
-    /// The new records among them, by type and key. An auditor's index has them already.
-    created: BTreeMap<Name, BTreeMap<String, Vec<Location>>>,
+    accepted_rows: Writes,
+    /// The accepted new records, by type and key. An auditor's index has them already.
+    new_records: BTreeMap<Name, BTreeMap<String, Vec<Location>>>,
+}
+
+/// Who repeats the check.
+#[derive(Clone, Copy)]
+enum Role<'a> {
+    Keeper { books: &'a dyn StateReader },
+    Auditor,
 }
 
 impl<'a> Recheck<'a> {
-    /// For an auditor. `registry` is the one before the decision's block, and `contents` are those
-    /// of `own`.
+    /// Returns an auditor's view at the start of a committed decision. `registry` is the one before
+    /// the decision's block, and `contents` are those of `holder`.
     pub fn of_decision(
         ledger: &'a dyn StateReader,
         registry: &'a Registry,
         contents: &'a dyn Contents,
-        own: &'a Name,
+        holder: &'a Name,
         committed: &CommittedDecision<'_>,
         number: u64,
     ) -> Result<Self, StateError> {
-        let moment = if registry.rules < Basis::SINCE {
-            Moment {
-                height: Height::new(committed.entry.height.get() - 1),
-                ..committed.entry.moment()
-            }
-        } else {
-            // No keeper can claim not to have known its own decisions.
-            let previous = DecisionEntry::read(ledger, &committed.author.organisation, number - 1)?;
-            previous
-                .iter()
-                .map(DecisionEntry::moment)
-                .fold(committed.decision.read_at(), Moment::max)
-        };
-        Ok(Self::new(ledger, registry, contents, own, moment))
+        // Up to rules 4, a decision names no block.
+        if registry.rules < Basis::SINCE {
+            let height = Height::new(committed.entry.height.get() - 1);
+            let moment = Moment { height, ..committed.entry.moment() };
+            return Ok(Self::new(ledger, registry, contents, holder, moment, Role::Auditor));
+        }
+
+        // No keeper can claim not to have known its own decisions.
+        let keeper = &committed.author.organisation;
+        let mut moment = committed.decision.read_at();
+        if let Some(previous) = DecisionEntry::read(ledger, keeper, number - 1)? {
+            moment = moment.max(previous.moment());
+        }
+        Ok(Self::new(ledger, registry, contents, holder, moment, Role::Auditor))
     }
 
+    /// Returns the keeper's view at the start of a decision that names the block of `moment`.
     pub(super) fn of_keeper(
         keeper: &Bookkeeping<'a>,
         contents: &'a dyn Contents,
         moment: Moment,
     ) -> Self {
-        let Bookkeeping { own, ledger, registry, books, .. } = *keeper;
-        Self { books: Some(books), ..Self::new(ledger, registry, contents, own, moment) }
+        let role = Role::Keeper { books: keeper.books };
+        Self::new(keeper.ledger, keeper.registry, contents, keeper.own, moment, role)
     }
 
     fn new(
         ledger: &'a dyn StateReader,
         registry: &'a Registry,
         contents: &'a dyn Contents,
-        own: &'a Name,
+        holder: &'a Name,
         moment: Moment,
+        role: Role<'a>,
     ) -> Self {
         Self {
             ledger,
             registry,
             contents,
-            own,
+            holder,
             moment,
-            books: None,
-            records: Writes::new(),
-            created: BTreeMap::new(),
-        }
-    }
-
-    fn holdings(&self) -> Holdings<'_, Self> {
-        let holdings = Holdings::new(self, self, self.own, self.registry);
-        match self.books {
-            Some(books) => holdings.with_books(books).on(Occasion::Decision, self.moment),
-            None => holdings.on(Occasion::Audit, self.moment),
+            role,
+            accepted_rows: Writes::new(),
+            new_records: BTreeMap::new(),
         }
     }
 
@@ -132,17 +140,29 @@ impl<'a> Recheck<'a> {
     pub(super) fn check_isolated(
         transaction: &Transaction,
         position: usize,
-        own: &'a Name,
+        holder: &'a Name,
         ledger: &'a dyn StateReader,
         registry: &'a Registry,
         contents: &'a dyn Contents,
     ) -> Result<CheckOutcome, StateError> {
-        let recheck = Self::new(ledger, registry, contents, own, Moment::LATEST);
-        recheck.check_records(
-            transaction,
-            transaction.private_ids().nth(position),
-            &recheck.holdings().isolated(),
-        )
+        let recheck = Self::new(ledger, registry, contents, holder, Moment::LATEST, Role::Auditor);
+        let record = transaction.private_ids().nth(position);
+        recheck.check_records(transaction, record, &recheck.holdings().isolated())
+    }
+
+    /// Checks only that the keys of these new records are still free.
+    pub(super) fn check_keys(
+        &self,
+        new_records: &[(&PrivateRecord, RecordId)],
+        author: &Name,
+    ) -> Result<CheckOutcome, StateError> {
+        let holdings = self.holdings();
+        for (private, id) in new_records {
+            if let Err(error) = holdings.check_new_key(id, private, author) {
+                return CheckOutcome::of_error(error);
+            }
+        }
+        Ok(CheckOutcome::Passed(CheckReport::default()))
     }
 
     fn check_records<'t>(
@@ -153,97 +173,100 @@ impl<'a> Recheck<'a> {
     ) -> Result<CheckOutcome, StateError> {
         let mut rows = Vec::new();
         for (record, private) in records {
-            // A content is found by its root, so that needs no check.
-            let Some(content) = self.contents.content(&ContentId { record, root: private.root })?
-            else {
-                return Ok(if self.is_purged(private)? {
-                    CheckOutcome::Purged
-                } else {
-                    CheckOutcome::Missing
-                });
+            // A content is found by its root, so the root needs no check.
+            let id = ContentId { record, root: private.root };
+            let Some(content) = self.contents.content(&id)? else {
+                if self.is_purged(private)? {
+                    return Ok(CheckOutcome::Purged);
+                }
+                return Ok(CheckOutcome::Missing);
             };
+
             if content.author != transaction.author {
-                return Ok(CheckOutcome::Refused(
-                    PrivateRefused::ContentAuthor(content.author).into(),
-                ));
+                let reason = PrivateRefused::ContentAuthor(content.author);
+                return Ok(CheckOutcome::Refused(reason.into()));
             }
-            if let Err(refused) = private.check_type(&content, self.registry) {
-                return Ok(CheckOutcome::Refused(refused.into()));
+            if let Err(reason) = private.check_type(&content, self.registry) {
+                return Ok(CheckOutcome::Refused(reason.into()));
             }
             rows.push((private, content));
         }
+
         let rows: Vec<_> = rows.iter().map(|(private, content)| (*private, content)).collect();
         let lifetime = transaction.created..=transaction.expires;
-        CheckOutcome::of(holdings.report(&[], &rows, &transaction.author.organisation, &lifetime))
+        match holdings.report(&[], &rows, &transaction.author.organisation, &lifetime) {
+            Ok(report) => Ok(CheckOutcome::Passed(report)),
+            Err(error) => CheckOutcome::of_error(error),
+        }
     }
 
-    /// Checks only that the keys of these new records are still free.
-    pub(super) fn check_keys(
-        &self,
-        created: &[(&PrivateRecord, RecordId)],
-        author: &Name,
-    ) -> Result<CheckOutcome, StateError> {
-        let holdings = self.holdings();
-        let checked = created
-            .iter()
-            .try_for_each(|(private, id)| holdings.check_new_key(id, private, author));
-        CheckOutcome::of(checked.map(|()| CheckReport::default()))
+    /// Returns the holder's records, with this view as both their ledger and their contents.
+    fn holdings(&self) -> Holdings<'_, Self> {
+        let holdings = Holdings::new(self, self, self.holder, self.registry);
+        match self.role {
+            Role::Keeper { books } => {
+                holdings.with_books(books).on(Occasion::Decision, self.moment)
+            }
+            Role::Auditor => holdings.on(Occasion::Audit, self.moment),
+        }
     }
 
     fn is_purged(&self, private: &PrivateRecord) -> Result<bool, StateError> {
-        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(false) };
-        let last = TagTable::at(self.ledger, Moment::LATEST).last(&scope, keyed.tag())?;
-        Ok(last.is_some_and(|last| last.standing == Standing::Purged))
+        let Some(scope) = Scope::of(private) else { return Ok(false) };
+        let Some(edit) = private.keyed else { return Ok(false) };
+
+        let last_entry = TagTable::at(self.ledger, Moment::LATEST).last(&scope, edit.tag())?;
+        Ok(last_entry.is_some_and(|entry| entry.standing == Standing::Purged))
     }
 
-    /// Lets the later transactions of the decision see this one.
+    /// Adds an accepted transaction to an auditor's view, so that later ones can reference it.
     pub fn accept(&mut self, transaction: &Transaction) -> Result<(), StateError> {
-        let Self { moment, registry, .. } = *self;
-        let Transaction { author, id, created, .. } = transaction;
         let origin = Origin {
-            author,
-            transaction: *id,
-            created: *created,
-            head: moment,
-            block: moment,
-            registry,
+            author: &transaction.author,
+            transaction: transaction.id,
+            created: transaction.created,
+            head: self.moment,
+            block: self.moment,
+            registry: self.registry,
         };
-        let rows = transaction.private_rows(&origin, self.ledger, &self.records)?;
-        self.records.extend(rows.unwrap_or_default());
+
+        if let Ok(rows) = transaction.private_rows(&origin, self.ledger, &self.accepted_rows)? {
+            self.accepted_rows.extend(rows);
+        }
         Ok(())
     }
 
-    /// The same for the keeper, which has its rows and its new records at hand.
-    pub(super) fn add(
+    /// Adds an accepted transaction to the keeper's view, by the rows and new records that the
+    /// keeper has derived from it.
+    pub(super) fn accept_rows(
         &mut self,
         rows: &[StateRow],
-        created: Vec<(&PrivateRecord, RecordId)>,
+        new_records: Vec<(&PrivateRecord, RecordId)>,
         owner: &Name,
     ) {
-        self.records.extend(rows.iter().cloned());
-        for (private, id) in created {
+        self.accepted_rows.extend(rows.iter().cloned());
+
+        for (private, id) in new_records {
             let Some(PrivateEdit::Create { tag }) = private.keyed else { continue };
             let location =
                 Location { owner: owner.clone(), first_holders: private.holders.clone(), tag };
-            self.created
-                .entry(id.record_type)
-                .or_default()
-                .entry(id.key)
-                .or_default()
-                .push(location);
+            let by_key = self.new_records.entry(id.record_type).or_default();
+            by_key.entry(id.key).or_default().push(location);
         }
     }
 }
 
 impl StateReader for Recheck<'_> {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
-        match self.records.get(key).filter(|_| table == Table::Current) {
-            Some(value) => Ok(Some(encode_row(key, 0, value.as_deref()))),
-            None => self.ledger.get(table, key),
+        if table == Table::Current
+            && let Some(value) = self.accepted_rows.get(key)
+        {
+            return Ok(Some(encode_row(key, 0, value.as_deref())));
         }
+        self.ledger.get(table, key)
     }
 
-    /// The entries of revisions are never listed.
+    /// Reads only the ledger, because the entries of revisions are never listed.
     fn range(
         &self,
         table: Table,
@@ -266,14 +289,11 @@ impl Contents for Recheck<'_> {
 
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
         let mut locations = self.contents.locate(record_type, key)?;
-        locations.extend(
-            self.created
-                .get(record_type)
-                .and_then(|keys| keys.get(key))
-                .into_iter()
-                .flatten()
-                .cloned(),
-        );
+        if let Some(by_key) = self.new_records.get(record_type)
+            && let Some(new_locations) = by_key.get(key)
+        {
+            locations.extend_from_slice(new_locations);
+        }
         Ok(locations)
     }
 

@@ -1,21 +1,24 @@
-//! Makes a keeper's decision. It depends only on the ledger and the contents, so two nodes of a
-//! keeper judge alike.
+//! Makes a keeper's decision: which waiting transactions it accepts or refuses, and the roots of
+//! the extracts and balances that result. The keeper's node calls [`Bookkeeping::decide_checked`];
+//! `progress` gives the verdict on each transaction.
+//!
+//! A decision depends only on the ledger and the contents, so two nodes of a keeper judge alike.
 //!
 //! A transaction waits if it moves accounts whose extract the node lacks. If their owner only holds
 //! its records, as the keeper always does, the decision *marks* the accounts: it repeats their last
 //! root, which otherwise always changes.
 //!
-//! From version 5 of the rules, a labelled group is netted in its turn. What lacks only cover is
-//! netted at the end.
+//! From version 5 of the rules, a labelled group is netted in its turn. Transactions that lack only
+//! cover are netted at the end.
 
-use std::{collections::BTreeSet, mem, ops::ControlFlow};
+use std::{collections::BTreeSet, mem};
 
 use super::{
-    extract::Drafts,
+    extract::ExtractPosting,
     groups::WaitingGroups,
     holders_check::Recheck,
     netting::{NettingOutcome, NettingSet},
-    progress::{Predecessors, Progress, Scrutiny, Verdict},
+    progress::{Blocked, HoldersCheck, Progress, Verdict},
     view::Bookkeeping,
 };
 use crate::{
@@ -31,12 +34,12 @@ use crate::{
     types::{Hash, Identity, Timestamp},
 };
 
-/// What a keeper's node makes of the transactions that wait.
+/// The result of one attempt to decide the waiting transactions.
 #[derive(Default)]
 pub struct Round {
-    /// `None` if none can be decided yet.
+    /// The decision, or `None` if no transaction can be decided yet.
     pub draft: Option<DecisionDraft>,
-    /// Those for which it lacks a content.
+    /// The transactions that must wait, because the node lacks a content.
     pub lacking: Vec<Hash>,
 }
 
@@ -66,15 +69,166 @@ impl<'a> KeeperChecks<'a> {
     }
 }
 
+impl<'a> Bookkeeping<'a> {
+    /// Decides as many waiting transactions as fit into half a block, in their order. `author` is
+    /// this node.
+    pub fn decide_checked(
+        &self,
+        author: &Identity,
+        waiting: impl IntoIterator<Item = &'a Transaction>,
+        groups: &WaitingGroups,
+        now: Timestamp,
+        checks: &KeeperChecks<'a>,
+    ) -> Result<Round, StateError> {
+        let KeeperChecks { basis, contents, has_passed } = *checks;
+
+        // A content that has arrived after the labels were read may belong to a group, so it counts
+        // only in the next round.
+        let books = Bookkeeping {
+            contents: &|id: &ContentId| {
+                if groups.is_unread(id) { Ok(None) } else { (self.contents)(id) }
+            },
+            ..*self
+        };
+        let holders_check = basis.moment().map(|moment| HoldersCheck {
+            recheck: Recheck::of_keeper(&books, contents, moment),
+            has_passed,
+        });
+
+        // Collecting shortens the lifetime of the references to that of `books`.
+        let waiting: Vec<&Transaction> = waiting.into_iter().collect();
+        books.decide_round(author, waiting, groups, now, basis, holders_check)
+    }
+
+    /// Decides waiting transactions without repeating the holders' check. That is enough only up to
+    /// version 4 of the rules; later ones need [`Self::decide_checked`].
+    pub fn decide(
+        &self,
+        author: &Identity,
+        waiting: impl IntoIterator<Item = &'a Transaction>,
+        now: Timestamp,
+    ) -> Result<Round, StateError> {
+        let basis = Basis::read(self.ledger, self.own)?;
+        self.decide_round(author, waiting, &WaitingGroups::default(), now, &basis, None)
+    }
+
+    fn decide_round(
+        &self,
+        author: &Identity,
+        waiting: impl IntoIterator<Item = &'a Transaction>,
+        groups: &WaitingGroups,
+        now: Timestamp,
+        basis: &Basis,
+        holders_check: Option<HoldersCheck<'a>>,
+    ) -> Result<Round, StateError> {
+        // Cover can be judged only by books that have exactly the decisions of the ledger.
+        if self.position(self.own)?.decisions != basis.keeper.decisions {
+            return Ok(Round::default());
+        }
+
+        let block = basis.moment().unwrap_or(Moment::after(now));
+        let mut selection = Selection::new(Progress::new(self, block, holders_check)?);
+        let for_this_keeper = waiting
+            .into_iter()
+            .filter(|transaction| transaction.keeper(self.registry) == Some(self.own));
+        for group in groups.arrange(for_this_keeper) {
+            if selection.add_group(group)? == Capacity::Full {
+                break;
+            }
+        }
+        selection.net_uncovered()?;
+
+        let lacking = mem::take(&mut selection.lacking);
+        if selection.transactions.is_empty() {
+            return Ok(Round { draft: None, lacking });
+        }
+        let draft = self.draft_decision(selection, author, basis)?;
+        Ok(Round { draft: Some(draft), lacking })
+    }
+
+    /// Completes a decision with the content and the two roots of each extract.
+    fn draft_decision(
+        &self,
+        selection: Selection<'_, '_>,
+        author: &Identity,
+        basis: &Basis,
+    ) -> Result<DecisionDraft, StateError> {
+        let Selection { progress, transactions, refused, .. } = selection;
+        let mut extracts = Vec::new();
+        let mut contents = Vec::new();
+
+        // Both maps have one entry for each book and organisation, in the same order.
+        let drafts = progress.drafts.0.into_iter().zip(progress.accepted.extracts.into_values());
+        for (((book, organisation), draft), readers) in drafts {
+            let content = draft.content(author, &book, &organisation);
+            let root = content.root().map_err(|_| StateError("an extract has no root".into()))?;
+
+            let posting = ExtractPosting {
+                book: &book,
+                organisation: &organisation,
+                extract: draft.extract,
+                secret: content.secret(),
+                decision: basis.keeper.decisions + 1,
+                moment: Moment::LATEST,
+                rules: self.registry.rules,
+            };
+            let balances = self.balances_root_after(posting, &progress.blocked)?;
+
+            let readers = readers.into_iter().cloned().collect();
+            extracts.push(ExtractRoots { book, organisation, root, balances, readers });
+            contents.push(content);
+        }
+
+        let decision = Decision { follows: basis.follows(), transactions, refused, extracts };
+        Ok(DecisionDraft { decision, extracts: contents })
+    }
+
+    /// Returns the root of an organisation's balances after an extract, or the mark if its accounts
+    /// are blocked.
+    fn balances_root_after(
+        &self,
+        posting: ExtractPosting<'_>,
+        blocked: &Blocked<'_>,
+    ) -> Result<Hash, StateError> {
+        let ExtractPosting { book, organisation, .. } = posting;
+        if blocked.get(book).is_some_and(|organisations| organisations.contains(organisation)) {
+            let last_root = latest(self.ledger, balances_key(book, organisation).as_bytes())?;
+            return last_root.ok_or_else(|| StateError("blocked accounts have no root".into()));
+        }
+
+        // The writes are discarded: even the keeper posts a decision only after its commit.
+        Ok(self.post(posting, &mut Writes::new())?.root)
+    }
+}
+
 /// The lists of a decision while it is made.
 struct Selection<'b, 'a> {
     progress: Progress<'b, 'a>,
+    /// All decided transactions, including the refused ones.
     transactions: Vec<Hash>,
     refused: Vec<Hash>,
+    /// The transactions that are left out, because they wait for a content.
     lacking: Vec<Hash>,
     usage: BlockUsage,
     /// The refused transactions that lack only cover.
     uncovered: NettingSet<'a>,
+}
+
+/// Whether a decision takes further transactions.
+#[derive(PartialEq)]
+enum Capacity {
+    Available,
+    Full,
+}
+
+/// The result of netting a labelled group.
+enum GroupVerdict {
+    /// These members are covered together. There may be none.
+    Accept(Vec<Hash>),
+    /// The group fits only a later decision.
+    Postpone,
+    /// The group waits for a content.
+    Wait,
 }
 
 impl<'b, 'a> Selection<'b, 'a> {
@@ -89,227 +243,118 @@ impl<'b, 'a> Selection<'b, 'a> {
         }
     }
 
-    fn usage_with(&self, more: &[&Transaction]) -> BlockUsage {
-        let usages = more
-            .iter()
-            .map(|transaction| BlockUsage::of(transaction, self.progress.books.registry));
-        usages.fold(self.usage, BlockUsage::plus)
+    /// Decides a group of transactions. The members that do not net are judged one by one.
+    fn add_group(&mut self, mut members: Vec<&'a Transaction>) -> Result<Capacity, StateError> {
+        if members.len() > 1 {
+            match self.net_group(&members)? {
+                GroupVerdict::Accept(ids) => {
+                    let accepted: Vec<_> =
+                        members.extract_if(.., |member| ids.contains(&member.id)).collect();
+                    self.usage = self.usage_with(&accepted);
+                    self.transactions.extend(ids);
+                }
+                // No decision has room for the whole group, so all members are judged one by one.
+                GroupVerdict::Postpone if self.transactions.is_empty() => {}
+                GroupVerdict::Postpone => return Ok(Capacity::Full),
+                GroupVerdict::Wait => {
+                    self.lacking.extend(members.iter().map(|member| member.id));
+                    return Ok(Capacity::Available);
+                }
+            }
+        }
+
+        for member in members {
+            if self.add_transaction(member)? == Capacity::Full {
+                return Ok(Capacity::Full);
+            }
+        }
+        Ok(Capacity::Available)
     }
 
-    fn has_room(&self, more: usize, usage: BlockUsage) -> bool {
-        self.transactions.len() + more <= MAX_DECIDED && usage.weight() <= BLOCK.bytes / 2
-    }
-
-    /// Breaks if the decision is full.
-    fn add(&mut self, transaction: &'a Transaction) -> Result<ControlFlow<()>, StateError> {
+    /// Decides one transaction by itself, unless it must wait or the decision is full.
+    fn add_transaction(&mut self, transaction: &'a Transaction) -> Result<Capacity, StateError> {
         let is_first = self.transactions.is_empty();
         let usage = self.usage_with(&[transaction]);
         if !is_first && !self.has_room(1, usage) {
-            return Ok(ControlFlow::Break(()));
+            return Ok(Capacity::Full);
         }
+
         match self.progress.judge(transaction)? {
             Verdict::Accept => {}
-            Verdict::Postpone if !is_first => return Ok(ControlFlow::Break(())),
-            Verdict::Refuse | Verdict::Postpone => self.refused.push(transaction.id),
+            Verdict::Refuse => self.refused.push(transaction.id),
             Verdict::Uncovered(candidate) => {
                 self.refused.push(transaction.id);
                 if self.progress.books.registry.rules >= netting::SINCE {
                     self.uncovered.add(candidate);
                 }
             }
+            // A transaction that does not fit an empty decision fits none.
+            Verdict::Postpone if is_first => self.refused.push(transaction.id),
+            Verdict::Postpone => return Ok(Capacity::Full),
             Verdict::Wait => {
                 self.lacking.push(transaction.id);
-                return Ok(ControlFlow::Continue(()));
+                return Ok(Capacity::Available);
             }
         }
+
         self.transactions.push(transaction.id);
         self.usage = usage;
-        Ok(ControlFlow::Continue(()))
+        Ok(Capacity::Available)
     }
 
-    /// The same for a group. The members that do not net, or all if no decision has room for them,
-    /// are judged one by one.
-    fn add_group(
-        &mut self,
-        mut members: Vec<&'a Transaction>,
-    ) -> Result<ControlFlow<()>, StateError> {
-        if members.len() > 1 {
-            match self.net_group(&members)? {
-                Some(NettingOutcome::Accepted(ids)) => {
-                    let accepted: Vec<_> =
-                        members.extract_if(.., |member| ids.contains(&member.id)).collect();
-                    self.usage = self.usage_with(&accepted);
-                    self.transactions.extend(ids);
-                }
-                Some(NettingOutcome::Postponed) if self.transactions.is_empty() => {}
-                Some(NettingOutcome::Postponed) => return Ok(ControlFlow::Break(())),
-                None => self.lacking.extend(members.drain(..).map(|member| member.id)),
-            }
-        }
-        for member in members {
-            if self.add(member)?.is_break() {
-                return Ok(ControlFlow::Break(()));
-            }
-        }
-        Ok(ControlFlow::Continue(()))
-    }
-
-    /// `None` if the group waits for a content.
-    fn net_group(
-        &mut self,
-        members: &[&'a Transaction],
-    ) -> Result<Option<NettingOutcome>, StateError> {
+    fn net_group(&mut self, members: &[&'a Transaction]) -> Result<GroupVerdict, StateError> {
         if !self.has_room(members.len(), self.usage_with(members)) {
-            return Ok(Some(NettingOutcome::Postponed));
+            return Ok(GroupVerdict::Postpone);
         }
-        let mut set = NettingSet::default();
+
+        let mut candidates = NettingSet::default();
         let mut may_get_funds = false;
         for member in members {
             match self.progress.examine(member)? {
                 Ok((candidate, _)) => {
                     may_get_funds |= self.progress.may_get_funds(&candidate);
-                    set.add(candidate);
+                    candidates.add(candidate);
                 }
-                Err(Verdict::Wait) => return Ok(None),
-                Err(Verdict::Postpone) => return Ok(Some(NettingOutcome::Postponed)),
+                Err(Verdict::Wait) => return Ok(GroupVerdict::Wait),
+                Err(Verdict::Postpone) => return Ok(GroupVerdict::Postpone),
+                // The caller judges this member again by itself.
                 Err(_) => {}
             }
         }
-        Ok(match set.settle(&mut self.progress)? {
-            NettingOutcome::Accepted(ids) if ids.is_empty() && may_get_funds => None,
-            netted => Some(netted),
+
+        Ok(match candidates.settle(&mut self.progress)? {
+            NettingOutcome::Accepted(ids) if ids.is_empty() && may_get_funds => GroupVerdict::Wait,
+            NettingOutcome::Accepted(ids) => GroupVerdict::Accept(ids),
+            NettingOutcome::Postponed => GroupVerdict::Postpone,
         })
     }
 
-    /// Those that are accepted after all move to the end of the decision.
+    /// Accepts the refused transactions that are covered together, and moves them to the end of the
+    /// decision.
     fn net_uncovered(&mut self) -> Result<(), StateError> {
-        if let NettingOutcome::Accepted(ids) =
-            mem::take(&mut self.uncovered).settle(&mut self.progress)?
-        {
-            let accepted: BTreeSet<_> = ids.iter().collect();
-            self.refused.retain(|id| !accepted.contains(id));
-            self.transactions.retain(|id| !accepted.contains(id));
-            self.transactions.extend(&ids);
-        }
+        let uncovered = mem::take(&mut self.uncovered);
+        let NettingOutcome::Accepted(ids) = uncovered.settle(&mut self.progress)? else {
+            return Ok(());
+        };
+
+        let accepted: BTreeSet<_> = ids.iter().collect();
+        self.refused.retain(|id| !accepted.contains(id));
+        self.transactions.retain(|id| !accepted.contains(id));
+        self.transactions.extend(&ids);
         Ok(())
     }
-}
 
-impl<'a> Bookkeeping<'a> {
-    /// Decides as many of these as fit into half a block, in their order. `author` is this node.
-    pub fn decide_checked(
-        &self,
-        author: &Identity,
-        waiting: impl IntoIterator<Item = &'a Transaction>,
-        groups: &WaitingGroups,
-        now: Timestamp,
-        &KeeperChecks { basis, contents, has_passed }: &KeeperChecks<'a>,
-    ) -> Result<Round, StateError> {
-        // A content that has arrived after the labels were read may belong to a group, so it counts
-        // only in the next round.
-        let read =
-            |id: &ContentId| if groups.is_unread(id) { Ok(None) } else { (self.contents)(id) };
-        let books = Bookkeeping { contents: &read, ..*self };
-        let recheck = basis.moment().map(|moment| Recheck::of_keeper(&books, contents, moment));
-        let waiting: Vec<&Transaction> = waiting.into_iter().collect();
-        books.round(
-            author,
-            waiting,
-            groups,
-            now,
-            basis,
-            recheck.map(|recheck| Scrutiny { recheck, has_passed }),
-        )
+    /// Returns how much of a block the decision would use with these further transactions.
+    fn usage_with(&self, transactions: &[&Transaction]) -> BlockUsage {
+        let registry = self.progress.books.registry;
+        transactions
+            .iter()
+            .map(|transaction| BlockUsage::of(transaction, registry))
+            .fold(self.usage, BlockUsage::plus)
     }
 
-    /// The same without repeating the holders' check. That is enough only up to version 4 of the
-    /// rules.
-    pub fn decide(
-        &self,
-        author: &Identity,
-        waiting: impl IntoIterator<Item = &'a Transaction>,
-        now: Timestamp,
-    ) -> Result<Round, StateError> {
-        self.round(
-            author,
-            waiting,
-            &WaitingGroups::default(),
-            now,
-            &Basis::read(self.ledger, self.own)?,
-            None,
-        )
-    }
-
-    fn round(
-        &self,
-        author: &Identity,
-        waiting: impl IntoIterator<Item = &'a Transaction>,
-        groups: &WaitingGroups,
-        now: Timestamp,
-        basis: &Basis,
-        scrutiny: Option<Scrutiny<'a>>,
-    ) -> Result<Round, StateError> {
-        let decisions = basis.keeper.decisions;
-        let block = basis.moment().unwrap_or(Moment::after(now));
-        if self.position(self.own)?.decisions != decisions {
-            return Ok(Round::default());
-        }
-        let mut selection = Selection::new(Progress::new(self, block, scrutiny)?);
-        let own = waiting
-            .into_iter()
-            .filter(|transaction| transaction.keeper(self.registry) == Some(self.own));
-        for group in groups.arrange(own) {
-            if selection.add_group(group)?.is_break() {
-                break;
-            }
-        }
-        selection.net_uncovered()?;
-
-        let Selection { progress, transactions, refused, lacking, .. } = selection;
-        if transactions.is_empty() {
-            return Ok(Round { draft: None, lacking });
-        }
-        let (extracts, contents) = self.seal(progress, author, decisions + 1)?;
-        let decision = Decision { follows: basis.follows(), transactions, refused, extracts };
-        Ok(Round { draft: Some(DecisionDraft { decision, extracts: contents }), lacking })
-    }
-
-    fn seal(
-        &self,
-        Progress {
-            drafts: Drafts(drafts), accepted: Predecessors { extracts, .. }, blocked, ..
-        }: Progress<'_, '_>,
-        author: &Identity,
-        number: u64,
-    ) -> Result<(Vec<ExtractRoots>, Vec<PrivateContent>), StateError> {
-        let sealed = drafts.into_iter().zip(extracts.into_values()).map(
-            |(((book, organisation), draft), readers)| {
-                let content = draft.content(author, (&book, &organisation));
-                let root =
-                    content.root().map_err(|_| StateError("an extract has no root".into()))?;
-                let extract = (draft.extract, content.secret());
-                let when = (number, Moment::LATEST);
-                let balances = if blocked
-                    .get(&book)
-                    .is_some_and(|organisations| organisations.contains(&organisation))
-                {
-                    let last = latest(self.ledger, balances_key(&book, &organisation).as_bytes())?;
-                    last.ok_or_else(|| StateError("blocked accounts have no root".into()))?
-                } else {
-                    self.post((&book, &organisation), extract, when, &mut Writes::new())?.root
-                };
-                Ok((
-                    ExtractRoots {
-                        book,
-                        organisation,
-                        root,
-                        balances,
-                        readers: readers.into_iter().cloned().collect(),
-                    },
-                    content,
-                ))
-            },
-        );
-        sealed.collect()
+    fn has_room(&self, extra_transactions: usize, total_usage: BlockUsage) -> bool {
+        self.transactions.len() + extra_transactions <= MAX_DECIDED
+            && total_usage.weight() <= BLOCK.bytes / 2
     }
 }

@@ -44,7 +44,7 @@ pub(super) struct Progress<'b, 'a> {
 /// What the checks of a transaction read of the earlier ones, apart from balances.
 #[derive(Clone, Default)]
 pub(super) struct Predecessors<'a> {
-    scrutiny: Option<Scrutiny<'a>>,
+    holders_check: Option<HoldersCheck<'a>>,
     records: Writes,
     assets: BTreeSet<(Name, String)>,
     inputs: BTreeSet<(Name, String)>,
@@ -54,13 +54,13 @@ pub(super) struct Predecessors<'a> {
 
 /// The holders' check while a decision is made.
 #[derive(Clone)]
-pub(super) struct Scrutiny<'a> {
+pub(super) struct HoldersCheck<'a> {
     pub recheck: Recheck<'a>,
     pub has_passed: &'a dyn Fn(&Hash) -> bool,
 }
 
 /// The organisations whose accounts are blocked, for each book that has some.
-type Blocked<'a> = BTreeMap<&'a Name, BTreeSet<Name>>;
+pub(super) type Blocked<'a> = BTreeMap<&'a Name, BTreeSet<Name>>;
 
 /// A transaction whose contents have been read.
 pub(super) struct Candidate<'a> {
@@ -108,8 +108,8 @@ impl<'a> Predecessors<'a> {
         additions: Additions<'a>,
         registry: &'a Registry,
     ) {
-        if let Some(scrutiny) = &mut self.scrutiny {
-            scrutiny.recheck.add(
+        if let Some(holders_check) = &mut self.holders_check {
+            holders_check.recheck.accept_rows(
                 &candidate.rows,
                 additions.created,
                 &candidate.transaction.author.organisation,
@@ -127,12 +127,12 @@ impl<'b, 'a> Progress<'b, 'a> {
     pub fn new(
         books: &'b Bookkeeping<'a>,
         block: Moment,
-        scrutiny: Option<Scrutiny<'a>>,
+        holders_check: Option<HoldersCheck<'a>>,
     ) -> Result<Self, StateError> {
         Ok(Self {
             books,
             block,
-            accepted: Predecessors { scrutiny, ..Predecessors::default() },
+            accepted: Predecessors { holders_check, ..Predecessors::default() },
             journal: Journal::default(),
             drafts: Drafts::default(),
             blocked: books.all_blocked()?,
@@ -146,19 +146,19 @@ impl<'b, 'a> Progress<'b, 'a> {
             Ok(examined) => examined,
             Err(verdict) => return Ok(verdict),
         };
+
+        // This is where a keeper refuses an overdraft, with the code of public books.
         let table = BookTable::at(self.books.books, Moment::LATEST);
-        if self
-            .journal
-            .post((transaction.id, &candidate.moved), &table, self.books.registry)?
-            .is_err()
-        {
-            return Ok(if self.may_get_funds(&candidate) {
-                Verdict::Wait
-            } else {
-                Verdict::Uncovered(candidate)
-            });
+        let registry = self.books.registry;
+        let cover = self.journal.post((transaction.id, &candidate.moved), &table, registry)?;
+        if cover.is_err() {
+            if self.may_get_funds(&candidate) {
+                return Ok(Verdict::Wait);
+            }
+            return Ok(Verdict::Uncovered(candidate));
         }
-        self.accepted.add(&candidate, additions, self.books.registry);
+
+        self.accepted.add(&candidate, additions, registry);
         self.add_to_extracts(candidate);
         Ok(Verdict::Accept)
     }
@@ -222,9 +222,9 @@ impl<'b, 'a> Progress<'b, 'a> {
             .filter_map(|entry| Some((entry.private, entry.new_id.clone()?)))
             .collect();
         let outcome = earlier
-            .scrutiny
+            .holders_check
             .as_ref()
-            .map(|scrutiny| self.books.recheck(transaction, &created, scrutiny));
+            .map(|holders_check| self.books.recheck(transaction, &created, holders_check));
         match outcome.transpose()? {
             None | Some(CheckOutcome::Passed(_)) => {}
             Some(CheckOutcome::Missing) => return Ok(Err(Verdict::Wait)),
@@ -268,9 +268,10 @@ impl<'b, 'a> Progress<'b, 'a> {
     }
 
     pub fn add_to_extracts(&mut self, Candidate { transaction, entries, .. }: Candidate<'_>) {
-        self.books.add(
+        self.books.add_to_drafts(
             &mut self.drafts,
-            (transaction.id, self.books.own),
+            transaction.id,
+            self.books.own,
             self.books.registry.rules,
             entries,
         );
@@ -305,7 +306,7 @@ impl<'a> Bookkeeping<'a> {
         &self,
         transaction: &Transaction,
         created: &[(&PrivateRecord, RecordId)],
-        Scrutiny { recheck, has_passed }: &Scrutiny<'_>,
+        HoldersCheck { recheck, has_passed }: &HoldersCheck<'_>,
     ) -> Result<CheckOutcome, StateError> {
         if has_passed(&transaction.id) && !has_references(transaction, self.registry) {
             recheck.check_keys(created, &transaction.author.organisation)

@@ -1,4 +1,5 @@
-//! What a node needs to follow one decision, and what comes of it.
+//! The inputs and results of a *visit*: one attempt to audit and post a committed decision. A node
+//! visits a decision again when a content arrives that it lacked.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -14,27 +15,29 @@ use crate::{
     types::{Hash, Height, Identity, Name},
 };
 
+/// A keeper's decision or restatement, as the ledger has it.
 pub struct CommittedDecision<'a> {
     pub entry: DecisionEntry,
     pub author: &'a Identity,
     pub decision: &'a Decision,
-    /// Its transactions that took effect, in order. Needed only if it
+    /// The transactions that took effect, in order. They are needed only if the decision
     /// [concerns](super::Bookkeeping::concerns) the node.
     pub accepted: Vec<&'a Transaction>,
 }
 
-/// What a decision changes in a node's copy.
+/// What a decision changes in a node's copy of the books.
 #[derive(Default)]
 pub struct BookUpdate {
     pub writes: Writes,
-    /// The balances that it opens.
+    /// The balances that the decision opens.
     pub opened: Vec<BalanceId>,
-    /// The extracts that were recomputed, and are those on the ledger.
+    /// The recomputed extracts whose roots match those on the ledger.
     pub extracts: Vec<(ContentId, PrivateContent)>,
-    /// Each with its book.
+    /// The differences that books show from now on, each with the name of its book.
     pub differences: Vec<(Name, Difference)>,
 }
 
+/// The result of one attempt to audit and post a decision.
 #[non_exhaustive]
 pub struct Visit {
     pub update: BookUpdate,
@@ -42,28 +45,45 @@ pub struct Visit {
     pub lacks_contents: bool,
 }
 
-/// Whether the node has destroyed a record for good. After a restore, its ledger may not show the
-/// purge.
+/// Tells whether the node has destroyed a record for good. After a restore, its ledger may not show
+/// the purge.
 pub type Erased<'a> = &'a dyn Fn(&Hash) -> Result<bool, StateError>;
 
 /// What a node needs besides its books to repeat the holders' checks.
 pub trait AuditStore {
-    /// The current one.
+    /// Returns the current registry.
     fn registry(&self) -> Arc<Registry>;
 
-    /// The version of the state after a block.
+    /// Returns the version of the state after a block.
     fn state_version(&self, height: Height) -> Result<u64, StateError>;
 
+    /// Returns the contents and the index of one organisation at this node.
     fn contents_of<'a>(&'a self, holder: &'a Name) -> Box<dyn Contents + 'a>;
 
-    /// See [`Erased`].
+    /// Returns whether the node has [destroyed](Erased) a record for good.
     fn is_erased(&self, record: &Hash) -> Result<bool, StateError>;
 
-    /// Whether the node has checked a transaction as a holder, or made a decision, under this very
-    /// registry.
-    fn has_passed(&self, _transaction: &Hash, _: &Arc<Registry>) -> bool {
+    /// Returns whether the node has checked a transaction as a holder, or made a decision, under
+    /// exactly this registry.
+    fn has_passed(&self, _transaction: &Hash, _registry: &Arc<Registry>) -> bool {
         false
     }
 }
 
-pub(super) type Audits<'a> = BTreeMap<&'a Name, BookAudit>;
+/// The state of the audit in each book that a decision moves.
+pub(super) struct BookAudits<'a>(pub BTreeMap<&'a Name, BookAudit>);
+
+impl BookAudits<'_> {
+    /// Returns whether the node audits all accounts of this book.
+    pub fn is_whole(&self, book: &Name) -> bool {
+        self.0.get(book).is_some_and(|audit| !audit.is_partial)
+    }
+
+    pub fn has_whole_book(&self) -> bool {
+        self.0.values().any(|audit| !audit.is_partial)
+    }
+
+    pub fn has_partial_book(&self) -> bool {
+        self.0.values().any(|audit| audit.is_partial)
+    }
+}

@@ -39,6 +39,9 @@ use minidlt_core::{
 };
 use minidlt_state::StateReader;
 
+/// A private record with its content, as callers pass it.
+type Row<'a> = (&'a PrivateRecord, &'a PrivateContent);
+
 /// What a check has found, short of a refusal.
 #[derive(Debug, Default)]
 #[non_exhaustive]
@@ -77,7 +80,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     pub fn check(
         &self,
         edits: &[Edit],
-        rows: &[(&PrivateRecord, &PrivateContent)],
+        rows: &[Row<'_>],
         author: &Name,
         lifetime: &RangeInclusive<Timestamp>,
     ) -> Result<(), HoldingsError> {
@@ -90,7 +93,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     pub fn report(
         &self,
         edits: &[Edit],
-        rows: &[(&PrivateRecord, &PrivateContent)],
+        rows: &[Row<'_>],
         author: &Name,
         lifetime: &RangeInclusive<Timestamp>,
     ) -> Result<CheckReport, HoldingsError> {

@@ -9,6 +9,8 @@
 
 #![forbid(unsafe_code)]
 
+#[doc(hidden)]
+pub mod arrival;
 pub mod book_pages;
 pub mod bookkeeping;
 #[doc(hidden)]

@@ -83,7 +83,7 @@ pub struct CpuShares {
 }
 
 impl CpuShares {
-    /// Makes the checks of a transaction that arrives.
+    /// Runs `check` on a transaction that arrives, and charges the payer by its weight.
     pub fn check<T, E: From<Refusal>>(
         &self,
         payer: &Payer,
@@ -95,10 +95,7 @@ impl CpuShares {
             transaction.records() > 0 && !has_costly_references(&transaction, registry);
         let bytes = if is_ordinary { transaction.size() as u64 } else { 0 };
         let free = FREE + Duration::from_nanos(bytes * FREE_NANOS_PER_BYTE);
-        self.spend_beyond(free, payer, transaction.weight(registry), || {
-            transaction.check_cost(registry)?;
-            check(transaction)
-        })
+        self.spend_beyond(free, payer, transaction.weight(registry), || check(transaction))
     }
 
     /// Makes the checks of its private contents.

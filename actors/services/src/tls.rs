@@ -18,14 +18,11 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 pub use minidlt_config::authority::{Authority, Refusal as TlsRefusal};
 use minidlt_config::{
-    authority::{Purpose, check_change, check_root, subject},
+    authority::{Purpose, subject},
     tls::Tls,
 };
 use minidlt_protocol::{
     crypto::{Domain, digest},
-    governance::ChangeRefused,
-    registry::Registry,
-    transaction::{Effect, Refusal, Transaction},
     types::Hash,
 };
 use openssl::{
@@ -221,13 +218,4 @@ pub fn binding(ssl: &SslRef, network: &Hash) -> Result<Hash, ErrorStack> {
     let mut exported = [0; EXPORTER_BYTES];
     ssl.export_keying_material(&mut exported, EXPORTER_LABEL, Some(&[]))?;
     Ok(digest(Domain::Alive, network, &[&exported]))
-}
-
-/// Checks that a change gives no organisation a CA with which none of its members would be trusted.
-/// This is not a rule of blocks.
-pub fn check_ca(transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
-    let Effect::Change(change) = &transaction.effect else { return Ok(()) };
-    check_root(change, registry.rules)?;
-    check_change(change, registry.organisations.values())
-        .map_err(|bad| ChangeRefused::from(bad).into())
 }

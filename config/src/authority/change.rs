@@ -10,7 +10,8 @@ use minidlt_protocol::{
         AddOrganisation, Change, ChangeOrganisation, ChangeRefused,
         ca::{self, CaRefused},
     },
-    registry::Organisation,
+    registry::{Organisation, Registry},
+    transaction::{Effect, Refusal, Transaction},
     types::{Name, RulesVersion},
 };
 use thiserror::Error;
@@ -38,6 +39,17 @@ impl From<BadChange> for ChangeRefused {
     fn from(bad: BadChange) -> Self {
         Self::Ca(bad.to_string())
     }
+}
+
+/// Checks that a transaction gives no organisation a CA with which none of its members would be
+/// trusted. Nodes and the sandbox make this check on arrival.
+#[doc(hidden)]
+pub fn check_ca(transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
+    let Effect::Change(change) = &transaction.effect else { return Ok(()) };
+
+    check_root(change, registry.rules)?;
+    check_change(change, registry.organisations.values()).map_err(ChangeRefused::from)?;
+    Ok(())
 }
 
 /// Checks the CA that an organisation would have after the change, by itself and together with

@@ -1,6 +1,7 @@
 //! Dishonest counterparties in memory, where the examples' scenarios cannot reach: races, other
 //! rules, dishonest nodes.
 
+mod arrival;
 mod authority;
 mod keeper;
 mod netting;

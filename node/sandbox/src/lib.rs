@@ -8,7 +8,8 @@
 //!                  each node's books ◀─ audit ─ its private contents ◀─ fetch and erase ─ inventory ◀┘
 //! ```
 //!
-//! Consensus is left out: all nodes share one [`Chain`].
+//! Consensus is left out: all nodes share one [`Chain`]. Only the check that a new CA has not
+//! expired reads the real clock.
 
 #![forbid(unsafe_code)]
 

@@ -2,8 +2,9 @@
 //! meet. Clients call this while they collect endorsements. Nothing is submitted.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_protocol::{registry::Registry, transaction::Transaction};
-use minidlt_services::{cpu_shares::Payer, tls::check_ca};
+use minidlt_config::authority::check_ca;
+use minidlt_protocol::{arrival, registry::Registry, transaction::Transaction};
+use minidlt_services::cpu_shares::Payer;
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
     NeededPolicy, Objection, PolicyReport, SignedTransaction, limits::EXPLANATION_BYTES,
@@ -36,11 +37,13 @@ fn explain(state: &State, payer: &Payer, asked: &[u8]) -> Result<PolicyReport, P
     let is_signed = !asked.signature.is_empty();
     let transaction =
         Transaction::parse(signed::from_wire(asked, &registry, is_signed)?, &state.network)?;
-    state.api.members.cpu_shares().check(payer, transaction, &registry, |one| {
+
+    state.api.members.cpu_shares().check(payer, transaction, &registry, |transaction| {
         if is_signed {
-            report(state, &*one.verify(&registry)?, &registry)
+            report(state, &*arrival::verify(transaction, &registry)?, &registry)
         } else {
-            report(state, &one, &registry)
+            transaction.check_cost(&registry)?;
+            report(state, &transaction, &registry)
         }
     })
 }
@@ -70,18 +73,17 @@ pub fn refusal(
     is_complete: bool,
 ) -> Result<Option<Objection>, Problem> {
     let now = prepare::now()?;
-    let possible = transaction.check_time(now).and_then(|()| transaction.authorise(registry, None));
     let conflict =
         transaction.conflict(&*state.api.ledger.state(), registry, now).map_err(ReadError::from)?;
     let withdrawn =
         transaction.withdrawn(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
+
     // What endorsements cannot mend comes first, so that nobody is asked for them in vain.
-    let possible = possible
+    let possible = arrival::precheck(transaction, registry, None, now)
         .and_then(|()| withdrawn.map_or(Ok(()), Err))
         .and_then(|()| transaction.check_has_gateway(registry))
         .and_then(|()| transaction.check_keys(registry))
-        .and_then(|()| transaction.check_change(registry, now))
-        .and_then(|()| check_ca(transaction, registry))
+        .and_then(|()| arrival::check_effect(transaction, registry, now, check_ca))
         .and_then(|()| conflict.map_or(Ok(()), Err))
         .and_then(|()| transaction.dry_run(registry, now));
     let refused =

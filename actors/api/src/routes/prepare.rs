@@ -8,10 +8,10 @@ use std::{
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use minidlt_config::public_key_alone;
+use minidlt_config::{authority::check_ca, public_key_alone};
 use minidlt_parse::exact;
 use minidlt_protocol::{
-    codec,
+    arrival, codec,
     contract::{ContractChange, Invoke},
     crypto::Signature,
     evidence::Evidence,
@@ -23,7 +23,7 @@ use minidlt_protocol::{
     },
     types::{Identity, Timestamp},
 };
-use minidlt_services::{blocking::ThreadPool, cpu_shares::Payer, quota::Quotas, tls::check_ca};
+use minidlt_services::{blocking::ThreadPool, cpu_shares::Payer, quota::Quotas};
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
     Call, PreparedTransaction,
@@ -160,16 +160,17 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
     // The signature is not checked here. A placeholder gives the transaction its final size.
     let unsigned = SignedTransaction::new(encoded.clone(), Signature::from_bytes([0; 64]));
     let parsed = Transaction::parse(TransactionBytes::from(&unsigned), &state.network)?;
-    parsed.authorise(registry, Some(&state.api.me))?;
+
+    arrival::precheck(&parsed, registry, Some(&state.api.me), created)?;
     let checked = shares.check(&payer, parsed, registry, |parsed| {
-        parsed.verify_effect(registry)?;
-        parsed.check_change(registry, created)?;
-        check_ca(&parsed, registry)?;
+        arrival::verify_unsigned(&parsed, registry)?;
+        arrival::check_effect(&parsed, registry, created, check_ca)?;
         let conflict = parsed
             .conflict(&*state.api.ledger.state(), registry, created)
             .map_err(ReadError::from)?;
         conflict.map_or(Ok(parsed), |conflict| Err(Problem::refused(&conflict)))
     })?;
+
     let id = checked.id;
     let expires = body.expires;
     let message = STANDARD.encode(checked.statement().message());

@@ -165,7 +165,7 @@ fn proposal(network: &Network, user: &Identity, entry: &InboxEntry) -> Result<Va
     let (signed, body) = open(transaction.bytes.as_slice())?;
     let conflict =
         transaction.conflict(&*network.chain.state, &network.chain.registry, network.now)?;
-    let refusal = transaction.check_change(&network.chain.registry, network.now).err().or(conflict);
+    let refusal = network.check_effect(transaction).err().or(conflict);
     let endorsements = signed.endorsements.iter().map(|Endorsement { endorser, signature }| {
         json!({"endorser": endorser, "signature": STANDARD.encode(signature.as_bytes())})
     });

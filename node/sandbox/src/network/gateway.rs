@@ -1,6 +1,9 @@
-//! The way of a transaction into the mempool.
+//! The way of a transaction into the mempool: the checks on [`arrival`], and the collection of
+//! endorsements. On a real node, the Verifier, Endorsement and the Mempool share this work.
 
+use minidlt_config::authority::check_ca;
 use minidlt_protocol::{
+    arrival,
     block::SharedTransaction,
     endorsement::{Collection, Next, Reason, Verdict, without_withdrawn},
     private::PrivateContent,
@@ -16,42 +19,70 @@ use crate::{
 };
 
 impl Network {
-    /// Submits it at the node of its author, which collects the endorsements of peers.
+    /// Submits a transaction at the node of its author, which collects the endorsements of peers.
     pub fn submit(&mut self, submission: &Submission) -> Result<()> {
         let _stage = meter::enter(Stage::Gateway);
         self.submitted.insert(submission.id, (&submission.transaction).into());
         let registry = self.chain.registry.clone();
-        let transaction =
-            without_withdrawn(self.verify(submission)?, &*self.chain.state, &registry)?;
+
+        let transaction = self.verify_on_arrival(submission)?;
+        let transaction = without_withdrawn(transaction, &*self.chain.state, &registry)?;
         let gateway = self.node_of(&transaction.author.organisation)?;
-        transaction.check_change(&registry, self.now)?;
+        self.check_effect(&transaction)?;
+
+        // Only the gateway looks for conflicts, so a dishonest one can skip that.
         if gateway.is_honest
             && let Some(conflict) = transaction.conflict(&*self.chain.state, &registry, self.now)?
         {
             return Err(conflict.into());
         }
+
         let contents = gateway.admit(&transaction, &submission.contents, &self.chain, self.now)?;
         let endorsed = self.collect(&gateway.identity.clone(), &transaction, &contents)?;
         if let Some(refusal) = endorsed.withdrawn(&*self.chain.state, &registry)? {
             return Err(refusal.into());
         }
+
         Ok(self.mempool.insert(endorsed, self.now)?)
     }
 
-    /// The checks that every node makes on arrival.
+    /// Verifies a transaction as a validator does that first sees it in a proposed block: whatever
+    /// it costs.
     pub fn verify(&self, submission: &Submission) -> Result<SharedTransaction> {
         let _stage = meter::enter(Stage::Verification);
-        if self.chain.transaction(&submission.id).is_some() {
-            return Err(Refusal::AlreadyCommitted.into());
-        }
-        let transaction =
-            Transaction::parse((&submission.transaction).into(), &self.chain.network)?;
-        transaction.check_time(self.now)?;
-        transaction.authorise(&self.chain.registry, None)?;
+        let transaction = self.precheck(submission)?;
         Ok(transaction.verify(&self.chain.registry)?.into())
     }
 
-    /// Has peers endorse it, until its policies are met.
+    /// Verifies a transaction that a user submits or proposes.
+    pub(super) fn verify_on_arrival(&self, submission: &Submission) -> Result<SharedTransaction> {
+        let _stage = meter::enter(Stage::Verification);
+        let transaction = self.precheck(submission)?;
+        Ok(arrival::verify(transaction, &self.chain.registry)?.into())
+    }
+
+    /// Parses a transaction that is not committed yet, and makes the cheap checks.
+    fn precheck(&self, submission: &Submission) -> Result<Transaction> {
+        if self.chain.transaction(&submission.id).is_some() {
+            return Err(Refusal::AlreadyCommitted.into());
+        }
+
+        let transaction =
+            Transaction::parse((&submission.transaction).into(), &self.chain.network)?;
+        arrival::precheck(&transaction, &self.chain.registry, None, self.now)?;
+        Ok(transaction)
+    }
+
+    /// Checks that a transaction could take effect now, if it had all its endorsements.
+    pub(crate) fn check_effect(
+        &self,
+        transaction: &Transaction,
+    ) -> std::result::Result<(), Refusal> {
+        arrival::check_effect(transaction, &self.chain.registry, self.now, check_ca)
+    }
+
+    /// Asks peers to endorse a transaction until its policies are met, and returns it with their
+    /// endorsements.
     pub fn collect(
         &mut self,
         gateway: &Identity,
@@ -59,33 +90,21 @@ impl Network {
         contents: &[PrivateContent],
     ) -> Result<SharedTransaction> {
         let registry = self.chain.registry.clone();
-        let running: Vec<_> = self
-            .nodes
-            .values()
-            .filter(|node| node.is_running)
-            .map(|node| node.identity.clone())
-            .collect();
-        let is_running = |peer: &Identity| running.contains(peer);
+        let running = self.running_nodes();
         let mut collection = Collection::new(transaction);
+
         loop {
-            let peers = match collection.next(&registry, gateway, is_running) {
+            let peers = match collection.next(&registry, gateway, |peer| running.contains(peer)) {
                 Next::Ask(peers) => peers,
                 Next::Complete(share) if share.is_share() => {
                     return self.countersign(gateway, &share);
                 }
                 Next::Complete(endorsed) => return Ok(endorsed),
                 Next::Unsatisfiable(refusal) => {
-                    let mut objection = Objection::from(&refusal);
-                    for (at, answer) in
-                        collection.said(&registry, is_running, true).into_iter().enumerate()
-                    {
-                        let lead = if at == 0 { ". Of those who could endorse it," } else { ";" };
-                        objection.detail +=
-                            &format!("{lead} {}: {}", answer.peer, answer.reason.reason);
-                    }
-                    return Err(Error::Refusal(objection));
+                    return Err(self.refusal_with_answers(&refusal, &collection, &running));
                 }
             };
+
             for peer in peers {
                 let verdict = self.ask(&peer, transaction, contents)?;
                 collection.answered(&peer, verdict, &registry).map_err(Error::fault)?;
@@ -95,17 +114,41 @@ impl Network {
         }
     }
 
-    /// The gateway's signature says that the author may share.
+    fn running_nodes(&self) -> Vec<Identity> {
+        let running = self.nodes.values().filter(|node| node.is_running);
+        running.map(|node| node.identity.clone()).collect()
+    }
+
+    /// Adds to a refusal why each peer gave no endorsement.
+    fn refusal_with_answers(
+        &self,
+        refusal: &Refusal,
+        collection: &Collection,
+        running: &[Identity],
+    ) -> Error {
+        let mut objection = Objection::from(refusal);
+        let answers = collection.said(&self.chain.registry, |peer| running.contains(peer), true);
+
+        for (index, answer) in answers.into_iter().enumerate() {
+            let separator = if index == 0 { ". Of those who could endorse it," } else { ";" };
+            objection.detail += &format!("{separator} {}: {}", answer.peer, answer.reason.reason);
+        }
+        Error::Refusal(objection)
+    }
+
+    /// Adds the gateway's signature to a share, which attests that the author may share the record.
     fn countersign(&self, gateway: &Identity, share: &Transaction) -> Result<SharedTransaction> {
         let (mut transaction, _) = open(share.bytes.as_slice()).map_err(Error::fault)?;
         if share.signed_by().all(|signer| signer != gateway) {
-            let signature =
-                self.keyring.of(gateway, &self.chain.registry)?.sign(&share.statement());
+            let key = self.keyring.of(gateway, &self.chain.registry)?;
+            let signature = key.sign(&share.statement());
             transaction.endorsements.push(Endorsement { endorser: gateway.clone(), signature });
         }
+
         self.verify(&Submission { id: share.id, transaction, contents: vec![] })
     }
 
+    /// Asks a peer to store the private contents of a transaction, and to endorse it.
     fn ask(
         &mut self,
         peer: &Identity,
@@ -113,14 +156,15 @@ impl Network {
         contents: &[PrivateContent],
     ) -> Result<Verdict> {
         let _stage = meter::enter(Stage::Holder);
-        let node = self
-            .nodes
-            .get_mut(&peer.organisation)
-            .ok_or_else(|| Error::fault(format!("there is no {peer}")))?;
+        let Some(node) = self.nodes.get_mut(&peer.organisation) else {
+            return Err(Error::fault(format!("there is no {peer}")));
+        };
+
         match node.hold(transaction, contents, &self.chain) {
-            Ok(()) => Ok(Verdict::Endorsed(
-                self.keyring.of(peer, &self.chain.registry)?.sign(&transaction.statement()),
-            )),
+            Ok(()) => {
+                let key = self.keyring.of(peer, &self.chain.registry)?;
+                Ok(Verdict::Endorsed(key.sign(&transaction.statement())))
+            }
             Err(Error::Refusal(objection)) => {
                 Ok(Verdict::Refused(Reason::new(&objection.kind, &objection.detail)))
             }

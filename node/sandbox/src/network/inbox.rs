@@ -32,9 +32,10 @@ impl Network {
     pub fn propose(&mut self, submission: &Submission) -> Result<()> {
         let mut bare = submission.clone();
         let endorsements = std::mem::take(&mut bare.transaction.endorsements);
-        let transaction = self.verify(&bare)?;
+        let transaction = self.verify_on_arrival(&bare)?;
         self.node_of(&transaction.author.organisation)?;
         if !self.inbox.contains_key(&bare.id) {
+            self.check_effect(&transaction)?;
             let proposal = Proposal::new(transaction, &self.chain.registry).map_err(not_kept)?;
             self.inbox.insert(bare.id, InboxEntry { proposal, contents: bare.contents.into() });
         }

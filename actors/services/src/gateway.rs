@@ -1,4 +1,4 @@
-//! The way of a submitted transaction into the mempool.
+//! The way of a submitted transaction into the mempool. The API calls this for each submission.
 //!
 //! ```text
 //! Mempool ─┬─ admitted, or refused
@@ -26,6 +26,7 @@ use crate::{
     submission::Submission,
 };
 
+/// The actors and the service through which a submission passes.
 pub struct Gateway {
     pub mempool: Recipient<Submit>,
     pub endorsement: Recipient<Collect>,
@@ -33,41 +34,52 @@ pub struct Gateway {
 }
 
 impl Gateway {
-    /// Returns the id of each transaction when the Mempool has taken it, or why it was not taken.
-    /// Endorsements are collected for no longer than `within`.
+    /// Returns the id of each transaction once the Mempool has admitted it, or why it was refused.
+    /// `timeout` limits only the collection of endorsements.
     pub async fn submit(
         &self,
         caller: Identity,
         submissions: Vec<Submission>,
-        within: Duration,
+        timeout: Duration,
     ) -> Result<Vec<Result<Hash, NotTaken>>, ServiceError> {
         if submissions.is_empty() {
             return Ok(Vec::new());
         }
-        let (transactions, contents) =
-            submissions.into_iter().map(|one| (one.transaction, one.content)).unzip();
-        let admissions = self.mempool.send(Submit { caller: caller.clone(), transactions }).await;
-        let admissions = self
-            .private
-            .keep(&caller, admissions.map_err(ServiceError::Mempool)?, contents)
-            .await?;
-        let transactions: Vec<_> =
-            admissions.iter().flatten().filter_map(Admission::unendorsed).cloned().collect();
-        let mut collected = if transactions.is_empty() {
-            Vec::new()
-        } else {
-            self.endorsement
-                .send(Collect { caller, transactions, within })
-                .await
-                .map_err(ServiceError::Endorsement)?
-        }
-        .into_iter();
-        let outcome = |admission: Result<Admission, Refusal>| match admission? {
+
+        let (transactions, contents) = submissions
+            .into_iter()
+            .map(|submission| (submission.transaction, submission.content))
+            .unzip();
+        let request = Submit { caller: caller.clone(), transactions };
+        let admissions = self.mempool.send(request).await.map_err(ServiceError::Mempool)?;
+        let admissions = self.private.keep(&caller, admissions, contents).await?;
+
+        let mut collected =
+            self.collect_endorsements(caller, &admissions, timeout).await?.into_iter();
+        let outcomes = admissions.into_iter().map(|admission| match admission? {
             Admission::Admitted(id) => Ok(id),
             Admission::LacksEndorsements { lack, .. } => {
                 collected.next().unwrap_or_else(|| Err(lack.into()))
             }
-        };
-        Ok(admissions.into_iter().map(outcome).collect())
+        });
+        Ok(outcomes.collect())
+    }
+
+    /// Has Endorsement complete and submit the transactions that lack endorsements. Returns an
+    /// outcome for each of those, in order.
+    async fn collect_endorsements(
+        &self,
+        caller: Identity,
+        admissions: &[Result<Admission, Refusal>],
+        timeout: Duration,
+    ) -> Result<Vec<Result<Hash, NotTaken>>, ServiceError> {
+        let transactions: Vec<_> =
+            admissions.iter().flatten().filter_map(Admission::unendorsed).cloned().collect();
+        if transactions.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let request = Collect { caller, transactions, within: timeout };
+        self.endorsement.send(request).await.map_err(ServiceError::Endorsement)
     }
 }

@@ -1,6 +1,8 @@
-//! Finds the usual mistakes behind a signature that does not hold, so that its author learns which
-//! one it was. Most tools hash what they sign, and a transaction's digest must not be hashed again.
-//! Others still have a key that was replaced.
+//! Finds the usual mistakes behind a refused signature, so that its author learns which one it was:
+//!
+//! - Most tools hash what they sign, but a transaction's digest must not be hashed again.
+//! - The author still uses a key that was replaced.
+//! - The author still uses the genesis file from before a recovery.
 
 use actix_web::web;
 use minidlt_protocol::{
@@ -15,14 +17,16 @@ use openssl::sha::sha256;
 
 use crate::{State, blocking, server::problem::Problem};
 
-/// The problem for a refusal. Whoever signs with the genesis file from before a recovery is told
-/// so.
+/// Returns the problem for a refusal. Whoever signs with the genesis file from before a recovery is
+/// told so.
 pub fn problem(state: &State, not_taken: &NotTaken) -> Problem {
     let problem = Problem::not_taken(not_taken);
     let Refusal::WrongNetwork { theirs, .. } = &not_taken.refusal else { return problem };
-    let Some(recovery) = state.lineage.recoveries().iter().find(|one| one.before == *theirs) else {
+    let recoveries = state.lineage.recoveries();
+    let Some(recovery) = recoveries.iter().find(|recovery| recovery.before == *theirs) else {
         return problem;
     };
+
     let detail = format!(
         "the network was recovered after block {}, and the transaction was signed with the genesis \
          file from before: replace that file with the recovery genesis, and sign uncommitted \
@@ -32,8 +36,8 @@ pub fn problem(state: &State, not_taken: &NotTaken) -> Problem {
     problem.with(|problem| problem.detail = detail)
 }
 
-/// The same refusal, but one that names the mistake if it is a usual one.
-pub async fn named(
+/// Replaces a signature mismatch by a refusal that names its cause, if that is a usual mistake.
+pub async fn refine(
     state: &web::Data<State>,
     transaction: TransactionBytes,
     not_taken: NotTaken,
@@ -41,61 +45,69 @@ pub async fn named(
     let Refusal::BadSignature(CryptoError::SignatureMismatch) = not_taken.refusal else {
         return not_taken;
     };
-    let node = state.clone();
-    let found = blocking(move || Ok(of(&node, transaction))).await.ok().flatten();
-    NotTaken { refusal: found.unwrap_or(not_taken.refusal), ..not_taken }
+
+    let state = state.clone();
+    match blocking(move || Ok(cause_of_mismatch(&state, transaction))).await {
+        Ok(Some(refusal)) => NotTaken { refusal, ..not_taken },
+        Ok(None) | Err(_) => not_taken,
+    }
 }
 
-fn of(state: &State, transaction: TransactionBytes) -> Option<Refusal> {
+fn cause_of_mismatch(state: &State, transaction: TransactionBytes) -> Option<Refusal> {
     let transaction = Transaction::parse(transaction, &state.network).ok()?;
     let author = &transaction.author;
     let signature = &transaction.signature;
+
     let key = state.api.members.registry().key_of(author)?;
-    if let Some(mistake) = mistake(&key, &transaction.id, signature) {
+    if let Some(mistake) = hashing_mistake(&key, &transaction.id, signature) {
         return Some(Refusal::BadSignature(mistake));
     }
+
     let statement = transaction.statement();
-    let is_by_former =
-        keys_of(state, author).iter().any(|former| former.verify(&statement, signature).is_ok());
-    is_by_former.then(|| Refusal::KeyReplaced(author.clone()))
+    if key_history(state, author).iter().any(|key| key.verify(&statement, signature).is_ok()) {
+        return Some(Refusal::KeyReplaced(author.clone()));
+    }
+    None
 }
 
-/// The keys that a user has had: that of the genesis, and those that its first changes gave it.
-fn keys_of(state: &State, user: &Identity) -> Vec<PublicKey> {
+/// Returns the keys that the genesis and the first page of a user's changes gave that user.
+fn key_history(state: &State, user: &Identity) -> Vec<PublicKey> {
+    let mut keys = Vec::new();
+    let founders = &state.lineage.founding().users;
+    if let Some(founder) = founders.iter().find(|founder| founder.identity() == *user) {
+        keys.push(founder.public_key);
+    }
+
     let ledger = &state.api.ledger;
     let entry = EntryKey::User(user.clone()).to_string();
-    let changes = ledger.history(entry.as_bytes(), None, PAGE_CHANGES).unwrap_or_default();
-    let given = changes.into_iter().filter_map(|place| {
-        let (_, body) = open(ledger.transaction_at(place).ok()??.as_slice()).ok()?;
-        if let Operation::Change(change) = body.operation {
-            change.new_key().copied()
-        } else {
-            None
+    for position in ledger.history(entry.as_bytes(), None, PAGE_CHANGES).unwrap_or_default() {
+        if let Ok(Some(transaction)) = ledger.transaction_at(position)
+            && let Ok((_, body)) = open(transaction.as_slice())
+            && let Operation::Change(change) = body.operation
+            && let Some(key) = change.new_key()
+        {
+            keys.push(*key);
         }
-    });
-    let first = state
-        .lineage
-        .founding()
-        .users
-        .iter()
-        .find(|one| one.identity() == *user)
-        .map(|one| one.public_key);
-    first.into_iter().chain(given).collect()
+    }
+    keys
 }
 
-fn mistake(key: &PublicKey, digest: &Hash, signature: &Signature) -> Option<CryptoError> {
+/// Returns the usual mistake with this kind of key, if the signature was made that way.
+fn hashing_mistake(key: &PublicKey, digest: &Hash, signature: &Signature) -> Option<CryptoError> {
     let (signed, mistake) = match key.kind() {
         KeyKind::Ed25519 => (*digest, CryptoError::SignedDigest),
         KeyKind::Secp256k1 | KeyKind::P256 => {
             (Hash::from_bytes(sha256(digest.as_bytes())), CryptoError::HashedAgain)
         }
     };
-    key.verify(&of_digest(signed), signature).is_ok().then_some(mistake)
+
+    key.verify(&bare_digest(signed), signature).ok()?;
+    Some(mistake)
 }
 
-/// What is signed if a tool is given this digest. That is so for messages between nodes, with a key
-/// of any kind.
-fn of_digest(digest: Hash) -> Statement<'static> {
+/// Returns the statement that a tool signs if it is given only this digest. Messages between nodes
+/// are signed that way, with a key of any kind.
+fn bare_digest(digest: Hash) -> Statement<'static> {
     Statement::with_digest(Domain::Message, &Hash::ZERO, Vec::new(), digest)
 }
 
@@ -118,8 +130,8 @@ mod tests {
         ];
         for (kind, signed, expected) in cases {
             let key = SecretKey::of_kind(kind, &[1; 32]).unwrap();
-            let signature = key.sign(&of_digest(signed));
-            assert_eq!(mistake(&key.public_key(), &digest, &signature), expected, "{kind}");
+            let signature = key.sign(&bare_digest(signed));
+            assert_eq!(hashing_mistake(&key.public_key(), &digest, &signature), expected, "{kind}");
         }
     }
 }

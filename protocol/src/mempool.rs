@@ -1,5 +1,5 @@
 //! The mempool: which transactions may wait for a block, in which order they leave, and how many
-//! there may be. The caller passes in the time.
+//! there may be. The Mempool actor and the sandbox each keep one, and pass in the time.
 //!
 //! Each block is divided fairly between the authors of waiting transactions. Each author gets the
 //! same share, give or take one transaction, or less if it has less waiting. So an author with few
@@ -15,18 +15,17 @@
 //! A transaction that needs a keeper's decision leaves only together with that, in the turn of the
 //! decision's author.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap},
-};
+mod selection;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::{
     block::SharedTransaction,
     decision::{Basis, KeeperEntry},
-    limits::{MAX_BLOCK_TRANSACTIONS, MEMPOOL_BYTES, MEMPOOL_TRANSACTIONS, MEMPOOL_USER_SHARE},
+    limits::{MEMPOOL_BYTES, MEMPOOL_TRANSACTIONS, MEMPOOL_USER_SHARE},
     load::BlockUsage,
     registry::Registry,
-    transaction::{BlockWithdrawals, Refusal, Transaction},
+    transaction::{Refusal, Transaction},
     types::{Hash, Identity, Name, Timestamp},
 };
 
@@ -43,12 +42,13 @@ impl Default for Bounds {
     }
 }
 
-/// How much a proposer puts into a block, so that it does not take long. No rule of blocks.
+/// How much a proposer puts into a block, so that it does not take long. This is not a rule of
+/// blocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BlockBudget {
-    /// Only the first call may exceed it.
+    /// The fuel for calls of contracts. Only the first call may exceed it.
     pub fuel: u64,
-    /// Public edits. Only the first transaction of each author may exceed it.
+    /// The number of public edits. Only the first transaction of each author may exceed it.
     pub edits: usize,
 }
 
@@ -58,31 +58,17 @@ impl BlockBudget {
 
 /// The waiting transactions of one author.
 #[derive(Clone, Default)]
-struct Own {
+struct AuthorQueue {
     by_arrival: BTreeMap<u64, SharedTransaction>,
     bytes: usize,
-    /// When a block last had a transaction of this author, on the clock of [`Mempool::arrivals`].
-    served: u64,
+    /// When a block last had a transaction of this author, by [`Mempool::clock`].
+    last_commit: u64,
 }
 
-impl Own {
-    fn used(&self) -> Usage {
+impl AuthorQueue {
+    fn usage(&self) -> Usage {
         Usage { transactions: self.by_arrival.len(), bytes: self.bytes }
     }
-
-    /// The transactions that a block created at `created` may contain, oldest first, and since when
-    /// the author waits for each.
-    fn line(&self, created: Timestamp) -> impl Iterator<Item = (u64, &SharedTransaction)> {
-        let valid = self
-            .by_arrival
-            .iter()
-            .filter(move |(_, one)| is_due(one, created) && !one.needs_decision());
-        valid.map(|(arrival, one)| (self.served.max(*arrival), one))
-    }
-}
-
-fn is_due(transaction: &Transaction, created: Timestamp) -> bool {
-    transaction.check_time(created).is_ok() && created <= transaction.deadline()
 }
 
 /// The room that some transactions take.
@@ -95,6 +81,7 @@ struct Usage {
 #[derive(Clone)]
 struct Entry {
     transaction: SharedTransaction,
+    /// When the transaction arrived, by [`Mempool::clock`].
     arrival: u64,
 }
 
@@ -102,23 +89,26 @@ struct Entry {
 #[derive(Clone, Default)]
 pub struct Mempool {
     bounds: Bounds,
-    /// By id, and by leaf hash. These are hash maps, because each transaction is looked up often.
-    /// Nothing iterates over them, as their order differs from run to run.
-    entries: HashMap<Hash, Entry>,
+    bytes: usize,
+    /// A logical clock that counts arrivals and commits, to tell who has waited longest.
+    clock: u64,
+
+    // These two are hash maps, because each transaction is looked up often. Nothing iterates over
+    // them, as their order differs from run to run.
+    by_id: HashMap<Hash, Entry>,
     by_leaf: HashMap<Hash, SharedTransaction>,
+
     /// The ids, by the time of expiry and the order of arrival.
     by_expiry: BTreeMap<(Timestamp, u64), Hash>,
-    by_author: BTreeMap<Identity, Own>,
+    by_author: BTreeMap<Identity, AuthorQueue>,
     by_organisation: BTreeMap<Name, Usage>,
-    /// Those that need a decision, in the order of arrival.
+
+    /// The transactions that need a keeper's decision, in the order of arrival.
     undecided: BTreeMap<u64, SharedTransaction>,
     /// The latest decision of each node of a keeper.
     decisions: BTreeMap<Identity, SharedTransaction>,
-    /// What the next decision of each keeper follows.
+    /// What the next decision of each keeper must follow.
     bases: BTreeMap<Name, Basis>,
-    bytes: usize,
-    /// Counts arrivals and commits, to tell who has waited longest.
-    arrivals: u64,
 }
 
 impl Mempool {
@@ -127,89 +117,23 @@ impl Mempool {
     }
 
     pub fn len(&self) -> usize {
-        self.entries.len()
+        self.by_id.len()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
+        self.by_id.is_empty()
     }
 
-    /// The total size of the waiting transactions, in bytes.
+    /// Returns the total size of the waiting transactions, in bytes.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
 
     pub fn get(&self, id: &Hash) -> Option<&SharedTransaction> {
-        self.entries.get(id).map(|entry| &entry.transaction)
+        self.by_id.get(id).map(|entry| &entry.transaction)
     }
 
-    /// The transactions that wait for a keeper, the oldest first.
-    pub fn undecided(&self) -> impl Iterator<Item = &SharedTransaction> {
-        self.undecided.values()
-    }
-
-    /// Whether a block created now would take a transaction, or end the wait of an expired one.
-    pub fn has_work(&self, now: Timestamp, registry: &Registry) -> bool {
-        self.len() > self.undecided.len() + self.decisions.len()
-            || self.by_expiry.first_key_value().is_some_and(|((deadline, _), _)| *deadline < now)
-            || self
-                .decisions
-                .values()
-                .any(|decision| self.decided_by(decision, now, registry).is_some())
-    }
-
-    /// The keepers that have a decision here.
-    pub fn deciding(&self) -> BTreeSet<Name> {
-        self.decisions.keys().map(|node| node.organisation.clone()).collect()
-    }
-
-    /// Notes what a keeper's next decision follows.
-    pub fn set_basis(&mut self, keeper: Name, basis: Basis) {
-        self.bases.insert(keeper, basis);
-    }
-
-    /// The same up to version 4 of the rules.
-    pub fn set_follows(&mut self, keeper: Name, last: Hash) {
-        self.set_basis(keeper, KeeperEntry { last, ..KeeperEntry::default() }.into());
-    }
-
-    /// Removes the decisions that follow something else, or have expired. Their keepers decide
-    /// again.
-    pub fn drop_stale_decisions(&mut self, now: Timestamp) {
-        let stale =
-            self.decisions.values().filter(|one| !self.is_current(one) || one.deadline() < now);
-        stale.map(|one| one.id).collect::<Vec<_>>().iter().for_each(|id| drop(self.remove(id)));
-    }
-
-    fn is_current(&self, transaction: &Transaction) -> bool {
-        let basis = self.bases.get(&transaction.author.organisation).cloned().unwrap_or_default();
-        transaction
-            .decision()
-            .is_some_and(|decision| basis.check(decision, transaction.expires).is_ok())
-    }
-
-    /// The transactions of a decision, if a block created at this time may have it and all of them.
-    fn decided_by(
-        &self,
-        by: &Transaction,
-        created: Timestamp,
-        registry: &Registry,
-    ) -> Option<Vec<&SharedTransaction>> {
-        let ids = by
-            .decision()
-            .filter(|_| self.is_current(by) && is_due(by, created))?
-            .transactions
-            .iter();
-        let all: Vec<_> =
-            ids.map(|id| self.get(id).filter(|one| is_due(one, created))).collect::<Option<_>>()?;
-        let load = all.iter().fold(BlockUsage::of(by, registry), |load, one| {
-            load.plus(BlockUsage::of(one, registry))
-        });
-        let is_valid =
-            by.check_decided(&all.iter().map(|one| &****one).collect::<Vec<_>>(), registry).is_ok();
-        (is_valid && load.fits()).then_some(all)
-    }
-
+    /// Finds a transaction by the hash under which a proposed block lists it.
     pub fn by_leaf(&self, leaf: &Hash) -> Option<&SharedTransaction> {
         self.by_leaf.get(leaf)
     }
@@ -217,28 +141,35 @@ impl Mempool {
     /// Checks whether there is room for a transaction of `size` bytes by `author`. [`Self::insert`]
     /// calls this, too.
     pub fn admits(&self, id: &Hash, author: &Identity, size: usize) -> Result<(), Refusal> {
-        if self.entries.contains_key(id) {
+        if self.by_id.contains_key(id) {
             return Err(Refusal::AlreadyPending);
         }
-        if self.entries.len() >= self.bounds.transactions {
+        if self.len() >= self.bounds.transactions {
             return Err(Refusal::MempoolFull("too many transactions"));
         }
         if self.bytes.saturating_add(size) > self.bounds.bytes {
             return Err(Refusal::MempoolFull("too many bytes"));
         }
-        let own = self.by_author.get(author).map(Own::used).unwrap_or_default();
+
+        let user = self.by_author.get(author).map(AuthorQueue::usage).unwrap_or_default();
         let organisation =
             self.by_organisation.get(&author.organisation).copied().unwrap_or_default();
-        let transactions = [self.entries.len(), organisation.transactions, own.transactions];
-        let bytes = [self.bytes, organisation.bytes, own.bytes];
-        check_share(
-            self.bounds.transactions,
-            transactions,
-            1,
-            author,
-            "too many transactions of this organisation",
-        )?;
-        check_share(self.bounds.bytes, bytes, size, author, "too many bytes of this organisation")
+
+        let transactions = Occupancy {
+            capacity: self.bounds.transactions,
+            total: self.len(),
+            organisation: organisation.transactions,
+            user: user.transactions,
+        };
+        transactions.check_share(1, author, "too many transactions of this organisation")?;
+
+        let bytes = Occupancy {
+            capacity: self.bounds.bytes,
+            total: self.bytes,
+            organisation: organisation.bytes,
+            user: user.bytes,
+        };
+        bytes.check_share(size, author, "too many bytes of this organisation")
     }
 
     /// Adds a transaction, or returns why it is refused.
@@ -248,74 +179,108 @@ impl Mempool {
         now: Timestamp,
     ) -> Result<(), Refusal> {
         transaction.check_time(now)?;
-        let size = transaction.waiting_size();
-        self.admits(&transaction.id, &transaction.author, size)?;
         let id = transaction.id;
-        let arrival = self.arrivals;
+        let author = &transaction.author;
+        let size = transaction.waiting_size();
+        self.admits(&id, author, size)?;
+
+        let arrival = self.clock;
         if transaction.needs_decision() {
             self.undecided.insert(arrival, transaction.clone());
         } else if transaction.decision().is_some() {
-            // A node decides again only if its last decision cannot be committed.
-            let earlier = self
-                .decisions
-                .get(&transaction.author)
-                .map(|earlier| (earlier.id, earlier.created));
-            if earlier.is_some_and(|(_, created)| created > transaction.created) {
-                return Err(Refusal::AlreadyPending);
-            }
-            earlier.iter().for_each(|(id, _)| drop(self.remove(id)));
-            self.decisions.insert(transaction.author.clone(), transaction.clone());
+            self.replace_decision(&transaction)?;
         }
-        self.arrivals += 1;
-        self.bytes += size;
-        let own = self.by_author.entry(transaction.author.clone()).or_default();
-        own.bytes += size;
-        own.by_arrival.insert(arrival, transaction.clone());
-        let organisation =
-            self.by_organisation.entry(transaction.author.organisation.clone()).or_default();
+        self.clock += 1;
+
+        let queue = self.by_author.entry(author.clone()).or_default();
+        queue.bytes += size;
+        queue.by_arrival.insert(arrival, transaction.clone());
+
+        let organisation = self.by_organisation.entry(author.organisation.clone()).or_default();
         organisation.transactions += 1;
         organisation.bytes += size;
+
+        self.bytes += size;
         self.by_leaf.insert(transaction.leaf, transaction.clone());
         self.by_expiry.insert((transaction.deadline(), arrival), id);
-        self.entries.insert(id, Entry { transaction, arrival });
+        self.by_id.insert(id, Entry { transaction, arrival });
         Ok(())
+    }
+
+    /// Returns whether a block created now would take a transaction, or end the wait of an expired
+    /// one.
+    pub fn has_work(&self, now: Timestamp, registry: &Registry) -> bool {
+        let has_ordinary_transactions = self.len() > self.undecided.len() + self.decisions.len();
+        if has_ordinary_transactions {
+            return true;
+        }
+
+        if let Some((first_deadline, _)) = self.by_expiry.keys().next()
+            && *first_deadline < now
+        {
+            return true;
+        }
+
+        self.decisions.values().any(|decision| self.decided_by(decision, now, registry).is_some())
+    }
+
+    /// Selects the transactions for a block created at `created`. `registry` is the one after the
+    /// previous block.
+    ///
+    /// The next transaction is always the oldest of the author with the least weight in the block
+    /// so far; among equals, of the one that has waited longest since a block had something of
+    /// theirs. An author whose next transaction does not fit is skipped, and the others continue.
+    /// This cannot keep a large transaction waiting for ever: its author has then waited longer
+    /// than those who continued, and comes before them in the next blocks.
+    pub fn pick(
+        &self,
+        budget: BlockBudget,
+        created: Timestamp,
+        registry: &Registry,
+    ) -> Vec<SharedTransaction> {
+        selection::select(self, budget, created, registry)
     }
 
     /// Removes a transaction that a block contains. Its author's next ones come after those of
     /// authors who have waited longer.
     pub fn commit(&mut self, transaction: &SharedTransaction) {
-        if let Some(own) = self.by_author.get_mut(&transaction.author) {
-            own.served = self.arrivals;
-            self.arrivals += 1;
+        if let Some(queue) = self.by_author.get_mut(&transaction.author) {
+            queue.last_commit = self.clock;
+            self.clock += 1;
         }
         self.remove(&transaction.id);
     }
 
     /// Removes a transaction that cannot be committed any more.
     pub fn remove(&mut self, id: &Hash) -> Option<SharedTransaction> {
-        let Entry { transaction, arrival } = self.entries.remove(id)?;
+        let Entry { transaction, arrival } = self.by_id.remove(id)?;
+        let author = &transaction.author;
         let size = transaction.waiting_size();
+
         self.bytes -= size;
         self.by_leaf.remove(&transaction.leaf);
+        self.by_expiry.remove(&(transaction.deadline(), arrival));
         self.undecided.remove(&arrival);
         if transaction.decision().is_some() {
-            self.decisions.remove(&transaction.author);
+            self.decisions.remove(author);
         }
-        self.by_expiry.remove(&(transaction.deadline(), arrival));
-        if let Some(own) = self.by_author.get_mut(&transaction.author) {
-            own.bytes -= size;
-            own.by_arrival.remove(&arrival);
-            if own.by_arrival.is_empty() {
-                self.by_author.remove(&transaction.author);
+
+        if let Some(queue) = self.by_author.get_mut(author) {
+            queue.bytes -= size;
+            queue.by_arrival.remove(&arrival);
+            if queue.by_arrival.is_empty() {
+                self.by_author.remove(author);
             }
         }
-        if let Some(organisation) = self.by_organisation.get_mut(&transaction.author.organisation) {
+
+        if let Some(organisation) = self.by_organisation.get_mut(&author.organisation) {
             organisation.transactions -= 1;
             organisation.bytes -= size;
             if organisation.transactions == 0 {
-                self.by_organisation.remove(&transaction.author.organisation);
+                self.by_organisation.remove(&author.organisation);
             }
         }
+
         Some(transaction)
     }
 
@@ -325,109 +290,167 @@ impl Mempool {
         expired.iter().filter_map(|id| self.remove(id)).collect()
     }
 
-    /// Finds the transactions that became invalid when the registry changed from `before` to `now`,
-    /// with the reasons.
-    pub fn refused_by(&self, before: &Registry, now: &Registry) -> Vec<(Hash, Refusal)> {
-        let all = before.organisations != now.organisations || before.rules != now.rules;
-        let waiting = self.by_author.values().flat_map(|own| own.by_arrival.values());
-        let affected = waiting.filter(|transaction| all || transaction.is_affected(before, now));
-        affected
-            .filter_map(|transaction| Some((transaction.id, transaction.check_rules(now).err()?)))
-            .collect()
-    }
+    /// Finds the transactions that became invalid when the registry changed from `before` to
+    /// `after`, with the reasons.
+    pub fn refused_by(&self, before: &Registry, after: &Registry) -> Vec<(Hash, Refusal)> {
+        let affects_all =
+            before.organisations != after.organisations || before.rules != after.rules;
 
-    /// Selects the transactions for a block created at `created`. `registry` is the one after the
-    /// previous block.
-    ///
-    /// The next transaction is always the oldest of the author with the least weight in the block
-    /// so far; among equals, of the one that has waited longest since a block had something of
-    /// theirs. An author whose next transaction does not fit is passed over, and the others go on.
-    /// This cannot keep a large transaction waiting for ever: its author has then waited longer
-    /// than those who went on, and comes before them in the next blocks.
-    pub fn pick(
-        &self,
-        BlockBudget { fuel, mut edits }: BlockBudget,
-        created: Timestamp,
-        registry: &Registry,
-    ) -> Vec<SharedTransaction> {
-        let mut lines: Vec<_> =
-            self.by_author.values().map(|own| own.line(created).peekable()).collect();
-        let heads = lines
-            .iter_mut()
-            .enumerate()
-            .filter_map(|(at, line)| line.peek().map(|(since, _)| (0, *since, at)));
-        let mut turns: BinaryHeap<_> = heads.map(Reverse).collect();
-        let mut picked = Vec::new();
-        let mut load = BlockUsage::default();
-        let mut first = Vec::new();
-        let mut keepers = BTreeSet::new();
-        while first.len() + picked.len() < MAX_BLOCK_TRANSACTIONS
-            && let Some(Reverse((so_far, _, at))) = turns.pop()
-        {
-            let Some((_, transaction)) = lines[at].next() else { continue };
-            let keeper = &transaction.author.organisation;
-            let room = MAX_BLOCK_TRANSACTIONS - first.len() - picked.len();
-            let decided = match transaction
-                .decision()
-                .map(|_| self.decided_by(transaction, created, registry))
-            {
-                None => vec![],
-                Some(Some(decided)) if decided.len() < room && !keepers.contains(keeper) => decided,
-                Some(_) => {
-                    turns.extend(lines[at].peek().map(|(since, _)| Reverse((so_far, *since, at))));
-                    continue;
-                }
-            };
-            let usage = |one: &SharedTransaction| BlockUsage::of(one, registry);
-            let own = decided.iter().fold(usage(transaction), |own, one| own.plus(usage(one)));
-            let is_over_budget = own.fuel > 0 && load.fuel > 0 && load.plus(own).fuel > fuel;
-            if is_over_budget
-                || (so_far > 0 && transaction.edit_count() > edits)
-                || !load.plus(own).fits()
-            {
-                continue;
-            }
-            load = load.plus(own);
-            edits = edits.saturating_sub(transaction.edit_count());
-            if decided.is_empty() {
-                picked.push(transaction.clone());
-            } else {
-                keepers.insert(keeper);
-                first.extend([transaction].into_iter().chain(decided).cloned());
-            }
-            if let Some((since, _)) = lines[at].peek() {
-                turns.push(Reverse((so_far + own.weight(), *since, at)));
+        let mut refusals = Vec::new();
+        for transaction in self.by_author.values().flat_map(|queue| queue.by_arrival.values()) {
+            let is_affected = affects_all || transaction.is_affected(before, after);
+            if is_affected && let Err(refusal) = transaction.check_rules(after) {
+                refusals.push((transaction.id, refusal));
             }
         }
-        let mut withdrawals = BlockWithdrawals::default();
-        picked.retain(|transaction| withdrawals.admit(transaction, registry).is_ok());
-        first.extend(picked);
-        first
+        refusals
     }
 }
 
-/// Checks whether a user may take `more` of the `whole` room, of which all users, those of its
-/// organisation, and the user itself have taken so much.
-fn check_share(
-    whole: usize,
-    [all, organisation, own]: [usize; 3],
-    more: usize,
-    author: &Identity,
-    full: &'static str,
-) -> Result<(), Refusal> {
-    let wanted = own.saturating_add(more);
-    if wanted > whole.div_ceil(MEMPOOL_USER_SHARE) {
-        return Err(Refusal::UserShareFull(author.clone()));
+/// Keepers' decisions, and the transactions that wait for them.
+impl Mempool {
+    /// Returns the transactions that wait for a keeper, the oldest first.
+    pub fn undecided(&self) -> impl Iterator<Item = &SharedTransaction> {
+        self.undecided.values()
     }
-    let of_organisation = most_beside(whole, all - organisation);
-    if wanted > most_beside(of_organisation, organisation - own) {
-        return Err(Refusal::MempoolFull(full));
+
+    /// Returns the keepers that have a decision in the pool.
+    pub fn deciding(&self) -> BTreeSet<Name> {
+        self.decisions.keys().map(|node| node.organisation.clone()).collect()
     }
-    Ok(())
+
+    /// Sets what a keeper's next decision must follow.
+    pub fn set_basis(&mut self, keeper: Name, basis: Basis) {
+        self.bases.insert(keeper, basis);
+    }
+
+    /// Sets the decision that a keeper's next one must follow. That suffices up to version 4 of the
+    /// rules; later versions need [`Self::set_basis`].
+    pub fn set_follows(&mut self, keeper: Name, last: Hash) {
+        self.set_basis(keeper, KeeperEntry { last, ..KeeperEntry::default() }.into());
+    }
+
+    /// Removes the decisions that have an outdated basis, or have expired. Their keepers decide
+    /// again.
+    pub fn drop_stale_decisions(&mut self, now: Timestamp) {
+        let stale: Vec<Hash> = self
+            .decisions
+            .values()
+            .filter(|decision| !self.has_current_basis(decision) || decision.deadline() < now)
+            .map(|decision| decision.id)
+            .collect();
+
+        for id in &stale {
+            self.remove(id);
+        }
+    }
+
+    /// Keeps only the latest decision of a node, because a node decides again only if its previous
+    /// decision cannot be committed.
+    fn replace_decision(&mut self, decision: &SharedTransaction) -> Result<(), Refusal> {
+        if let Some(previous) = self.decisions.get(&decision.author) {
+            if previous.created > decision.created {
+                return Err(Refusal::AlreadyPending);
+            }
+            let previous_id = previous.id;
+            self.remove(&previous_id);
+        }
+
+        self.decisions.insert(decision.author.clone(), decision.clone());
+        Ok(())
+    }
+
+    fn has_current_basis(&self, transaction: &Transaction) -> bool {
+        let Some(decision) = transaction.decision() else { return false };
+        let basis = self.bases.get(&transaction.author.organisation).cloned().unwrap_or_default();
+        basis.check(decision, transaction.expires).is_ok()
+    }
+
+    /// Returns the transactions that a decision names, if a block created at `created` may contain
+    /// the decision and all of them.
+    fn decided_by(
+        &self,
+        decision: &Transaction,
+        created: Timestamp,
+        registry: &Registry,
+    ) -> Option<Vec<&SharedTransaction>> {
+        let ids = &decision.decision()?.transactions;
+        if !self.has_current_basis(decision) || !is_timely(decision, created) {
+            return None;
+        }
+
+        let mut transactions = Vec::new();
+        for id in ids {
+            let transaction = self.get(id)?;
+            if !is_timely(transaction, created) {
+                return None;
+            }
+            transactions.push(transaction);
+        }
+
+        let usage = block_usage(decision, &transactions, registry);
+        let plain: Vec<&Transaction> = transactions.iter().map(|&shared| &***shared).collect();
+        if decision.check_decided(&plain, registry).is_err() || !usage.fits() {
+            return None;
+        }
+        Some(transactions)
+    }
 }
 
-/// The most that one may take of the room that others leave: three quarters, rounded up.
-pub fn most_beside(whole: usize, others: usize) -> usize {
-    let free = whole.saturating_sub(others);
+/// Returns whether a block created at `created` is neither too early nor too late for a
+/// transaction.
+fn is_timely(transaction: &Transaction, created: Timestamp) -> bool {
+    transaction.check_time(created).is_ok() && created <= transaction.deadline()
+}
+
+/// Returns how much of a block a transaction uses, together with the transactions that it decides.
+fn block_usage(
+    transaction: &Transaction,
+    decided: &[&SharedTransaction],
+    registry: &Registry,
+) -> BlockUsage {
+    let mut usage = BlockUsage::of(transaction, registry);
+    for transaction in decided {
+        usage = usage.plus(BlockUsage::of(transaction, registry));
+    }
+    usage
+}
+
+/// How much of one limit of the mempool is in use: by everybody, by an organisation, and by one of
+/// its users.
+struct Occupancy {
+    capacity: usize,
+    total: usize,
+    organisation: usize,
+    user: usize,
+}
+
+impl Occupancy {
+    /// Checks that the user may take `amount` more. `reason` is given if the organisation's share
+    /// does not allow it.
+    fn check_share(
+        &self,
+        amount: usize,
+        user: &Identity,
+        reason: &'static str,
+    ) -> Result<(), Refusal> {
+        let demand = self.user.saturating_add(amount);
+        if demand > self.capacity.div_ceil(MEMPOOL_USER_SHARE) {
+            return Err(Refusal::UserShareFull(user.clone()));
+        }
+
+        let organisation_share = most_beside(self.capacity, self.total - self.organisation);
+        let user_share = most_beside(organisation_share, self.organisation - self.user);
+        if demand > user_share {
+            return Err(Refusal::MempoolFull(reason));
+        }
+        Ok(())
+    }
+}
+
+/// Returns how much of a capacity one party may take: three quarters of what the others leave free,
+/// rounded up.
+pub fn most_beside(capacity: usize, used_by_others: usize) -> usize {
+    let free = capacity.saturating_sub(used_by_others);
     free - free / 4
 }

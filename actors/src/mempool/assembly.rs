@@ -1,8 +1,15 @@
-//! Gathers the transactions of a block that another node proposed: those that are here, and those
-//! that other nodes send.
+//! Assembles the block that another node proposed, when Consensus asks for it. A proposal lists
+//! only leaf hashes. The transactions come from the pool, or are fetched:
 //!
-//! One block is gathered at a time: the one that was wanted last. Each node gets one answer at a
-//! time, of at most the size of a block, and asks again for the rest.
+//! | when | from whom | what |
+//! |---|---|---|
+//! | after [`GRACE`] | the proposer | what gossip has not brought |
+//! | [`CHECKING_GRACE`] later | the proposer | what gossip has brought, but is still being checked |
+//! | after [`ASK_AGAIN`], repeatedly | all nodes | what is still missing |
+//!
+//! One block is assembled at a time: the one that was wanted last. This file also answers the
+//! requests of other nodes. Each gets one answer at a time, of at most the size of a block, and
+//! asks again for the rest.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
@@ -52,204 +59,339 @@ const CHECKING_GRACE: Duration = Duration::from_millis(50);
 /// Limit: the time until they are asked for again, then from all nodes. It doubles each time, up to
 /// [`ASK_AGAIN_AT_LATEST`], because they may be on a slow way.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
-/// It grows no longer than this: the nodes may have been out of reach, and the network may wait for
-/// this block.
+/// The longest time between two requests. The nodes may have been out of reach, and the network may
+/// wait for this block.
 const ASK_AGAIN_AT_LATEST: Duration = Duration::from_secs(8);
 
 /// A proposed block whose transactions are being gathered.
-pub(super) struct PartialBlock {
+pub(super) struct Assembly {
     hash: Hash,
     leaves: Vec<Hash>,
     created: Timestamp,
-    from: Identity,
-    asked: bool,
-    found: Vec<Option<SharedTransaction>>,
+    /// The validator that proposes the block now.
+    proposer: Identity,
+    has_asked_proposer: bool,
+
+    /// A slot for each transaction, in the order of the block.
+    slots: Vec<Option<SharedTransaction>>,
+    /// The positions of the empty slots, by leaf hash.
     missing: BTreeMap<Hash, usize>,
     /// The missing transactions that other nodes have sent. They are checked, or being checked.
-    got: BTreeSet<Hash>,
+    fetched: BTreeSet<Hash>,
     /// The missing transactions that are left to gossip, so that they are not checked twice. `None`
     /// after the [`CHECKING_GRACE`].
     deferred: Option<BTreeSet<Hash>>,
-    /// The load of what is here. Beyond the limits of a block, nothing more is checked or compiled,
-    /// and the block never becomes complete.
-    load: BlockUsage,
-    /// The modules of this block that are being compiled.
-    pub(super) compiling: Vec<SpawnHandle>,
+    /// How much of a block the transactions use so far. Beyond the limits of a block, nothing more
+    /// is checked or compiled, and the block never becomes complete.
+    usage: BlockUsage,
+
+    /// The tasks that compile this block's modules.
+    pub(super) compilations: Vec<SpawnHandle>,
+    /// The timer of the next request.
+    timer: SpawnHandle,
     replies: Vec<oneshot::Sender<Vec<SharedTransaction>>>,
-    timer: Option<SpawnHandle>,
 }
 
-impl PartialBlock {
-    pub(super) fn has_got(&self, leaf: &Hash) -> bool {
-        self.got.contains(leaf) && self.load.fits()
+impl Assembly {
+    /// Returns whether a transaction is checked for this block, so that gossip need not check it.
+    pub(super) fn has_fetched(&self, leaf: &Hash) -> bool {
+        self.fetched.contains(leaf) && self.usage.fits()
     }
 
-    /// Whether a transaction must be fetched: it is missing, and is not being checked.
-    fn lacks(&mut self, leaf: &Hash, arriving: &HashSet<Hash>) -> bool {
-        if !self.missing.contains_key(leaf) || self.got.contains(leaf) {
+    /// Returns whether a transaction must be fetched now. One that came by gossip and is being
+    /// checked is deferred instead, as long as the [`CHECKING_GRACE`] lasts.
+    fn must_fetch(&mut self, leaf: &Hash, unchecked_gossip: &HashSet<Hash>) -> bool {
+        if !self.missing.contains_key(leaf) || self.fetched.contains(leaf) {
             return false;
         }
-        self.deferred
-            .as_mut()
-            .filter(|_| arriving.contains(leaf))
-            .map(|deferred| deferred.insert(*leaf))
-            .is_none()
+
+        if let Some(deferred) = &mut self.deferred
+            && unchecked_gossip.contains(leaf)
+        {
+            deferred.insert(*leaf);
+            return false;
+        }
+        true
     }
 
-    /// Whether to compile this module: the block lacks it, and stays within its limits.
-    pub(super) fn wants(&mut self, module: &SharedTransaction, registry: &Registry) -> bool {
-        let is_missing = self.missing.contains_key(&module.leaf);
-        self.load.work += if is_missing { module.work(registry) } else { 0 };
-        is_missing && self.load.fits()
+    /// Counts a fetched transaction towards the block's limits. Returns whether to check it: the
+    /// block lacks it, and stays within those limits.
+    fn accept_fetched(
+        &mut self,
+        bytes: &TransactionBytes,
+        unchecked_gossip: &HashSet<Hash>,
+        network: &Hash,
+        registry: &Registry,
+    ) -> bool {
+        let leaf = merkle::leaf_hash(bytes.as_slice());
+        if !self.must_fetch(&leaf, unchecked_gossip) {
+            return false;
+        }
+        self.fetched.insert(leaf);
+
+        self.usage.bytes += bytes.as_slice().len() as u64;
+        if !self.usage.fits() {
+            return false;
+        }
+
+        if let Ok(transaction) = refuse_on_panic(|| Transaction::parse(bytes.clone(), network)) {
+            self.usage.validation_cost += transaction.validation_cost(registry);
+        }
+        self.usage.fits()
+    }
+
+    /// Counts a transaction's module towards the block's limits. Returns whether to compile it: the
+    /// block lacks it, and stays within those limits.
+    pub(super) fn accept_module(
+        &mut self,
+        transaction: &SharedTransaction,
+        registry: &Registry,
+    ) -> bool {
+        if !self.missing.contains_key(&transaction.leaf) {
+            return false;
+        }
+
+        self.usage.work += transaction.work(registry);
+        self.usage.fits()
+    }
+
+    /// Returns a future of the block's transactions. It gives `None` if the assembly is dropped.
+    fn completion(&mut self) -> ResponseFuture<Option<Vec<SharedTransaction>>> {
+        let (reply, answer) = oneshot::channel();
+        self.replies.retain(|reply| !reply.is_closed());
+        self.replies.push(reply);
+        Box::pin(async move { answer.await.ok() })
+    }
+}
+
+impl Handler<ReassembleBlock> for Mempool {
+    type Result = ResponseFuture<Option<Vec<SharedTransaction>>>;
+
+    fn handle(&mut self, request: ReassembleBlock, ctx: &mut Self::Context) -> Self::Result {
+        let ReassembleBlock { hash, block, from: proposer } = request;
+        let CompactBlock { header, leaves } = block;
+
+        // A repeated request keeps the progress so far.
+        if let Some(assembly) = &mut self.assembly
+            && assembly.hash == hash
+            && assembly.leaves == leaves
+        {
+            if assembly.proposer != proposer {
+                assembly.proposer = proposer;
+                assembly.has_asked_proposer = false;
+            }
+            return assembly.completion();
+        }
+        self.drop_assembly(ctx);
+
+        let slots: Vec<_> = leaves.iter().map(|leaf| self.find(leaf).cloned()).collect();
+        let mut missing = BTreeMap::new();
+        for (position, leaf) in leaves.iter().enumerate() {
+            if slots[position].is_none() {
+                missing.insert(*leaf, position);
+            }
+        }
+        if missing.is_empty() {
+            let transactions = slots.into_iter().flatten().collect();
+            return Box::pin(std::future::ready(Some(transactions)));
+        }
+
+        let bytes = slots.iter().flatten().map(|transaction| transaction.size() as u64).sum();
+        let assembly = self.assembly.insert(Assembly {
+            hash,
+            leaves,
+            created: header.created,
+            proposer,
+            has_asked_proposer: false,
+            slots,
+            missing,
+            fetched: BTreeSet::new(),
+            deferred: Some(BTreeSet::new()),
+            usage: BlockUsage { bytes, ..BlockUsage::default() },
+            compilations: Vec::new(),
+            timer: ctx.run_later(GRACE, |actor, ctx| actor.ask_for_missing(ASK_AGAIN, ctx)),
+            replies: Vec::new(),
+        });
+        assembly.completion()
     }
 }
 
 impl Mempool {
-    pub(super) fn offer_to_assembly(&mut self, transaction: &SharedTransaction) {
-        let Some(assembling) = &mut self.assembling else { return };
-        if let Some(position) = assembling.missing.remove(&transaction.leaf) {
-            assembling.found[position] = Some(transaction.clone());
-        }
+    /// Finds a transaction in this height's proposed blocks, or in the pool.
+    fn find(&self, leaf: &Hash) -> Option<&SharedTransaction> {
+        self.pins.get(leaf).or_else(|| self.pool.by_leaf(leaf))
     }
 
-    pub(super) fn finish_assembly_if_complete(&mut self, ctx: &mut Context<Self>) {
-        if self.assembling.as_ref().is_none_or(|assembling| !assembling.missing.is_empty()) {
+    /// Asks for the missing transactions, and schedules the next request.
+    fn ask_for_missing(&mut self, retry_delay: Duration, ctx: &mut Context<Self>) {
+        let Some(assembly) = &mut self.assembly else { return };
+        if !assembly.usage.fits() {
             return;
         }
-        let Some(assembling) = self.assembling.take() else { return };
-        if let Some(timer) = assembling.timer {
-            ctx.cancel_future(timer);
-        }
-        let found: Vec<SharedTransaction> = assembling.found.into_iter().flatten().collect();
-        for reply in assembling.replies {
-            // Consensus may no longer wait for this block.
-            let _moved_on = reply.send(found.clone());
-        }
-    }
 
-    pub(super) fn drop_assembly(&mut self, ctx: &mut Context<Self>) {
-        let Some(PartialBlock { timer, compiling, .. }) = self.assembling.take() else { return };
-        for under_way in timer.into_iter().chain(compiling) {
-            ctx.cancel_future(under_way);
-        }
-    }
-
-    fn ask_for_missing(&mut self, wait: Duration, ctx: &mut Context<Self>) {
-        let Some(assembling) = self.assembling.as_mut().filter(|assembling| assembling.load.fits())
-        else {
-            return;
-        };
         // The proposer may be gone. Nodes that accepted the block have its transactions, too.
-        let whom = if assembling.asked { To::All } else { To::One(assembling.from.clone()) };
-        assembling.asked = true;
-        assembling.timer = Some(match assembling.deferred {
+        let recipient =
+            if assembly.has_asked_proposer { To::All } else { To::One(assembly.proposer.clone()) };
+        assembly.has_asked_proposer = true;
+        assembly.timer = match assembly.deferred {
             Some(_) => ctx.run_later(CHECKING_GRACE, Self::ask_for_deferred),
-            None => Self::ask_later(wait, ctx),
-        });
-        let leaves = assembling.missing.keys().copied().collect();
-        self.ask(whom, leaves);
-    }
-
-    fn ask_for_deferred(&mut self, ctx: &mut Context<Self>) {
-        let Some(assembling) = &mut self.assembling else { return };
-        assembling.timer = Some(Self::ask_later(ASK_AGAIN - CHECKING_GRACE, ctx));
-        let whom = To::One(assembling.from.clone());
-        let deferred = assembling.deferred.take();
-        self.ask(whom, deferred.into_iter().flatten().collect());
-    }
-
-    fn ask_later(wait: Duration, ctx: &mut Context<Self>) -> SpawnHandle {
-        let next = (2 * wait).clamp(2 * ASK_AGAIN, ASK_AGAIN_AT_LATEST);
-        ctx.run_later(wait, move |actor, ctx| actor.ask_for_missing(next, ctx))
-    }
-
-    fn ask(&mut self, recipient: To, mut leaves: Vec<Hash>) {
-        let Some(assembling) = self.assembling.as_mut().filter(|assembling| assembling.load.fits())
-        else {
-            return;
+            None => Self::schedule_retry(retry_delay, ctx),
         };
-        leaves.retain(|leaf| assembling.lacks(leaf, &self.arriving));
+
+        let leaves = assembly.missing.keys().copied().collect();
+        self.send_get(recipient, leaves);
+    }
+
+    /// Ends the [`CHECKING_GRACE`], and asks the proposer for what was left to gossip.
+    fn ask_for_deferred(&mut self, ctx: &mut Context<Self>) {
+        let Some(assembly) = &mut self.assembly else { return };
+        assembly.timer = Self::schedule_retry(ASK_AGAIN - CHECKING_GRACE, ctx);
+
+        let recipient = To::One(assembly.proposer.clone());
+        let deferred = assembly.deferred.take().unwrap_or_default();
+        self.send_get(recipient, deferred.into_iter().collect());
+    }
+
+    fn schedule_retry(delay: Duration, ctx: &mut Context<Self>) -> SpawnHandle {
+        let next_delay = (2 * delay).clamp(2 * ASK_AGAIN, ASK_AGAIN_AT_LATEST);
+        ctx.run_later(delay, move |actor, ctx| actor.ask_for_missing(next_delay, ctx))
+    }
+
+    /// Requests those of `leaves` that must be fetched now.
+    fn send_get(&mut self, recipient: To, mut leaves: Vec<Hash>) {
+        let Some(assembly) = &mut self.assembly else { return };
+        if !assembly.usage.fits() {
+            return;
+        }
+
+        leaves.retain(|leaf| assembly.must_fetch(leaf, &self.unchecked_gossip));
         if leaves.is_empty() {
             return;
         }
-        let content = Content::Pool(PoolContent::Get { block: assembling.hash, leaves });
-        if self
-            .links
-            .signer
-            .try_send(SignMessage { recipient, class: Class::Proposal, content })
-            .is_err()
-        {
+
+        let content = Content::Pool(PoolContent::Get { block: assembly.hash, leaves });
+        let message = SignMessage { recipient, class: Class::Proposal, content };
+        if self.links.signer.try_send(message).is_err() {
             count(&self.metrics.frames_dropped, SIGNER_FULL);
         }
     }
 
-    /// Takes transactions that a proposed block lacks. They are checked out of turn, because
-    /// consensus waits for them. They are never more than that block, and each is checked only
-    /// once, whoever sends it.
-    pub(super) fn take_got(
+    /// Checks and admits the transactions that a peer sent for a proposed block. They are checked
+    /// out of turn, because Consensus waits for them. They are never more than that block, and each
+    /// is checked only once, whoever sends it.
+    pub(super) fn check_fetched(
         &mut self,
         block: &Hash,
-        transactions: Vec<TransactionBytes>,
+        mut transactions: Vec<TransactionBytes>,
         ctx: &mut Context<Self>,
-    ) -> ResponseActFuture<Self, ()> {
-        if let Some(assembling) =
-            self.assembling.as_mut().filter(|assembling| assembling.hash == *block)
-        {
-            let mut wanted = transactions;
-            let network = self.links.reader.lineage().network();
-            wanted.retain(|bytes| {
-                let leaf = merkle::leaf_hash(bytes.as_slice());
-                let is_wanted =
-                    assembling.lacks(&leaf, &self.arriving) && assembling.got.insert(leaf);
-                let load = &mut assembling.load;
-                load.bytes += if is_wanted { bytes.as_slice().len() as u64 } else { 0 };
-                if is_wanted && load.fits() {
-                    let parsed = refuse_on_panic(|| Transaction::parse(bytes.clone(), &network));
-                    load.validation_cost +=
-                        parsed.map_or(0, |parsed| parsed.validation_cost(&self.registry));
-                }
-                is_wanted && load.fits()
-            });
-            let rules = Rules::InBlock(assembling.created);
-            let jobs = jobs(&wanted).map(|job| {
-                self.links.verifiers.send(VerifyTransactions {
-                    transactions: job.to_vec(),
-                    gateway: None,
-                    rules,
-                    payer: None,
-                    is_aside: false,
-                })
-            });
-            let checked = verified(jobs.collect()).into_actor(self);
-            let began = self.links.reader.head().height;
-            ctx.spawn(checked.map(move |mut checked, actor, ctx| {
-                actor.refuse_committed_since(began, &mut checked);
-                actor.take_checked(checked, ModuleOrigin::InBlock, ctx);
-            }));
+    ) {
+        let Some(assembly) = &mut self.assembly else { return };
+        if assembly.hash != *block {
+            return;
         }
-        Box::pin(fut::ready(()))
+
+        let network = self.links.reader.lineage().network();
+        transactions.retain(|bytes| {
+            assembly.accept_fetched(bytes, &self.unchecked_gossip, &network, &self.registry)
+        });
+
+        let rules = Rules::InBlock(assembly.created);
+        let requests = jobs(&transactions).map(|job| {
+            self.links.verifiers.send(VerifyTransactions {
+                transactions: job.to_vec(),
+                gateway: None,
+                rules,
+                payer: None,
+                is_aside: false,
+            })
+        });
+        let checks = verified(requests.collect()).into_actor(self);
+
+        let start_height = self.links.reader.head().height;
+        ctx.spawn(checks.map(move |mut results, actor, ctx| {
+            actor.refuse_committed_since(start_height, &mut results);
+            actor.admit_from_peer(results, ModuleOrigin::InBlock, ctx);
+        }));
     }
 
-    fn find(&self, leaf: &Hash) -> Option<&SharedTransaction> {
-        self.held.get(leaf).or_else(|| self.pool.by_leaf(leaf))
+    /// Puts a checked transaction into its slot, if the block lacks it.
+    pub(super) fn offer_to_assembly(&mut self, transaction: &SharedTransaction) {
+        let Some(assembly) = &mut self.assembly else { return };
+        if let Some(position) = assembly.missing.remove(&transaction.leaf) {
+            assembly.slots[position] = Some(transaction.clone());
+        }
     }
 
-    /// Answers with the transactions that are here, each once. The session of the asking node reads
-    /// on only when the answer is signed. So a node cannot ask faster than this one answers, unless
-    /// it connects anew: then it must ask again later.
+    /// Gives Consensus the block's transactions, if none is missing any more.
+    pub(super) fn finish_assembly_if_complete(&mut self, ctx: &mut Context<Self>) {
+        let Some(assembly) = self.assembly.take_if(|assembly| assembly.missing.is_empty()) else {
+            return;
+        };
+        ctx.cancel_future(assembly.timer);
+
+        let transactions: Vec<_> = assembly.slots.into_iter().flatten().collect();
+        for reply in assembly.replies {
+            // Consensus may no longer wait for this block.
+            let _ = reply.send(transactions.clone());
+        }
+    }
+
+    /// Abandons the block that is being assembled, with its requests and compilations.
+    pub(super) fn drop_assembly(&mut self, ctx: &mut Context<Self>) {
+        let Some(Assembly { timer, compilations, .. }) = self.assembly.take() else { return };
+
+        ctx.cancel_future(timer);
+        for compilation in compilations {
+            ctx.cancel_future(compilation);
+        }
+    }
+
+    /// Answers a peer's request for transactions. The peer's session continues to read only when
+    /// the answer is signed. So a peer cannot ask faster than this node answers, unless it
+    /// reconnects: then it must ask again later.
     pub(super) fn answer_get(
         &mut self,
         peer: Identity,
         block: Hash,
         leaves: Vec<Hash>,
     ) -> ResponseActFuture<Self, ()> {
-        if self.answering.contains(&peer) {
+        if self.requesters.contains(&peer) {
             count(&self.metrics.messages_refused, ASKED_TOO_SOON);
             return Box::pin(fut::ready(()));
         }
+
+        let transactions = self.find_requested(leaves);
+        if transactions.is_empty() {
+            return Box::pin(fut::ready(()));
+        }
+        self.requesters.insert(peer.clone());
+
+        // Votes would wait if the Signer encoded and hashed so large a message.
+        let network = self.links.reader.network();
+        let sender = self.me.clone();
+        let recipient = To::One(peer.clone());
+        let draft = spawn_blocking(move || {
+            let content = Content::Pool(PoolContent::Got { block, transactions });
+            UnsignedMessage::new(&network, sender, recipient, clock::now(), &content)
+        });
+
+        let signer = self.links.sign_draft.clone();
+        let answer = async move {
+            let draft = draft.await.unwrap_or_else(|error| fatal::stop(error));
+            let _fails_at_shutdown =
+                signer.send(SignPrepared { class: Class::Proposal, draft }).await;
+        };
+        Box::pin(answer.into_actor(self).map(move |(), actor, _| {
+            actor.requesters.remove(&peer);
+        }))
+    }
+
+    /// Returns the requested transactions that this node has, each once, up to the size of a block.
+    fn find_requested(&self, leaves: Vec<Hash>) -> Vec<TransactionBytes> {
+        let leaves: BTreeSet<Hash> = leaves.into_iter().take(MAX_BLOCK_TRANSACTIONS).collect();
+
         let mut transactions = Vec::new();
         let mut bytes = 0;
-        let leaves: BTreeSet<Hash> = leaves.into_iter().take(MAX_BLOCK_TRANSACTIONS).collect();
         for transaction in leaves.iter().filter_map(|leaf| self.find(leaf)) {
             bytes += transaction.size();
             if bytes > MAX_BLOCK_BYTES {
@@ -257,80 +399,6 @@ impl Mempool {
             }
             transactions.push(transaction.bytes.clone());
         }
-        if transactions.is_empty() {
-            return Box::pin(fut::ready(()));
-        }
-        self.answering.insert(peer.clone());
-        let network = self.links.reader.network();
-        let me = self.me.clone();
-        let to = To::One(peer.clone());
-        // Votes would wait if the Signer encoded and hashed it.
-        let prepared = spawn_blocking(move || {
-            let content = Content::Pool(PoolContent::Got { block, transactions });
-            UnsignedMessage::new(&network, me, to, clock::now(), &content)
-        });
-        let signer = self.links.sign_draft.clone();
-        let answered = async move {
-            let draft = prepared.await.unwrap_or_else(|error| fatal::stop(error));
-            let _ended_at_shutdown =
-                signer.send(SignPrepared { class: Class::Proposal, draft }).await;
-        };
-        Box::pin(answered.into_actor(self).map(move |(), actor, _| {
-            actor.answering.remove(&peer);
-        }))
-    }
-}
-
-impl Handler<ReassembleBlock> for Mempool {
-    type Result = ResponseFuture<Option<Vec<SharedTransaction>>>;
-
-    fn handle(
-        &mut self,
-        ReassembleBlock { hash, block, from }: ReassembleBlock,
-        ctx: &mut Self::Context,
-    ) -> Self::Result {
-        let CompactBlock { header, leaves } = block;
-        let (reply, answer) = oneshot::channel();
-        if let Some(same) =
-            self.assembling.as_mut().filter(|one| one.hash == hash && one.leaves == leaves)
-        {
-            same.asked &= same.from == from;
-            same.from = from;
-            same.replies.retain(|reply| !reply.is_closed());
-            same.replies.push(reply);
-            return Box::pin(async move { answer.await.ok() });
-        }
-        self.drop_assembly(ctx);
-        let found: Vec<_> = leaves.iter().map(|leaf| self.find(leaf).cloned()).collect();
-        let missing: BTreeMap<Hash, usize> = leaves
-            .iter()
-            .enumerate()
-            .filter(|(at, _)| found[*at].is_none())
-            .map(|(at, leaf)| (*leaf, at))
-            .collect();
-        if missing.is_empty() {
-            return Box::pin(std::future::ready(Some(found.into_iter().flatten().collect())));
-        }
-        let timer = Some(ctx.run_later(GRACE, |actor, ctx| actor.ask_for_missing(ASK_AGAIN, ctx)));
-        let created = header.created;
-        let replies = vec![reply];
-        let asked = false;
-        let bytes = found.iter().flatten().map(|transaction| transaction.size() as u64).sum();
-        self.assembling = Some(PartialBlock {
-            hash,
-            leaves,
-            created,
-            from,
-            asked,
-            found,
-            missing,
-            got: BTreeSet::new(),
-            deferred: Some(BTreeSet::new()),
-            load: BlockUsage { bytes, ..BlockUsage::default() },
-            compiling: Vec::new(),
-            replies,
-            timer,
-        });
-        Box::pin(async move { answer.await.ok() })
+        transactions
     }
 }

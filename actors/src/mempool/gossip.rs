@@ -37,7 +37,7 @@ impl Mempool {
     }
 
     pub(super) fn flush_gossip(&mut self, ctx: &mut Context<Self>) {
-        if self.stamping || self.outbox.is_empty() {
+        if self.is_signing_gossip || self.outbox.is_empty() {
             return;
         }
         let mut batch = Vec::new();
@@ -50,7 +50,7 @@ impl Mempool {
             }
         }
         self.outbox_bytes -= bytes;
-        self.stamping = true;
+        self.is_signing_gossip = true;
         let sign_message = SignMessage {
             recipient: To::All,
             class: Class::Transactions,
@@ -61,7 +61,7 @@ impl Mempool {
                 if let Err(error) = answer {
                     fatal::stop(format!("the signer is gone: {error}"));
                 }
-                actor.stamping = false;
+                actor.is_signing_gossip = false;
                 actor.flush_gossip(ctx);
             });
         ctx.spawn(stamped);
@@ -76,17 +76,17 @@ impl Mempool {
         let hashed =
             transactions.into_iter().map(|bytes| (merkle::leaf_hash(bytes.as_slice()), bytes));
         let is_fetched =
-            |leaf: &Hash| self.assembling.as_ref().is_some_and(|block| block.has_got(leaf));
+            |leaf: &Hash| self.assembly.as_ref().is_some_and(|block| block.has_fetched(leaf));
         let (leaves, new): (Vec<_>, Vec<_>) = hashed
             .filter(|(leaf, _)| self.pool.by_leaf(leaf).is_none() && !is_fetched(leaf))
             .unzip();
-        self.arriving.extend(&leaves);
+        self.unchecked_gossip.extend(&leaves);
         let checked =
             self.check(Owner::Peer(peer.clone()), &new).map(move |checked, actor, ctx| {
-                leaves.iter().for_each(|leaf| _ = actor.arriving.remove(leaf));
-                actor.take_checked(checked, ModuleOrigin::Submitted, ctx);
+                leaves.iter().for_each(|leaf| _ = actor.unchecked_gossip.remove(leaf));
+                actor.admit_from_peer(checked, ModuleOrigin::Submitted, ctx);
             });
-        if self.checking.must_wait(&peer) {
+        if self.check_queue.must_wait(&peer) {
             return Box::pin(checked);
         }
         ctx.spawn(checked);

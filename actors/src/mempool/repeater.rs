@@ -51,18 +51,18 @@ impl Mempool {
     /// Gossips one message of transactions that have waited for long. What waits to be gossiped for
     /// the first time goes before them.
     pub(super) fn repeat_gossip(&mut self, ctx: &mut Context<Self>) {
-        if self.stamping {
+        if self.is_signing_gossip {
             return;
         }
         let now = Instant::now();
         let mut bytes = 0;
         while bytes < GOSSIP_BYTES
-            && let Some((id, waited)) = self.repeating.next(now)
+            && let Some((id, waited)) = self.repeater.next(now)
         {
             if let Some(transaction) = self.pool.get(&id).cloned() {
                 bytes += transaction.size();
                 self.gossip(&transaction.author, transaction.bytes.clone());
-                self.repeating.wait(id, (2 * waited).min(REPEAT_LATEST));
+                self.repeater.wait(id, (2 * waited).min(REPEAT_LATEST));
             }
         }
         self.flush_gossip(ctx);
@@ -70,8 +70,8 @@ impl Mempool {
 
     /// Forgets what has left the pool, if that is much.
     pub(super) fn tidy_repeating(&mut self) {
-        if self.repeating.due.len() > 2 * self.pool.len() + MAX_GONE {
-            self.repeating.due.retain(|(_, id), _| self.pool.get(id).is_some());
+        if self.repeater.due.len() > 2 * self.pool.len() + MAX_GONE {
+            self.repeater.due.retain(|(_, id), _| self.pool.get(id).is_some());
         }
     }
 }
@@ -82,17 +82,16 @@ impl Handler<PeerChanged> for Mempool {
     /// If no validator was connected, everything is due when the first one connects.
     fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, ctx: &mut Self::Context) {
         if !connected {
-            self.repeating.connected.remove(&peer);
+            self.repeater.connected.remove(&peer);
             return;
         }
         let validators = self.links.members.validators();
-        let is_first =
-            !self.repeating.connected.iter().any(|other| validators.get(other).is_some());
-        self.repeating.connected.insert(peer.clone());
+        let is_first = !self.repeater.connected.iter().any(|other| validators.get(other).is_some());
+        self.repeater.connected.insert(peer.clone());
         if is_first && validators.get(&peer).is_some() {
             let now = Instant::now();
-            let waiting = std::mem::take(&mut self.repeating.due);
-            self.repeating.due =
+            let waiting = std::mem::take(&mut self.repeater.due);
+            self.repeater.due =
                 waiting.into_keys().map(|(_, id)| ((now, id), REPEAT_AFTER)).collect();
             self.repeat_gossip(ctx);
         }

@@ -12,7 +12,7 @@ use minidlt_protocol::{
 use minidlt_services::metrics::count;
 use minidlt_storage::fatal;
 
-use super::Mempool;
+use super::{Mempool, Source};
 
 /// Reads the withdrawals once for this many admissions. One that is committed meanwhile is not
 /// missed: its block reaches [`Mempool::follow_withdrawals`] afterwards.
@@ -50,12 +50,12 @@ impl Mempool {
                     .is_some_and(|named| self.check_not_withdrawn(named, state).is_err())
                 && let Some(named) = self.pool.remove(&withdrawal.proposal)
                 && let Err(reason) =
-                    self.admit(self.without_withdrawn(named, state), true, now, state)
+                    self.admit(self.without_withdrawn(named, state), Source::Peer, now, state)
             {
                 count(&self.metrics.submissions_refused, &format!("waiting-{}", reason.kind()));
                 // Otherwise the same bytes may be taken again, so they must not count as rejected.
                 if matches!(reason, Refusal::Withdrawal(_)) {
-                    self.rejected.add(withdrawal.proposal, reason);
+                    self.rejections.add(withdrawal.proposal, reason);
                 }
             }
         }

@@ -24,7 +24,8 @@ pub use minidlt_storage::{
     ledger::*,
 };
 
-/// The actor. It blocks its thread while it waits for the disk, so it needs an arbiter of its own.
+/// The only writer of the ledger. It blocks its thread while it waits for the disk, so it needs an
+/// arbiter of its own.
 pub struct Store {
     writer: Writer,
     shares: CpuShares,
@@ -35,7 +36,7 @@ impl Store {
         Self { writer, shares: CpuShares::default() }
     }
 
-    /// Tells these how long blocks take.
+    /// Sets the processor shares to which the Store reports how long each block took.
     pub fn with_shares(self, shares: CpuShares) -> Self {
         Self { shares, ..self }
     }
@@ -60,20 +61,17 @@ impl Handler<Commit> for Store {
     type Result = MessageResult<Commit>;
 
     fn handle(&mut self, Commit(block): Commit, _: &mut Self::Context) -> Self::Result {
-        let began = thread_time();
-        let committed = self.writer.commit(&block);
-        self.shares.settle_block(
-            block.transactions.iter().map(|one| &***one),
-            thread_time().saturating_sub(began),
-        );
-        match committed {
-            Ok(head) => {
-                MessageResult(CommittedBlock { head, block, registry: self.writer.registry() })
-            }
-            Err(error) => fatal::stop(format_args!(
-                "block {} cannot be committed: {error}",
-                block.header.height
-            )),
-        }
+        let start = thread_time();
+        let result = self.writer.commit(&block);
+        let cpu_time = thread_time().saturating_sub(start);
+
+        let transactions = block.transactions.iter().map(|transaction| &***transaction);
+        self.shares.settle_block(transactions, cpu_time);
+
+        let height = block.header.height;
+        let head = result.unwrap_or_else(|error| {
+            fatal::stop(format_args!("block {height} cannot be committed: {error}"))
+        });
+        MessageResult(CommittedBlock { head, block, registry: self.writer.registry() })
     }
 }

@@ -14,6 +14,9 @@
 //! agree on. So an idle network writes nothing. Only the next header certifies the results of a
 //! block. So a block with transactions is followed by an empty one after [`SEAL_AFTER`], if no
 //! other block follows.
+//!
+//! This file has the actor's state, begins a height, and passes peers' messages to the core.
+//! `outputs` carries out what the core asks for, and names the module for each further step.
 
 mod block_times;
 mod bodies;
@@ -26,6 +29,7 @@ mod pause;
 mod proposer;
 mod rules;
 mod signer_link;
+mod status;
 mod turns;
 mod validation;
 mod watch;
@@ -37,12 +41,11 @@ use std::{
 };
 
 use actix::{
-    Actor, ActorFutureExt, AsyncContext, Context, Handler, MessageResult, Recipient,
-    ResponseActFuture, SpawnHandle, WrapFuture,
+    Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, SpawnHandle, WrapFuture,
 };
 use log::{debug, info};
 use minidlt_protocol::{
-    block::{CertifiedBlock, Head},
+    block::Head,
     consensus::{Absences, Attendance, Core, Input, Settings, Timeouts, Timer},
     message::CheckedConsensus,
     registry::Registry,
@@ -53,10 +56,7 @@ use minidlt_services::{
     clock,
     members::Members,
     messages::{
-        consensus::{
-            Behind, ConsensusStatus, FetchedBlock, GetConsensusStatus, Halt, NotTaken, Rebroadcast,
-            StartVoting, Work,
-        },
+        consensus::{Behind, Halt, Rebroadcast, StartVoting, Work},
         evidence::Report,
         mempool::{HeightEnded, PinTransactions, ReassembleBlock, SelectTransactions, Stall},
         network::FromPeer,
@@ -66,12 +66,13 @@ use minidlt_services::{
     metrics::{Metrics, count},
 };
 use minidlt_storage::{fatal, ledger::reader::Reader};
-use tokio::sync::{oneshot, watch::Receiver};
+use tokio::sync::watch::Receiver;
 
 pub use self::signer_link::SignerLinks;
 use self::{
     block_times::BlockTimes,
     bodies::Bodies,
+    commit::{FetchReply, QueuedBlock},
     delays::Delays,
     next_height::EarlyMessages,
     pause::Pause,
@@ -98,67 +99,76 @@ pub struct Links {
     pub store: Recipient<Commit>,
     pub reporter: Recipient<Report>,
     pub reader: Reader,
-    /// For the clocks of the other validators.
+    /// Knows the clocks of the other validators.
     pub members: Members,
     /// The validators that are away, as Sync sees them.
     pub absences: Receiver<Absences>,
 }
 
-/// Takes the answer to `FetchedBlock`.
-type FetchedReply = oneshot::Sender<Result<(), NotTaken>>;
+/// The vote log that was on disk when the node started.
+struct SavedLog {
+    height: Height,
+    records: Vec<Vec<u8>>,
+}
 
 pub struct Consensus {
     me: Identity,
     /// The signing keys that this node has. If the ledger names another one for it, it cannot vote.
     keys: HeldKeys,
-    /// As of the head.
-    registry: Arc<Registry>,
     timeouts: Timeouts,
     links: Links,
     signer: SignerClient,
-    /// `None` until [`Follow`] comes.
+    /// The address of Sync, once [`Follow`] has brought it.
     sync: Option<Recipient<Behind>>,
     metrics: Arc<Metrics>,
+
     head: Head,
-    core: Option<Core>,
+    /// The registry as of the head.
+    registry: Arc<Registry>,
     /// From this height on, this node may take part. `None` until Sync allows it, and after a fork.
-    takes_part: Option<Height>,
+    votes_from: Option<Height>,
     /// A height should have begun when this node was not allowed to take part, or had no key to
     /// vote with.
-    wanted: bool,
-    /// A decided block is being written to disk.
-    committing: bool,
-    seal: Option<SpawnHandle>,
+    is_start_postponed: bool,
+    /// The vote log of the height that a crash interrupted. If the ledger is behind that height, it
+    /// is kept until this node gets there. Without it, the node would not know on which block it is
+    /// locked.
+    saved_log: Option<SavedLog>,
+    /// The core's entries of the saved log, when the interrupted height is the next one.
+    log: Log,
+
+    /// The state machine of the height that is being decided, if there is one.
+    core: Option<Core>,
+    timers: BTreeMap<Timer, SpawnHandle>,
+    bodies: Bodies,
+    early_messages: EarlyMessages,
+
+    /// Begins a height after [`SEAL_AFTER`], unless something else does so first.
+    seal_timer: Option<SpawnHandle>,
     empty_block: Option<EmptyBlock>,
     /// `Work` has come since the Mempool was last asked for transactions.
     has_new_work: bool,
     pause: Pause,
+    block_times: BlockTimes,
+    attempts: Attempts,
+
     attendance: Attendance,
     turn: Option<Turn>,
-    block_times: BlockTimes,
     delays: Delays,
     skips_slow: bool,
     /// When a slow validator was last logged.
     slow_warning: Option<Instant>,
-    attempts: Attempts,
-    timers: BTreeMap<Timer, SpawnHandle>,
-    /// The record of the validators for which the height waits, and the timer for its next check.
+    /// The record of the validators for which the height waits.
     watch: Option<Watch>,
-    look: Option<SpawnHandle>,
-    /// For whom the height waited that is being committed.
+    watch_timer: Option<SpawnHandle>,
+
+    /// A decided block is being written to disk.
+    is_committing: bool,
+    /// For whom the height that is being committed had to wait.
     stalls: Vec<Stall>,
-    bodies: Bodies,
-    early: EarlyMessages,
-    /// The vote log of the height that a crash interrupted. If the ledger is behind that height, it
-    /// is kept until this node gets there. Without it, the node would not know on which block it is
-    /// locked.
-    interrupted: Option<(Height, Vec<Vec<u8>>)>,
-    /// The core's entries of that log, when the interrupted height is the next one.
-    log: Log,
-    /// Takes the answer when the fetched block that is being committed is on disk.
-    fetched: Option<FetchedReply>,
-    /// A fetched block that came while another one was being committed.
-    waiting: Option<(CertifiedBlock, FetchedReply)>,
+    /// The reply to Sync, if Sync fetched the block that is being committed.
+    fetch_reply: Option<FetchReply>,
+    queued_block: Option<QueuedBlock>,
 }
 
 /// Gives Consensus the address of Sync, which starts later.
@@ -167,148 +177,135 @@ pub struct Consensus {
 pub struct Follow(pub Recipient<Behind>);
 
 impl Consensus {
+    /// Creates the actor. `vote_log` is the height and the records of the vote log on disk.
     pub fn new(
-        (me, keys): (Identity, HeldKeys),
+        me: Identity,
+        keys: HeldKeys,
         timeouts: Timeouts,
         links: Links,
         signer: SignerLinks,
-        log: (Height, Vec<Vec<u8>>),
+        vote_log: (Height, Vec<Vec<u8>>),
         metrics: Arc<Metrics>,
     ) -> Self {
         let head = links.reader.head();
         let registry = links.reader.registry();
+        let (height, records) = vote_log;
+
         Self {
             me,
             keys,
-            registry,
             timeouts,
             links,
             signer: SignerClient::new(signer),
             sync: None,
             metrics,
+
             head,
+            registry,
+            votes_from: None,
+            is_start_postponed: false,
+            saved_log: Some(SavedLog { height, records }),
+            log: Log::new(),
+
             core: None,
-            takes_part: None,
-            wanted: false,
-            committing: false,
-            seal: None,
+            timers: BTreeMap::new(),
+            bodies: Bodies::default(),
+            early_messages: EarlyMessages::default(),
+
+            seal_timer: None,
             empty_block: None,
             has_new_work: false,
             pause: Pause::new(timeouts.propose),
+            block_times: BlockTimes::default(),
+            attempts: Attempts::default(),
+
             attendance: Attendance::default(),
             turn: None,
-            block_times: BlockTimes::default(),
             delays: Delays::default(),
             skips_slow: true,
             slow_warning: None,
-            attempts: Attempts::default(),
-            timers: BTreeMap::new(),
             watch: None,
-            look: None,
+            watch_timer: None,
+
+            is_committing: false,
             stalls: Vec::new(),
-            bodies: Bodies::default(),
-            early: EarlyMessages::default(),
-            interrupted: Some(log),
-            log: Log::new(),
-            fetched: None,
-            waiting: None,
+            fetch_reply: None,
+            queued_block: None,
         }
     }
 
+    /// Returns the next height: the one after the head.
     fn height(&self) -> Height {
         self.head.height.next()
     }
 
-    /// Reads the interrupted log, if it belongs to the next height.
-    fn read_log(&mut self) {
-        let coming = self.height();
-        let Some((height, records)) = self.interrupted.take_if(|(height, _)| *height <= coming)
-        else {
-            return;
-        };
-        if height == coming {
-            let network = self.links.reader.network();
-            self.log = signer_link::restore(records, &network, &self.registry, &mut self.bodies);
-            self.hold(self.bodies.transactions());
-        }
-    }
-
-    /// The validators of the next height.
+    /// Returns the validators of the next height.
     fn validators(&self) -> &ValidatorSet {
         self.registry.validators_at(self.height())
     }
 
-    /// Whether this node votes in the next height, with a key that it has.
-    fn is_validator(&self) -> bool {
-        self.validators().get(&self.me).is_some_and(|voter| self.keys.borrow().contains(&voter.key))
+    /// Returns whether this node is a validator of the next height, has its key, and may take part.
+    fn can_vote(&self) -> bool {
+        let Some(validator) = self.validators().get(&self.me) else { return false };
+        let has_key = self.keys.borrow().contains(&validator.key);
+        has_key && self.votes_from.is_some_and(|first| self.height() >= first)
     }
 
     /// Begins the next height, if it is not under way. Nodes that are not validators follow only
     /// through Sync.
-    fn start(&mut self, ctx: &mut Context<Self>) {
-        if self.core.is_some() || self.committing {
+    fn start_height(&mut self, ctx: &mut Context<Self>) {
+        if self.core.is_some() || self.is_committing {
             return;
         }
-        if !self.is_validator() || self.takes_part.is_none_or(|from| self.height() < from) {
-            self.wanted = true;
+        if !self.can_vote() {
+            self.is_start_postponed = true;
             return;
         }
-        self.wanted = false;
-        self.show_voting();
+
+        self.is_start_postponed = false;
+        self.update_voting_metric();
         self.cancel_seal(ctx);
+
+        let height = self.height();
         let settings = Settings {
             me: self.me.clone(),
             validators: self.validators().clone(),
-            height: self.height(),
+            height,
             timeouts: self.timeouts,
         };
         let log = std::mem::take(&mut self.log);
-        match Core::start(settings, log, &mut self.signer) {
-            Ok((core, outputs)) => {
-                self.watch = Some(Watch::start(core.round(), clock::now()));
-                self.look_later(ctx);
-                self.turn = Some(Turn::begin(&core));
-                self.core = Some(core);
-                self.carry_out(outputs, ctx);
-            }
-            Err(error) => fatal::stop(format!("height {} cannot start: {error}", self.height())),
-        }
-        for (sender, checked) in self.early.take(self.height()) {
-            self.take_in(sender, checked, ctx);
+        let (core, outputs) = Core::start(settings, log, &mut self.signer)
+            .unwrap_or_else(|error| fatal::stop(format!("height {height} cannot start: {error}")));
+
+        self.watch = Some(Watch::start(core.round(), clock::now()));
+        self.look_later(ctx);
+        self.turn = Some(Turn::begin(&core));
+        self.core = Some(core);
+        self.carry_out(outputs, ctx);
+
+        for (peer, content) in self.early_messages.take(height) {
+            self.receive(peer, content, ctx);
         }
         self.tell_absent(ctx);
     }
 
-    fn follow_absences(&mut self, ctx: &mut Context<Self>) {
-        self.attendance.follow(self.links.absences.borrow_and_update().clone());
-        self.tell_absent(ctx);
-        let mut absences = self.links.absences.clone();
-        let changed = async move { absences.changed().await };
-        // Without Sync, the node is stopping.
-        ctx.spawn(
-            changed.into_actor(self).map(|changed, actor, ctx| {
-                changed.iter().for_each(|()| actor.follow_absences(ctx))
-            }),
-        );
-    }
+    /// Handles a peer's message about the next height.
+    fn receive(&mut self, peer: Identity, content: CheckedConsensus, ctx: &mut Context<Self>) {
+        match content {
+            CheckedConsensus::Message(message) => self.step(Input::Message(message), ctx),
+            CheckedConsensus::Body(block) => {
+                let hash = block.header.hash(&self.links.reader.network());
 
-    /// Votes from the moment on at which the Signer has found a key that was missing.
-    fn follow_keys(&self, ctx: &mut Context<Self>) {
-        let mut keys = self.keys.clone();
-        let changed = async move { keys.changed().await.map(|()| keys) };
-        let followed = changed.into_actor(self).map(|changed, actor, ctx| {
-            // Without the Signer, the node is stopping.
-            let Ok(keys) = changed else { return };
-            actor.keys = keys;
-            actor.show_voting();
-            if actor.wanted {
-                actor.start(ctx);
+                if self.bodies.offer(hash, &peer, block) {
+                    self.validate_block(hash, ctx);
+                } else {
+                    count(&self.metrics.messages_refused, UNASKED_BODY);
+                }
             }
-            actor.follow_keys(ctx);
-        });
-        ctx.spawn(followed);
+        }
     }
 
+    /// Gives the core an input and carries out its outputs, if a height is being decided.
     fn step(&mut self, input: Input, ctx: &mut Context<Self>) {
         let Some(core) = &mut self.core else { return };
         let outputs = core.step(input, &mut self.signer);
@@ -316,34 +313,50 @@ impl Consensus {
         self.resume_after_polka(ctx);
     }
 
-    /// Shows in the metrics whether this node votes in the next height.
-    fn show_voting(&self) {
-        let votes =
-            self.is_validator() && self.takes_part.is_some_and(|from| self.height() >= from);
-        self.metrics.voting.set(i64::from(votes));
-    }
-
-    fn show_height(&self, height: Height) {
-        self.metrics.height.set(i64::try_from(height.get()).unwrap_or(i64::MAX));
-    }
-
-    fn cancel_seal(&mut self, ctx: &mut Context<Self>) {
-        self.seal.take().map(|seal| ctx.cancel_future(seal));
-        self.empty_block.take().map(|empty| ctx.cancel_future(empty.timer));
-    }
-
-    fn take_in(&mut self, peer: Identity, checked: CheckedConsensus, ctx: &mut Context<Self>) {
-        match checked {
-            CheckedConsensus::Message(message) => self.step(Input::Message(message), ctx),
-            CheckedConsensus::Body(block) => {
-                let hash = block.header.hash(&self.links.reader.network());
-                if self.bodies.offer(hash, &peer, block) {
-                    self.find_body(hash, ctx);
-                } else {
-                    count(&self.metrics.messages_refused, UNASKED_BODY);
-                }
-            }
+    /// Restores the saved vote log if it belongs to the next height, and drops it if it is older.
+    fn restore_log(&mut self) {
+        let height = self.height();
+        let Some(saved) = self.saved_log.take_if(|saved| saved.height <= height) else { return };
+        if saved.height < height {
+            return;
         }
+
+        let network = self.links.reader.network();
+        self.log = signer_link::restore(saved.records, &network, &self.registry, &mut self.bodies);
+        self.pin(self.bodies.transactions());
+    }
+
+    /// Tells the core which validators are absent, now and whenever that changes.
+    fn follow_absences(&mut self, ctx: &mut Context<Self>) {
+        self.attendance.follow(self.links.absences.borrow_and_update().clone());
+        self.tell_absent(ctx);
+
+        let mut absences = self.links.absences.clone();
+        let change = async move { absences.changed().await };
+        ctx.spawn(change.into_actor(self).map(|result, actor, ctx| {
+            // Without Sync, the node is stopping.
+            if result.is_ok() {
+                actor.follow_absences(ctx);
+            }
+        }));
+    }
+
+    /// Starts to vote as soon as the Signer has found a key that was missing.
+    fn follow_keys(&self, ctx: &mut Context<Self>) {
+        let mut keys = self.keys.clone();
+        let change = async move { keys.changed().await.map(|()| keys) };
+
+        ctx.spawn(change.into_actor(self).map(|result, actor, ctx| {
+            // Without the Signer, the node is stopping.
+            let Ok(keys) = result else { return };
+
+            actor.keys = keys;
+            actor.update_voting_metric();
+            if actor.is_start_postponed {
+                actor.start_height(ctx);
+            }
+            actor.follow_keys(ctx);
+        }));
     }
 }
 
@@ -351,59 +364,72 @@ impl Actor for Consensus {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        self.show_height(self.head.height);
+        self.update_height_metric(self.head.height);
         self.follow_keys(ctx);
         self.follow_absences(ctx);
-        self.read_log();
+
+        self.restore_log();
         if !self.log.is_empty() {
+            let height = self.height();
             info!(
-                height = self.height().get();
-                "height {}: to be taken up where it was interrupted", self.height()
+                height = height.get();
+                "height {height}: to be taken up where it was interrupted"
             );
-            self.start(ctx);
+            self.start_height(ctx);
         } else if self.head.transactions > 0 {
-            self.seal = Some(ctx.run_later(SEAL_AFTER, |actor, ctx| actor.start(ctx)));
+            self.schedule_seal(ctx);
         }
     }
 }
 
-impl Handler<StartVoting> for Consensus {
+impl Handler<Work> for Consensus {
     type Result = ();
 
-    fn handle(&mut self, StartVoting(from): StartVoting, ctx: &mut Self::Context) {
-        self.takes_part = Some(from);
-        self.show_voting();
-        // A first block shows that a recovery has worked, and certifies the results of the last
-        // one.
-        if self.wanted || !self.registry.unwritten.is_empty() {
-            self.start(ctx);
-        }
+    fn handle(&mut self, _: Work, ctx: &mut Self::Context) {
+        self.has_new_work = true;
+        self.rebuild_empty_block(ctx);
+        self.start_height(ctx);
     }
 }
 
-impl Handler<Rebroadcast> for Consensus {
+impl Handler<FromPeer<CheckedConsensus>> for Consensus {
     type Result = ();
 
-    fn handle(&mut self, Rebroadcast { quorum_restored }: Rebroadcast, ctx: &mut Self::Context) {
-        self.step(Input::Rebroadcast { quorum_restored }, ctx);
-        // The last validator for whom other rules waited may have connected, and an idle network
-        // makes no blocks.
-        if self.core.is_none() && self.coming_rules().is_some() {
-            self.start(ctx);
+    fn handle(&mut self, message: FromPeer<CheckedConsensus>, ctx: &mut Self::Context) {
+        let FromPeer { peer, content } = message;
+        let height = next_height::height_of(&content);
+        let is_signed = matches!(content, CheckedConsensus::Message(_));
+        if let CheckedConsensus::Message(message) = &content {
+            self.attendance.heard(&peer, message.get());
         }
-    }
-}
 
-impl Handler<Halt> for Consensus {
-    type Result = ();
+        if height <= self.head.height {
+            debug!(
+                peer:%, height = height.get();
+                "{peer} speaks of height {height}, which is decided"
+            );
+            return;
+        }
 
-    fn handle(&mut self, _: Halt, ctx: &mut Self::Context) {
-        self.takes_part = None;
-        self.core = None;
-        self.end_watch(ctx);
-        self.cancel_timers(ctx);
-        self.cancel_seal(ctx);
-        self.show_voting();
+        if height == self.height() && !self.is_committing {
+            // A block alone does not begin a height: no validator has signed a proposal for it.
+            if is_signed {
+                self.start_height(ctx);
+            }
+            self.receive(peer, content, ctx);
+            return;
+        }
+
+        // Messages of the following height are kept until this node gets there.
+        self.early_messages.keep(self.height(), &peer, content);
+        if is_signed
+            && !self.is_committing
+            && let Some(sync) = &self.sync
+            && let Some(peer_head) = height.previous()
+        {
+            // If the mailbox is full, Sync has been told already.
+            let _ = sync.try_send(Behind { peer, height: peer_head });
+        }
     }
 }
 
@@ -415,100 +441,41 @@ impl Handler<Follow> for Consensus {
     }
 }
 
-impl Handler<Work> for Consensus {
+impl Handler<StartVoting> for Consensus {
     type Result = ();
 
-    fn handle(&mut self, _: Work, ctx: &mut Self::Context) {
-        self.fill_empty_block(ctx);
-        self.start(ctx);
+    fn handle(&mut self, StartVoting(height): StartVoting, ctx: &mut Self::Context) {
+        self.votes_from = Some(height);
+        self.update_voting_metric();
+
+        // A first block shows that a recovery has worked, and certifies the last block's results.
+        let follows_recovery = !self.registry.unwritten.is_empty();
+        if self.is_start_postponed || follows_recovery {
+            self.start_height(ctx);
+        }
     }
 }
 
-impl Handler<FromPeer<CheckedConsensus>> for Consensus {
+impl Handler<Rebroadcast> for Consensus {
     type Result = ();
 
-    fn handle(
-        &mut self,
-        FromPeer { peer, content }: FromPeer<CheckedConsensus>,
-        ctx: &mut Self::Context,
-    ) {
-        let height = next_height::height_of(&content);
-        let signed = matches!(content, CheckedConsensus::Message(_));
-        if let CheckedConsensus::Message(message) = &content {
-            self.attendance.heard(&peer, message.get());
-        }
-        if height <= self.head.height {
-            return debug!(
-                peer:%, height = height.get();
-                "{peer} speaks of height {height}, which is decided"
-            );
-        }
-        if height == self.height() && !self.committing {
-            // A block alone does not begin a height, because no validator has signed a proposal for
-            // it.
-            if signed {
-                self.start(ctx);
-            }
-            return self.take_in(peer, content, ctx);
-        }
-        // Messages of the following height are kept until this node gets there.
-        self.early.keep(self.height(), &peer, content);
-        if let (true, Some(sync), Some(decided)) =
-            (signed && !self.committing, &self.sync, height.previous())
-        {
-            // If the mailbox is full, Sync has been told already.
-            let _told_already = sync.try_send(Behind { peer, height: decided });
+    fn handle(&mut self, Rebroadcast { quorum_restored }: Rebroadcast, ctx: &mut Self::Context) {
+        self.step(Input::Rebroadcast { quorum_restored }, ctx);
+
+        // The last validator for which a new version of the rules waited may have connected, and an
+        // idle network makes no blocks.
+        if self.core.is_none() && self.coming_rules().is_some() {
+            self.start_height(ctx);
         }
     }
 }
 
-impl Handler<FetchedBlock> for Consensus {
-    type Result = ResponseActFuture<Self, Result<(), NotTaken>>;
+impl Handler<Halt> for Consensus {
+    type Result = ();
 
-    fn handle(
-        &mut self,
-        FetchedBlock(block): FetchedBlock,
-        ctx: &mut Self::Context,
-    ) -> Self::Result {
-        let (reply, answer) = oneshot::channel();
-        if self.committing {
-            self.waiting = Some((block, reply));
-        } else {
-            self.take_fetched(block, reply, ctx);
-        }
-        let given_up =
-            || NotTaken { reason: "another block was fetched instead".into(), forked: false };
-        let answered = async move { answer.await.unwrap_or_else(|_| Err(given_up())) };
-        Box::pin(answered.into_actor(self))
-    }
-}
-
-impl Handler<GetConsensusStatus> for Consensus {
-    type Result = MessageResult<GetConsensusStatus>;
-
-    fn handle(&mut self, _: GetConsensusStatus, _: &mut Self::Context) -> Self::Result {
-        let status = self.core.as_ref().map(Core::status);
-        let block = self.bodies.proposed();
-        let accepted = |voter: &Identity| {
-            status
-                .as_ref()
-                .is_some_and(|status| status.prevotes.get(voter).is_some_and(Option::is_some))
-        };
-        // If no height is under way, nobody is waited for.
-        let validators = self.validators().as_slice().iter().filter(|_| status.is_some());
-        let (accepted_by, missing) =
-            validators.map(|voter| voter.identity.clone()).partition(accepted);
-        let waits_for =
-            self.core.as_ref().map(|core| core.missing(core.round())).unwrap_or_default();
-        MessageResult(ConsensusStatus {
-            active: status.is_some(),
-            height: self.height(),
-            began: self.watch.as_ref().map(Watch::began),
-            round: status.as_ref().map(|status| status.round).unwrap_or_default(),
-            block,
-            accepted_by,
-            missing,
-            waits_for,
-        })
+    fn handle(&mut self, _: Halt, ctx: &mut Self::Context) {
+        self.votes_from = None;
+        self.stop_core(ctx);
+        self.update_voting_metric();
     }
 }

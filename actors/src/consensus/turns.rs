@@ -53,7 +53,10 @@ impl Consensus {
             self.turn = Some(next);
             self.look_later(ctx);
             // Blocks that were proposed for this round before it began.
-            self.bodies.offered_in(round).into_iter().for_each(|hash| self.find_body(hash, ctx));
+            self.bodies
+                .offered_in(round)
+                .into_iter()
+                .for_each(|hash| self.validate_block(hash, ctx));
         }
     }
 
@@ -64,12 +67,12 @@ impl Consensus {
                 actor.look_later(ctx);
             }
         });
-        self.look.replace(look).map(|replaced| ctx.cancel_future(replaced));
+        self.watch_timer.replace(look).map(|replaced| ctx.cancel_future(replaced));
     }
 
     pub(super) fn end_watch(&mut self, ctx: &mut Context<Self>) {
         self.metrics.round.set(0);
-        self.look.take().map(|look| ctx.cancel_future(look));
+        self.watch_timer.take().map(|look| ctx.cancel_future(look));
         self.stalls = self.watch.take().map(|watch| watch.end(clock::now())).unwrap_or_default();
     }
 

@@ -230,7 +230,7 @@ async fn start_consensus(
     let metrics = node.metrics.clone();
     // The core is not `Send`, so this actor must be made on the thread where it runs.
     Ok(Consensus::start_in_arbiter(&arbiters.consensus.handle(), move |_| {
-        Consensus::new((me, held), timeouts, links, signer_links, log, metrics)
+        Consensus::new(me, held, timeouts, links, signer_links, log, metrics)
             .skip_slow_validators(skip_slow_validators)
     }))
 }

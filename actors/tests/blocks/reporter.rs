@@ -211,8 +211,10 @@ impl Node {
             proposal: self.signer.clone().recipient(),
             publish: self.signer.clone().recipient(),
         };
-        let me = (identity(self.me), self.held.clone());
-        Consensus::new(me, Timeouts::default(), links, signer, Default::default(), metrics).start()
+        let me = identity(self.me);
+        let keys = self.held.clone();
+        Consensus::new(me, keys, Timeouts::default(), links, signer, Default::default(), metrics)
+            .start()
     }
 
     fn heard(&self, vote: SignedVote) -> FromPeer<CheckedConsensus> {

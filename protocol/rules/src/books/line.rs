@@ -1,4 +1,7 @@
-//! Reads one move from a record, or from an item of one of its lists.
+//! Reads one transfer from a record, or from an item of one of its lists, for `Moves::of`.
+//!
+//! A move's definition gives a *source* for each value: a constant, or a JSON pointer. Values are
+//! read in the order amount, asset, payer, receiver, date, and the first fault is the refusal.
 
 use std::mem;
 
@@ -13,14 +16,15 @@ use crate::{
 };
 use minidlt_core::{codec::Json, content::Content, decimal::Decimal};
 
-/// Room for a key with its owner.
-const VALUE_BYTES: usize = 2 * MAX_RECORD_KEY_BYTES;
+/// The largest encoded value that a move reads. It has room for a key with its owner.
+const MAX_VALUE_BYTES: usize = 2 * MAX_RECORD_KEY_BYTES;
 
-/// What the pointers of a move lead to.
+/// The fields that the pointers of a move find in a record or an item. Where the move has a
+/// constant instead, the field is ignored.
 #[derive(Clone, Copy)]
 pub(super) struct Line<'a> {
-    stated: &'a Move,
-    /// The record, or the item.
+    definition: &'a Move,
+    /// The record or the item on which the move's condition is evaluated.
     subject: Json<'a>,
     asset: Option<Json<'a>>,
     from: Option<Json<'a>>,
@@ -30,131 +34,182 @@ pub(super) struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
-    pub fn new(stated: &'a Move, subject: Json<'a>) -> Self {
-        let [asset, from, to, amount] = stated.values().map(|value| find(subject, value?));
-        let date = stated.date().and_then(|date| find(subject, date));
-        Self { stated, subject, asset, from, to, amount, date }
+    pub fn new(definition: &'a Move, subject: Json<'a>) -> Self {
+        let [asset, from, to, amount] = definition.values().map(|source| find(subject, source?));
+        let date = definition.date().and_then(|source| find(subject, source));
+        Self { definition, subject, asset, from, to, amount, date }
     }
 
-    /// That of an item of this record. What the item lacks comes from the record.
-    pub fn of_item(&self, item: Json<'a>) -> Self {
-        let own = Self::new(self.stated, item);
+    /// Returns the line for an item of this record. What the item lacks comes from the record.
+    pub fn for_item(&self, item: Json<'a>) -> Self {
+        let line = Self::new(self.definition, item);
         Self {
-            asset: own.asset.or(self.asset),
-            from: own.from.or(self.from),
-            to: own.to.or(self.to),
-            amount: own.amount.or(self.amount),
-            date: own.date.or(self.date),
-            ..own
+            asset: line.asset.or(self.asset),
+            from: line.from.or(self.from),
+            to: line.to.or(self.to),
+            amount: line.amount.or(self.amount),
+            date: line.date.or(self.date),
+            ..line
         }
     }
 
-    /// It has no date yet. `None` if the move's condition is false.
+    /// Reads the transfer without its date. Returns `None` if the move's condition is false.
     pub fn transfer(&self, id: &RecordId) -> Result<Option<Transfer>, EditRefusal> {
-        let stated = self.stated;
-        if !applies(stated, self.subject)? {
+        let definition = self.definition;
+        if !meets_condition(definition, self.subject)? {
             return Ok(None);
         }
-        let is_allowed = |amount: &Decimal| stated.is_signed() || *amount >= Decimal::ZERO;
-        let number = |value: Value| Decimal::try_from(&value).ok().filter(is_allowed);
-        let amount = read(&stated.amount, self.amount, number, EditRefusal::Amount)?;
+
+        let amount = self.amount()?;
         let asset = self.asset(id)?;
-        let mut transfer = Transfer {
-            from: account(stated.from.as_deref(), self.from)?,
-            to: account(stated.to.as_deref(), self.to)?,
-            #[cfg(feature = "unstable-types")]
-            forced: stated.forced,
-            ..Transfer::new(stated.book.clone(), asset, amount.abs())
-        };
+        let mut from = read_account(definition.from.as_deref(), self.from)?;
+        let mut to = read_account(definition.to.as_deref(), self.to)?;
         if amount < Decimal::ZERO {
-            mem::swap(&mut transfer.from, &mut transfer.to);
+            mem::swap(&mut from, &mut to);
         }
-        Ok(Some(transfer))
+
+        Ok(Some(Transfer {
+            from,
+            to,
+            #[cfg(feature = "unstable-types")]
+            forced: definition.forced,
+            ..Transfer::new(definition.book.clone(), asset, amount.abs())
+        }))
     }
 
+    /// Reads the value date. Returns `None` if the move defines none.
     pub fn date(&self) -> Result<Option<Day>, EditRefusal> {
-        let day = |value: Value| value.as_str()?.parse().ok();
-        let invalid = |pointer| BookRefusal::Date(pointer).into();
-        self.stated.date().map(|written| read(written, self.date, day, invalid)).transpose()
+        let Some(source) = self.definition.date() else { return Ok(None) };
+
+        match read_scalar(source, self.date)?.and_then(parse_day) {
+            Some(day) => Ok(Some(day)),
+            None => Err(BookRefusal::Date(source.into()).into()),
+        }
     }
 
+    fn amount(&self) -> Result<Decimal, EditRefusal> {
+        let source = &self.definition.amount;
+
+        match read_scalar(source, self.amount)?.and_then(parse_decimal) {
+            Some(amount) if self.definition.is_signed() || amount >= Decimal::ZERO => Ok(amount),
+            _ => Err(EditRefusal::Amount(source.clone())),
+        }
+    }
+
+    /// Reads the asset. If the move names none, the record `id` itself is the asset.
     fn asset(&self, id: &RecordId) -> Result<String, EditRefusal> {
-        let name = |value: Value| {
-            text(value).filter(|name| name.rsplitn(2, '@').all(|part| check_key(part).is_ok()))
-        };
-        let asset = match &self.stated.asset {
-            Some(written) => read(written, self.asset, name, EditRefusal::Asset)?,
+        let asset = match &self.definition.asset {
+            Some(source) => read_asset(source, self.asset)?,
             None => id.name(),
         };
-        Ok(self.stated.control().map(|control| control.memo_asset(&asset)).unwrap_or(asset))
+
+        match self.definition.control() {
+            Some(control) => Ok(control.memo_asset(&asset)),
+            None => Ok(asset),
+        }
     }
 }
 
 impl Move {
-    /// Whether a record, or with `each` an item, meets its condition.
+    /// Returns whether a record, or with `each` an item, meets the move's condition.
     pub fn applies_to(&self, subject: &Content) -> Result<bool, EditRefusal> {
-        applies(self, in_place(subject)?)
+        meets_condition(self, in_place(subject)?)
     }
 }
 
-/// Whether a record, or one of its items, meets a move's condition.
-pub(super) fn applies(stated: &Move, subject: Json<'_>) -> Result<bool, EditRefusal> {
-    let Some(when) = stated.when() else { return Ok(true) };
-    let undecided = |cause: String| BookRefusal::Condition { when: when.as_str().into(), cause };
-    let Err(failure) = when.evaluate(subject).ok_or_else(|| undecided("it is not valid".into()))?
-    else {
-        return Ok(true);
+/// Returns whether a record, or one of its items, meets a move's condition.
+pub(super) fn meets_condition(definition: &Move, subject: Json<'_>) -> Result<bool, EditRefusal> {
+    let Some(when) = definition.when() else { return Ok(true) };
+    let Some(result) = when.evaluate(subject) else {
+        return Err(condition_error(when.as_str(), "it is not valid".into()));
     };
+    let Err(failure) = result else { return Ok(true) };
+
     match (failure.kind, &failure.literal_path) {
         (FailureKind::Failed, _) => Ok(false),
         (FailureKind::MissingValue, Some(pointer)) => Err(EditRefusal::MoveField(pointer.clone())),
-        _ => Err(undecided(failure.to_string()).into()),
+        _ => Err(condition_error(when.as_str(), failure.to_string())),
     }
 }
 
-pub(super) fn find<'a>(within: Json<'a>, pointer: &str) -> Option<Json<'a>> {
-    pointer_steps(pointer).try_fold(within, |value, step| value.member(&step))
+fn condition_error(when: &str, cause: String) -> EditRefusal {
+    BookRefusal::Condition { when: when.into(), cause }.into()
 }
 
-pub(super) fn items<'a>(record: Json<'a>, each: &str) -> Result<Vec<Json<'a>>, EditRefusal> {
-    let list = find(record, each).filter(|list| list.scalar() != Some(Value::Null));
-    let items = list.map(Json::flattened).unwrap_or_default();
+/// Follows a JSON pointer through objects. A constant has no steps, and so finds `root` itself.
+pub(super) fn find<'a>(root: Json<'a>, pointer: &str) -> Option<Json<'a>> {
+    pointer_steps(pointer).try_fold(root, |value, step| value.member(&step))
+}
+
+/// Returns the objects in the list at the pointer `each`. A missing or null list has none.
+pub(super) fn list_items<'a>(record: Json<'a>, each: &str) -> Result<Vec<Json<'a>>, EditRefusal> {
+    let Some(list) = find(record, each) else { return Ok(Vec::new()) };
+    if list.scalar() == Some(Value::Null) {
+        return Ok(Vec::new());
+    }
+
+    let items = list.flattened();
     if items.iter().any(|item| item.scalar().is_some()) {
-        Err(EditRefusal::MoveList(each.into()))
+        return Err(EditRefusal::MoveList(each.into()));
+    }
+    Ok(items)
+}
+
+/// Reads the name of an asset: a key, which `@` and an owner may follow.
+fn read_asset(source: &str, field: Option<Json<'_>>) -> Result<String, EditRefusal> {
+    match read_scalar(source, field)?.and_then(parse_name) {
+        Some(name) if name.rsplitn(2, '@').all(|part| check_key(part).is_ok()) => Ok(name),
+        _ => Err(EditRefusal::Asset(source.into())),
+    }
+}
+
+/// Reads a payer or a receiver. Returns `None` if the move has none, because it issues or consumes.
+fn read_account(
+    source: Option<&str>,
+    field: Option<Json<'_>>,
+) -> Result<Option<String>, EditRefusal> {
+    let Some(source) = source else { return Ok(None) };
+
+    match read_scalar(source, field)?.and_then(parse_name) {
+        Some(name) if check_key(&name).is_ok() && organisation_of(&name).is_some() => {
+            Ok(Some(name))
+        }
+        _ => Err(EditRefusal::Account(source.into())),
+    }
+}
+
+/// Returns the constant `source`, or the `field` that it points to. Refuses a missing or empty
+/// value. Returns `None` for a list, an object or an oversized value, which the caller refuses.
+fn read_scalar(source: &str, field: Option<Json<'_>>) -> Result<Option<Value>, EditRefusal> {
+    let value = if source.starts_with('/') {
+        match field {
+            Some(field) if field.as_bytes().len() > MAX_VALUE_BYTES => None,
+            Some(field) => field.scalar(),
+            None => Some(Value::Null),
+        }
     } else {
-        Ok(items)
-    }
-}
-
-fn account(written: Option<&str>, found: Option<Json<'_>>) -> Result<Option<String>, EditRefusal> {
-    let parse = |value: Value| {
-        text(value).filter(|name| check_key(name).is_ok() && organisation_of(name).is_some())
+        Some(Value::from(source))
     };
-    written.map(|written| read(written, found, parse, EditRefusal::Account)).transpose()
-}
 
-/// Reads a constant, or what a pointer has found.
-fn read<T>(
-    written: &str,
-    found: Option<Json<'_>>,
-    parse: impl Fn(Value) -> Option<T>,
-    invalid: fn(String) -> EditRefusal,
-) -> Result<T, EditRefusal> {
-    let value = match found {
-        _ if !written.starts_with('/') => Some(Value::from(written)),
-        Some(found) if found.as_bytes().len() > VALUE_BYTES => None,
-        found => found.map_or(Some(Value::Null), Json::scalar),
-    };
     if value.as_ref().is_some_and(|value| value.is_null() || value == "") {
-        return Err(EditRefusal::MoveField(written.into()));
+        return Err(EditRefusal::MoveField(source.into()));
     }
-    value.and_then(parse).ok_or_else(|| invalid(written.into()))
+    Ok(value)
 }
 
-/// As in keys, the number 42 and the text `"42"` are the same.
-fn text(value: Value) -> Option<String> {
+/// Accepts text or an integer. As in keys, the number 42 and the text `"42"` are the same.
+fn parse_name(value: Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text),
-        other => other.as_number().filter(|number| !number.is_f64()).map(ToString::to_string),
+        Value::Number(number) if !number.is_f64() => Some(number.to_string()),
+        _ => None,
     }
+}
+
+fn parse_decimal(value: Value) -> Option<Decimal> {
+    Decimal::try_from(&value).ok()
+}
+
+fn parse_day(value: Value) -> Option<Day> {
+    value.as_str()?.parse().ok()
 }

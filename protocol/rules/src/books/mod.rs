@@ -5,6 +5,25 @@
 //! content ─▶ Moves ─ new − old ─▶ Transfer ─ for each side ─▶ Movement ─ for each block ─▶ Posting ─▶ BalanceEntry
 //! ```
 //!
+//! A type defines *moves*. Applied to a content, each gives *transfers* between two accounts. A
+//! *movement* is one side of a transfer, and a *posting* holds a block's movements of one balance.
+//!
+//! # Where an overdraft is refused
+//!
+//! `Cover::check` in `cover.rs` decides that for every book, and only a [`Journal`] calls it. Books
+//! differ in who keeps the journal:
+//!
+//! | book | who | calls | if cover is lacking |
+//! |---|---|---|---|
+//! | public | the gateway, in a dry run on the latest state (`transaction::revise`) | [`Journal::post`] | the transaction is refused, and reaches no block |
+//! | public | every node, as it executes the block (`edits::apply`) | [`Journal::post`] | the transaction is committed as failed |
+//! | private | the keeper, before ordering (`bookkeeping` in `minidlt-protocol`) | [`Journal::post`], or [`Journal::try_add_all`] to net | its decision refuses the transaction, and execution fails it without seeing a balance |
+//! | private | each holder of an extract, after the commit | [`Journal::add_all`] | the movements stand, and the audit reports the keeper |
+//!
+//! Before anything is signed, `advice::Preview` warns of a shortfall. That is only advice.
+//!
+//! # Modules
+//!
 //! | module | holds |
 //! |---|---|
 //! | `table` | balances and their movements in a state, now or at an earlier moment |

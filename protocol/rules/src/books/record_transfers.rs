@@ -1,4 +1,5 @@
-//! What the edits of one transaction move, and the movements that follow from that.
+//! Derives the transfers of each edit of a transaction, and turns them into the ordered movements
+//! that the journal posts. Execution, keepers and clients that follow the ledger share this code.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     moves::Moves,
+    order::Side,
     table::{BalanceId, Movement},
     transfer::Transfer,
 };
@@ -31,30 +33,8 @@ pub struct RecordTransfers {
 }
 
 impl RecordTransfers {
-    /// The assets that are records, and of which it issues more. Each comes with its book.
-    pub fn issued_records(&self, registry: &Registry) -> impl Iterator<Item = (&Name, &String)> {
-        self.of_records(registry)
-            .filter(|transfer| transfer.is_issue())
-            .map(|issue| (&issue.book, &issue.asset))
-    }
-
-    /// If it issues such an asset: the others that it pays or consumes.
-    pub fn inputs(&self, registry: &Registry) -> impl Iterator<Item = (&Name, &String)> {
-        let issued: BTreeSet<_> = self.issued_records(registry).collect();
-        let payments = self.of_records(registry).filter(|transfer| transfer.from.is_some());
-        let assets = payments.map(|payment| (&payment.book, &payment.asset));
-        assets.filter(move |asset| !issued.is_empty() && !issued.contains(asset))
-    }
-
-    fn of_records(&self, registry: &Registry) -> impl Iterator<Item = &Transfer> {
-        let has_records =
-            |book: &Name| registry.books.get(book).is_some_and(|book| book.assets.is_some());
-        self.transfers
-            .iter()
-            .filter(move |transfer| transfer.amount > Decimal::ZERO && has_records(&transfer.book))
-    }
-
-    /// The links are those of the record before and after the edit. A private one has none.
+    /// Derives the transfers of an edit. `links` are those of the record before and after the edit.
+    /// A private record has none.
     pub fn of(
         (index, edit): (usize, &Edit),
         (id, rules): (&RecordId, &KeyRules),
@@ -69,73 +49,67 @@ impl RecordTransfers {
         Self::between(moves, (index, edit), (id, rules), links, registry)
     }
 
-    /// The same for the moves before and after the edit. Of the registry, it needs only the books.
+    /// Derives the transfers of an edit from the record's moves and links before and after it. Of
+    /// the registry, this needs only the books.
     pub fn between(
-        [before, after]: [Moves; 2],
+        [mut before, mut after]: [Moves; 2],
         (index, edit): (usize, &Edit),
         (id, rules): (&RecordId, &KeyRules),
-        [old, new]: &[Vec<RecordId>; 2],
+        [old_links, new_links]: &[Vec<RecordId>; 2],
         registry: &Registry,
     ) -> Result<Self, EditRefusal> {
-        let written =
-            before.transfers.iter().chain(&after.transfers).take_while(|_| !old.is_empty());
-        let written: Vec<String> = written.map(|it| it.asset.clone()).collect();
-        let (before, after) = match rules.private {
-            None => (before.linked(id, old, registry)?, after.linked(id, new, registry)?),
-            Some(_) => (before, after),
-        };
-        // Consent compares assets as they are written, so a name that changed its link would move
-        // amounts unsigned.
-        let mut meanings = BTreeMap::new();
-        for (name, Transfer { book, asset, .. }) in
-            written.iter().zip(before.transfers.iter().chain(&after.transfers))
-        {
-            if meanings.insert((book, name), asset).is_some_and(|earlier| earlier != asset) {
-                return Err(EditRefusal::UnclearAsset(name.clone()));
-            }
+        // If the record had no links, no name can change its link.
+        let written_names =
+            if old_links.is_empty() { Vec::new() } else { asset_names(&before, &after) };
+        if rules.private.is_none() {
+            before.resolve_assets(id, old_links, registry)?;
+            after.resolve_assets(id, new_links, registry)?;
         }
+        check_names_keep_assets(&written_names, &before, &after)?;
+
         let mut transfers = after.since(&before)?;
-        transfers.iter_mut().for_each(|transfer| transfer.defer(registry));
-        Ok(Self {
-            index,
-            record: id.clone(),
-            revision: edit.replaces.unwrap_or(0).saturating_add(1),
-            transfers,
+        for transfer in &mut transfers {
+            transfer.defer(registry);
+        }
+
+        let revision = edit.replaces.unwrap_or(0).saturating_add(1);
+        Ok(Self { index, record: id.clone(), revision, transfers })
+    }
+
+    /// Returns the book and the name of each asset that is a record, and of which the edit issues
+    /// more.
+    pub fn issued_records(&self, registry: &Registry) -> impl Iterator<Item = (&Name, &String)> {
+        self.transfers_of_records(registry)
+            .filter(|transfer| transfer.is_issue())
+            .map(|issue| (&issue.book, &issue.asset))
+    }
+
+    /// Returns what the edit's [issued records](Self::issued_records) are made of: the other
+    /// records that it pays or consumes. An edit that issues no record has no inputs.
+    pub fn inputs(&self, registry: &Registry) -> impl Iterator<Item = (&Name, &String)> {
+        let outputs: BTreeSet<_> = self.issued_records(registry).collect();
+
+        self.transfers_of_records(registry)
+            .filter(|transfer| transfer.from.is_some())
+            .map(|payment| (&payment.book, &payment.asset))
+            .filter(move |asset| !outputs.is_empty() && !outputs.contains(asset))
+    }
+
+    /// Returns the transfers that post a positive amount in a book whose assets are records.
+    fn transfers_of_records(&self, registry: &Registry) -> impl Iterator<Item = &Transfer> {
+        self.transfers.iter().filter(move |transfer| {
+            transfer.amount > Decimal::ZERO
+                && registry.books.get(&transfer.book).is_some_and(|book| book.assets.is_some())
         })
     }
-}
 
-/// The [movements](movements_under) of version 4 of the rules.
-pub fn movements(
-    transaction: Hash,
-    records: &[RecordTransfers],
-) -> impl Iterator<Item = (BalanceId, Movement, &RecordTransfers)> {
-    movements_under(RulesVersion::FOURTH, transaction, records)
-}
-
-/// What a transaction does to each balance, in order. `rules` are those of its block.
-pub fn movements_under(
-    rules: RulesVersion,
-    transaction: Hash,
-    records: &[RecordTransfers],
-) -> impl Iterator<Item = (BalanceId, Movement, &RecordTransfers)> {
-    let mut sides = Vec::with_capacity(2 * records.len());
-    for of in records {
-        sides.extend(
-            of.transfers
-                .iter()
-                .flat_map(|transfer| transfer.posted_sides(rules))
-                .map(|side| (side, of)),
-        );
-    }
-    sides.sort_by_key(|(side, _)| side.turn);
-    sides.into_iter().map(move |(side, of)| {
-        let RecordId { record_type, key, owner } = of.record.clone();
-        let movement = Movement {
+    fn movement(&self, side: &Side<'_>, transaction: Hash) -> Movement {
+        let RecordId { record_type, key, owner } = self.record.clone();
+        Movement {
             record_type,
             key,
             owner,
-            revision: of.revision,
+            revision: self.revision,
             transaction,
             counterparty: side.counterparty.cloned(),
             amount: side.change.balance,
@@ -144,39 +118,117 @@ pub fn movements_under(
             date: side.transfer.date,
             #[cfg(feature = "unstable-types")]
             forced: side.transfer.forced,
-        };
-        (side.id, movement, of)
+        }
+    }
+}
+
+fn asset_names(before: &Moves, after: &Moves) -> Vec<String> {
+    before.transfers.iter().chain(&after.transfers).map(|transfer| transfer.asset.clone()).collect()
+}
+
+/// Checks that each name means one asset throughout an edit. `written_names` are the
+/// [`asset_names`] from before the assets were resolved.
+///
+/// Consent compares assets as they are written, so a name that changed its link would move amounts
+/// unsigned.
+fn check_names_keep_assets(
+    written_names: &[String],
+    before: &Moves,
+    after: &Moves,
+) -> Result<(), EditRefusal> {
+    let transfers = before.transfers.iter().chain(&after.transfers);
+
+    let mut asset_by_name = BTreeMap::new();
+    for (name, Transfer { book, asset, .. }) in written_names.iter().zip(transfers) {
+        let previous = asset_by_name.insert((book, name), asset);
+        if previous.is_some_and(|previous| previous != asset) {
+            return Err(EditRefusal::UnclearAsset(name.clone()));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the [movements](movements_under) of a transaction under version 4 of the rules.
+pub fn movements(
+    transaction: Hash,
+    records: &[RecordTransfers],
+) -> impl Iterator<Item = (BalanceId, Movement, &RecordTransfers)> {
+    movements_under(RulesVersion::FOURTH, transaction, records)
+}
+
+/// Returns the movements of a transaction in the order of posting, each with its balance and its
+/// edit. `rules` are those of the transaction's block.
+pub fn movements_under(
+    rules: RulesVersion,
+    transaction: Hash,
+    records: &[RecordTransfers],
+) -> impl Iterator<Item = (BalanceId, Movement, &RecordTransfers)> {
+    let mut sides = Vec::with_capacity(2 * records.len());
+    for edit in records {
+        for transfer in &edit.transfers {
+            sides.extend(transfer.posted_sides(rules).map(|side| (side, edit)));
+        }
+    }
+    // The sort must be stable: the order of movements is hashed into postings.
+    sides.sort_by_key(|(side, _)| side.turn);
+
+    sides.into_iter().map(move |(side, edit)| {
+        let movement = edit.movement(&side, transaction);
+        (side.id, movement, edit)
     })
 }
 
-/// A record whose issue is spent on its own inputs, through other records of the transaction.
-/// Credits come first, so such a circle could state any amount.
+/// Finds a record whose issue is spent on its own inputs, through other records of the transaction.
+/// Credits come first, so such a cycle could state any amount.
+///
+/// Returns the first edit that is in a cycle, or whose inputs come from one.
 pub fn made_of_itself<'a>(
     records: &'a [RecordTransfers],
     registry: &Registry,
 ) -> Option<&'a RecordTransfers> {
-    let issuers: BTreeMap<_, usize> = records
-        .iter()
-        .enumerate()
-        .flat_map(|(at, of)| of.issued_records(registry).map(move |asset| (asset, at)))
-        .collect();
-    let mut inputs = BTreeMap::new();
-    let mut users = BTreeMap::<usize, Vec<usize>>::new();
-    for &at in issuers.values() {
-        let sources = records[at].inputs(registry).filter_map(|asset| issuers.get(&asset).copied());
-        let sources: BTreeSet<_> = sources.filter(|source| *source != at).collect();
-        sources.iter().for_each(|source| users.entry(*source).or_default().push(at));
-        inputs.insert(at, sources);
-    }
-    let mut sound: Vec<_> =
-        inputs.iter().filter(|(_, sources)| sources.is_empty()).map(|(at, _)| *at).collect();
-    while let Some(source) = sound.pop() {
-        for user in users.remove(&source).unwrap_or_default() {
-            let is_last = inputs
-                .get_mut(&user)
-                .is_some_and(|sources| sources.remove(&source) && sources.is_empty());
-            sound.extend(is_last.then_some(user));
+    // Edits are known by their index in `records`.
+    let mut issuer_of = BTreeMap::new();
+    for (index, edit) in records.iter().enumerate() {
+        for asset in edit.issued_records(registry) {
+            issuer_of.insert(asset, index);
         }
     }
-    inputs.into_iter().find(|(_, sources)| !sources.is_empty()).map(|(at, _)| &records[at])
+
+    let mut suppliers_of = BTreeMap::new();
+    for &issuer in issuer_of.values() {
+        let suppliers = records[issuer]
+            .inputs(registry)
+            .filter_map(|asset| issuer_of.get(&asset).copied())
+            .filter(|supplier| *supplier != issuer)
+            .collect();
+        suppliers_of.insert(issuer, suppliers);
+    }
+
+    first_dependent_on_cycle(suppliers_of).map(|index| &records[index])
+}
+
+/// Sorts edits topologically, each after its suppliers, and returns the first that is left over.
+fn first_dependent_on_cycle(mut suppliers_of: BTreeMap<usize, BTreeSet<usize>>) -> Option<usize> {
+    let mut consumers_of = BTreeMap::<usize, Vec<usize>>::new();
+    let mut ready = Vec::new();
+    for (&edit, suppliers) in &suppliers_of {
+        if suppliers.is_empty() {
+            ready.push(edit);
+        }
+        for &supplier in suppliers {
+            consumers_of.entry(supplier).or_default().push(edit);
+        }
+    }
+
+    while let Some(supplier) = ready.pop() {
+        for consumer in consumers_of.remove(&supplier).unwrap_or_default() {
+            let Some(suppliers) = suppliers_of.get_mut(&consumer) else { continue };
+            suppliers.remove(&supplier);
+            if suppliers.is_empty() {
+                ready.push(consumer);
+            }
+        }
+    }
+
+    suppliers_of.into_iter().find(|(_, suppliers)| !suppliers.is_empty()).map(|(edit, _)| edit)
 }

@@ -1,4 +1,4 @@
-//! An amount that goes from one account to another.
+//! Defines a transfer, and what it does to the balances on its two sides.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -42,7 +42,7 @@ pub struct Transfer {
 }
 
 impl Transfer {
-    /// A transfer that has no accounts yet.
+    /// Creates a transfer that has no accounts yet.
     pub fn new(book: Name, asset: String, amount: Decimal) -> Self {
         Self {
             book,
@@ -58,10 +58,12 @@ impl Transfer {
         }
     }
 
+    /// Returns the value date, if the move states one.
     pub fn date(&self) -> Option<Day> {
         if_unstable!(self.date)
     }
 
+    /// Returns whether the book's authority signs instead of the payer.
     pub fn is_forced(&self) -> bool {
         if_unstable!(self.forced)
     }
@@ -71,41 +73,54 @@ impl Transfer {
         if_unstable!(self.date.clone_from(&date))
     }
 
-    /// What it puts on the account `to`, if its asset is a memo asset.
+    /// Returns the control that the transfer puts on the receiver, if its asset is a memo asset.
     pub fn control(&self) -> Option<Control> {
         Control::of_asset(&self.asset).map(|(control, _)| control)
     }
 
+    /// Returns whether the book's authority must sign the transfer.
     pub fn needs_authority(&self) -> bool {
         self.is_forced() || self.control().is_some()
     }
 
-    /// Whether it creates an amount of a real asset.
+    /// Returns whether the transfer creates an amount of a real asset.
     pub fn is_issue(&self) -> bool {
         self.from.is_none() && self.control().is_none()
     }
 
-    /// The paying account, if its owner must consent.
+    /// Returns the paying account, if its owner must consent.
     pub fn consenting_payer(&self) -> Option<&str> {
-        self.from.as_deref().filter(|_| !self.is_forced())
+        if self.is_forced() {
+            return None;
+        }
+        self.from.as_deref()
     }
 
-    /// The balances that it changes, each with the change and the other account.
+    /// Returns the balances that the transfer changes, the payer's first. Each comes with its
+    /// change and the other account.
     pub fn sides(&self) -> impl Iterator<Item = (BalanceId, Balance, Option<&String>)> {
-        let from = self.from.as_ref();
-        let to = self.to.as_ref();
-        let sides =
-            [(from, -self.amount, self.reserved, to), (to, self.amount, Decimal::ZERO, from)];
-        sides.into_iter().filter_map(move |(account, amount, reserved, other)| {
-            let (account, balance) =
-                account.map_or((OUTSTANDING, -amount), |account| (account.as_str(), amount));
-            let change = Balance { balance, reserved };
-            (change != Balance::default())
-                .then(|| (BalanceId::new(&self.book, account, &self.asset), change, other))
+        let payer = self.from.as_ref();
+        let receiver = self.to.as_ref();
+        let debit = Balance { balance: -self.amount, reserved: self.reserved };
+        let credit = Balance { balance: self.amount, reserved: Decimal::ZERO };
+
+        let sides = [(payer, debit, receiver), (receiver, credit, payer)];
+        sides.into_iter().filter_map(move |(account, mut change, counterparty)| {
+            // The amount outstanding has the opposite sign: it rises when it pays an issue.
+            if account.is_none() {
+                change.balance = -change.balance;
+            }
+            if change == Balance::default() {
+                return None;
+            }
+
+            let account = account.map_or(OUTSTANDING, String::as_str);
+            Some((BalanceId::new(&self.book, account, &self.asset), change, counterparty))
         })
     }
 
+    /// Returns the accounts that the transfer names, the payer first.
     pub(super) fn accounts(&self) -> impl Iterator<Item = &str> {
-        self.from.iter().chain(&self.to).map(String::as_str)
+        [self.from.as_deref(), self.to.as_deref()].into_iter().flatten()
     }
 }

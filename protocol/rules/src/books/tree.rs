@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    journal::Journal,
+    journal::{BalanceUpdate, Journal},
     table::{BalanceEntry, BalanceId},
 };
 use crate::{
@@ -132,7 +132,7 @@ impl<R: StateReader + ?Sized> BalanceTree<'_, R> {
         let secret = sha256(&[before.secret.as_bytes(), secret.as_bytes()]);
         let mut row = TreeRow { secret, decision, ..before };
         let mut changed = BTreeMap::new();
-        for (id, entry, postings) in journal.changes() {
+        for BalanceUpdate { id, entry, postings } in journal.updates() {
             let index = self.leaf(id)?.map_or(row.leaves, |(index, _)| index);
             row.leaves = row.leaves.max(index + 1);
             let (count, peaks) =

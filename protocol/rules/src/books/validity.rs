@@ -1,91 +1,162 @@
-//! Which moves a new content may state.
+//! Decides which moves a new content may state. `edits::signers` calls these checks, and
+//! `private_keyed` those of a private record. None reads a balance: that is left to `cover`.
 
 use std::collections::BTreeSet;
 
 use super::{
-    line::{applies, find, items},
+    line::{find, list_items, meets_condition},
     moves::{Moves, referenced_type},
     transfer::Transfer,
 };
 use crate::{
-    keyed::{BookRefusal, EditRefusal, RecordId, in_place, references},
-    registry::{KeyRules, RecordType, Registry, organisation_of, pointer_steps, points_into},
+    keyed::{BookRefusal, EditRefusal, RecordId, in_place, keyed_type, references},
+    registry::{KeyRules, Move, RecordType, Registry, organisation_of, pointer_steps, points_into},
 };
 use minidlt_core::{codec::Json, content::Content, types::Name};
 
+/// Checks that each account of the transfers belongs to a member.
 pub fn check_members(
     transfers: &[Transfer],
     is_member: impl Fn(&Name) -> bool,
 ) -> Result<(), EditRefusal> {
-    let mut accounts = transfers.iter().flat_map(Transfer::accounts);
-    let stranger =
-        accounts.find(|account| organisation_of(account).is_none_or(|name| !is_member(&name)));
-    stranger.map_or(Ok(()), |account| Err(EditRefusal::NotAMember(account.into())))
+    for account in transfers.iter().flat_map(Transfer::accounts) {
+        if !organisation_of(account).is_some_and(|name| is_member(&name)) {
+            return Err(EditRefusal::NotAMember(account.into()));
+        }
+    }
+    Ok(())
 }
 
+/// Checks the fields, assets and amounts of the moves that a record's new content states.
 pub fn check_moves(
     moves: &Moves,
     (id, content): (&RecordId, &Content),
     rules: &KeyRules,
     registry: &Registry,
 ) -> Result<(), EditRefusal> {
-    let comes_later = |pointer: &String| {
-        rules.steps().flat_map(|step| &step.fields).any(|field| points_into(pointer, field))
-    };
-    if let Some((pointer, _)) =
-        moves.missing.iter().find(|(pointer, each)| !each.iter().chain([pointer]).any(comes_later))
-    {
-        return Err(EditRefusal::MoveField(pointer.clone()));
-    }
-    // A payer's consent or a closed date would make a control permanent.
-    let controls = moves.transfers.iter().filter(|transfer| transfer.control().is_some()).count();
-    if (1..moves.transfers.len()).contains(&controls) {
-        return Err(BookRefusal::ControlWithPayment.into());
-    }
-    // Only a name that stands in a reference keeps its link, and so means the same asset in later
-    // revisions.
-    let named =
+    check_missing_fields(moves, rules)?;
+    check_controls_stand_alone(&moves.transfers)?;
+
+    let references =
         if rules.references.is_empty() { BTreeSet::new() } else { references(rules, content)? };
-    let named: BTreeSet<_> = named.iter().map(|(_, target, name)| (*target, name)).collect();
-    for transfer @ Transfer { book, asset, amount, .. } in &moves.transfers {
-        if referenced_type(transfer, id, registry)
-            .is_some_and(|assets| !named.contains(&(assets, asset)))
+    let targets: BTreeSet<_> =
+        references.iter().map(|(_, target_type, name)| (*target_type, name)).collect();
+
+    for transfer in &moves.transfers {
+        // Only a name that stands in a reference keeps its link, and so means the same asset in
+        // later revisions.
+        if let Some(asset_type) = referenced_type(transfer, id, registry)
+            && !targets.contains(&(asset_type, &transfer.asset))
         {
-            return Err(EditRefusal::UnclearAsset(asset.clone()));
+            return Err(EditRefusal::UnclearAsset(transfer.asset.clone()));
         }
-        match registry.books.get(book) {
-            Some(found) if found.holds(*amount) => {}
-            Some(found) if amount.places() > found.decimals => {
-                return Err(EditRefusal::Decimals {
-                    amount: amount.to_string(),
-                    book: book.clone(),
-                    limit: found.decimals,
-                });
-            }
-            _ => return Err(EditRefusal::Overflow(book.clone())),
+        check_amount(transfer, registry)?;
+    }
+    Ok(())
+}
+
+/// Refuses a missing field, unless a step sets it or its list.
+fn check_missing_fields(moves: &Moves, rules: &KeyRules) -> Result<(), EditRefusal> {
+    for (pointer, list) in &moves.missing {
+        let step_sets_list = list.as_ref().is_some_and(|list| is_set_by_step(list, rules));
+        if !step_sets_list && !is_set_by_step(pointer, rules) {
+            return Err(EditRefusal::MoveField(pointer.clone()));
         }
     }
     Ok(())
 }
 
-/// A line takes the record's amount only where lines have none of their own. Otherwise that is
-/// their total.
-pub fn check_lines(of: &RecordType, content: &Content) -> Result<(), EditRefusal> {
-    for (one, each) in of.moves().iter().filter_map(|one| Some((one, one.each.as_ref()?))) {
+fn is_set_by_step(pointer: &str, rules: &KeyRules) -> bool {
+    rules.steps().flat_map(|step| &step.fields).any(|field| points_into(pointer, field))
+}
+
+/// Refuses a record that has both controls and payments. A payer's consent or a closed date would
+/// make its controls permanent.
+fn check_controls_stand_alone(transfers: &[Transfer]) -> Result<(), EditRefusal> {
+    let has_control = transfers.iter().any(|transfer| transfer.control().is_some());
+    let has_payment = transfers.iter().any(|transfer| transfer.control().is_none());
+
+    if has_control && has_payment {
+        return Err(BookRefusal::ControlWithPayment.into());
+    }
+    Ok(())
+}
+
+/// Checks that a transfer's book can hold its amount.
+fn check_amount(transfer: &Transfer, registry: &Registry) -> Result<(), EditRefusal> {
+    let Some(book) = registry.books.get(&transfer.book) else {
+        return Err(EditRefusal::Overflow(transfer.book.clone()));
+    };
+    if book.holds(transfer.amount) {
+        return Ok(());
+    }
+
+    if transfer.amount.places() > book.decimals {
+        return Err(EditRefusal::Decimals {
+            amount: transfer.amount.to_string(),
+            book: transfer.book.clone(),
+            limit: book.decimals,
+        });
+    }
+    Err(EditRefusal::Overflow(transfer.book.clone()))
+}
+
+/// Refuses an item of a list that would wrongly inherit the record's amount. An item may inherit it
+/// only where items have no amounts. Otherwise the record's amount is their total.
+pub fn check_lines(record_type: &RecordType, content: &Content) -> Result<(), EditRefusal> {
+    for definition in record_type.moves() {
+        let Some(each) = &definition.each else { continue };
         let record = in_place(content)?;
-        if !one.amount.starts_with('/') || find(record, &one.amount).is_none() {
+        if !definition.amount.starts_with('/') || !has_amount(definition, record) {
             continue;
         }
-        let lines = items(record, each)?;
-        let has_amount = |line: &Json<'_>| find(*line, &one.amount).is_some();
-        let is_declared =
-            || of.schema.shape().declares(pointer_steps(each).chain(pointer_steps(&one.amount)));
-        if let Some(empty) =
-            lines.iter().position(|line| !has_amount(line) && applies(one, *line) != Ok(false))
-            && (lines.iter().any(has_amount) || is_declared())
-        {
-            return Err(EditRefusal::MoveField(format!("{each}/{empty}{}", one.amount)));
+
+        let items = list_items(record, each)?;
+        let Some(empty) = items.iter().position(|item| inherits_amount(definition, *item)) else {
+            continue;
+        };
+
+        let amount_path = pointer_steps(each).chain(pointer_steps(&definition.amount));
+        let items_have_amounts = items.iter().any(|item| has_amount(definition, *item))
+            || record_type.schema.shape().declares(amount_path);
+        if items_have_amounts {
+            return Err(EditRefusal::MoveField(format!("{each}/{empty}{}", definition.amount)));
         }
     }
     Ok(())
+}
+
+fn has_amount(definition: &Move, subject: Json<'_>) -> bool {
+    find(subject, &definition.amount).is_some()
+}
+
+fn inherits_amount(definition: &Move, item: Json<'_>) -> bool {
+    !has_amount(definition, item) && meets_condition(definition, item) != Ok(false)
+}
+
+impl Moves {
+    /// Checks that the moves of the private record `id` name only accounts of its holders. The
+    /// record has no links, so an asset that is another record must have its whole name.
+    pub fn check_private(
+        &self,
+        id: &RecordId,
+        holders: &[Name],
+        registry: &Registry,
+    ) -> Result<(), EditRefusal> {
+        for transfer in &self.transfers {
+            for account in transfer.accounts() {
+                if !organisation_of(account).is_some_and(|name| holders.contains(&name)) {
+                    return Err(EditRefusal::NotAHolder(account.into()));
+                }
+            }
+
+            let Some(asset_type) = referenced_type(transfer, id, registry) else { continue };
+            let needs_owner =
+                keyed_type(asset_type, registry).is_ok_and(|(_, rules)| !rules.common);
+            if needs_owner && !transfer.asset.contains('@') {
+                return Err(EditRefusal::UnclearAsset(transfer.asset.clone()));
+            }
+        }
+        Ok(())
+    }
 }

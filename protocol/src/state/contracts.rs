@@ -27,7 +27,7 @@ struct Target<'a> {
 impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     /// Applies a change of a contract, if it is still allowed after the earlier transactions of
     /// this block.
-    pub(super) fn contract(
+    pub(super) fn change_contract(
         &mut self,
         change: &ContractChange,
         transaction: &Transaction,
@@ -97,7 +97,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         if uses(&self.registry) {
             return;
         }
-        if uses(self.before) {
+        if uses(self.registry_before) {
             drop(self.writes.insert(module_key(hash), None));
         } else {
             drop(self.writes.remove(&module_key(hash)));

@@ -1,5 +1,8 @@
-//! Matching: each party loads its own rows, and an equal row takes the step marked `match`. Like
-//! all comparing, this is advice, and no rule of blocks.
+//! Decides whether a row matches another party's. Each party loads its own rows, and a row with the
+//! terms of its record takes the step marked `match`.
+//!
+//! `comparison` in `minidlt-protocol` calls [`Sheet::match_with`], which gives the row its state,
+//! and then compares it like any other. This is advice, and no block validity rule.
 
 use serde_json::Value;
 
@@ -12,121 +15,193 @@ use super::{
 use crate::{
     books::Moves,
     keyed::{Edit, RecordId, Revision, json, keeps_terms, state_value, step_of},
-    registry::{KeyRules, Step},
+    registry::{KeyRules, States, Step},
 };
 use minidlt_core::content::Content;
 
-/// `None` unless the edit takes a match step.
+impl<T: Revisions> Sheet<'_, T> {
+    /// Reads the record that a row names, and compares the row with it as a party's report.
+    /// Replaces the row's content by the [`matching_row`].
+    pub fn compare_matching(
+        &self,
+        row: &mut RowToCompare,
+    ) -> Result<(Comparison, Option<Matching>), T::Error> {
+        let Ok(id) = self.id_of(row) else { return Ok((self.compare(row)?, None)) };
+
+        let current = self.table.current(&id)?;
+        let outcome = self.match_with(row, &id, current, &[])?;
+        Ok((outcome.comparison, outcome.matching))
+    }
+
+    /// Compares a row as a party's report with the `current` revision, which the caller has read.
+    /// Replaces the row's content by the [`matching_row`]. `formulas` compute its open fields.
+    pub fn match_with(
+        &self,
+        row: &mut RowToCompare,
+        id: &RecordId,
+        current: Option<Revision>,
+        formulas: &[&Formula],
+    ) -> Result<RowOutcome, T::Error> {
+        let has_match_step = self.rules().match_steps().next().is_some();
+        let is_report = has_match_step && row.revision.is_none() && !self.cancel;
+        if is_report {
+            return match current {
+                Some(current) => self.match_existing(row, id, current, formulas),
+                None => self.match_new(row, id, formulas),
+            };
+        }
+
+        if current.is_none()
+            && let Some(content) = with_first_state(self.rules(), &row.content)
+        {
+            row.content = content;
+        }
+        self.compare_with(row, id, current, formulas)
+    }
+
+    /// Judges the first report of a record, which then waits for another party's.
+    fn match_new(
+        &self,
+        row: &mut RowToCompare,
+        id: &RecordId,
+        formulas: &[&Formula],
+    ) -> Result<RowOutcome, T::Error> {
+        let row_json = new_row(self.rules(), json(&row.content));
+        row.content = Content::from_json(&row_json);
+
+        let mut outcome = self.compare_new(row, id, formulas)?;
+        let is_accepted = matches!(outcome.comparison.verdict, Verdict::New(_));
+        if is_accepted && match_step(self.rules(), &row_json).is_some() {
+            outcome.matching = Some(Matching::Unmatched);
+        }
+        Ok(outcome)
+    }
+
+    /// Judges a report of a record that exists.
+    fn match_existing(
+        &self,
+        row: &mut RowToCompare,
+        id: &RecordId,
+        current: Revision,
+        formulas: &[&Formula],
+    ) -> Result<RowOutcome, T::Error> {
+        let rules = self.rules();
+        let takes_step = self.may_match(id, &current);
+        let current_json = &json(&current.content);
+        let row_json = &matching_row(rules, Some(current_json), json(&row.content), takes_step);
+        row.content = Content::from_json(row_json);
+
+        let pair = RowAndRecord { row, id, current: &current, row_json, current_json, formulas };
+        let mut outcome = self.compare_existing(&pair)?;
+        outcome.comparison.current = Some(current);
+
+        let Some(step) = match_step(rules, current_json) else { return Ok(outcome) };
+        let Comparison { verdict, changes, .. } = &outcome.comparison;
+        outcome.matching = match verdict {
+            Verdict::Changed(_) if takes_step => {
+                let terms_differ = changes.iter().any(|change| rules.is_term(&change.field, step));
+                Some(if terms_differ { Matching::Break } else { Matching::Match })
+            }
+            Verdict::Unchanged => Some(Matching::Unmatched),
+            _ => None,
+        };
+        Ok(outcome)
+    }
+
+    /// Returns whether the author may take a record's match step. It must be a party, and either
+    /// its consent is still missing, or nobody's is.
+    fn may_match(&self, id: &RecordId, current: &Revision) -> bool {
+        let parties = Moves::of(self.rules(), id, &current.content).unwrap_or_default().parties();
+        if current.cancelled || !parties.contains(self.author) {
+            return false;
+        }
+
+        let Some(consent) = &current.consent else { return true };
+        !consent.parties.contains(self.author)
+            || parties.iter().all(|party| consent.parties.contains(party))
+    }
+}
+
+/// Returns whether an edit is a match or a break, or `None` if it takes no match step.
 pub fn matching_of(rules: &KeyRules, edit: &Edit) -> Option<Matching> {
-    let step = step_of(rules, edit).filter(|step| step.is_match())?;
+    let step = step_of(rules, edit)?;
+    if !step.is_match() {
+        return None;
+    }
     Some(if keeps_terms(rules, step, edit) { Matching::Match } else { Matching::Break })
 }
 
-/// A row with the state and the step fields of its record, so that only terms can differ. If it
-/// takes the match step, it gets the next state, and keeps that step's fields. A new row without a
-/// state gets the first one.
+/// Gives a row the state and the step fields of its record `before`, so that only terms can differ.
+///
+/// A row that takes the match step gets the next state, and keeps that step's fields. A new row
+/// without a state gets the first one.
 pub fn matching_row(
     rules: &KeyRules,
     before: Option<&Value>,
     mut row: Value,
     takes_step: bool,
 ) -> Value {
-    let (Some(states), Some(members)) = (&rules.states, row.as_object_mut()) else { return row };
-    let Some(before) = before else {
-        let first =
-            states.first.iter().find(|state| rules.match_steps().any(|step| step.from == **state));
-        members.entry(&states.field).or_insert(first.or(states.first.first()).cloned().into());
-        return row;
-    };
-    let step = match_step(rules, before).filter(|_| takes_step);
-    for field in rules.steps().flat_map(|step| &step.fields).chain([&states.field]) {
-        let counts = rules.moves.iter().any(|it| it.reads(field))
-            || step.is_some_and(|it| it.fields.contains(field));
-        if !(counts && members.contains_key(field)) {
-            members.remove(field);
-            members.extend(before.get(field).map(|value| (field.clone(), value.clone())));
+    let Some(before) = before else { return new_row(rules, row) };
+    let Some(states) = &rules.states else { return row };
+    let Some(row_fields) = row.as_object_mut() else { return row };
+    let step = if takes_step { match_step(rules, before) } else { None };
+
+    let step_fields = rules.steps().flat_map(|step| &step.fields);
+    for field in step_fields.chain([&states.field]) {
+        let row_may_set = rules.moves.iter().any(|definition| definition.reads(field))
+            || step.is_some_and(|step| step.fields.contains(field));
+        if row_may_set && row_fields.contains_key(field) {
+            continue;
+        }
+
+        row_fields.remove(field);
+        if let Some(value) = before.get(field) {
+            row_fields.insert(field.clone(), value.clone());
         }
     }
-    members.extend(step.map(|step| (states.field.clone(), Value::from(step.to.as_str()))));
+
+    if let Some(step) = step {
+        row_fields.insert(states.field.clone(), step.to.as_str().into());
+    }
     row
 }
 
-/// A new record with the only first state of its type. `None` if it has a state, or there is a
-/// choice.
+/// Gives the first report of a record a state, unless it has one.
+fn new_row(rules: &KeyRules, mut row: Value) -> Value {
+    if let Some(states) = &rules.states
+        && let Some(row_fields) = row.as_object_mut()
+    {
+        row_fields.entry(&states.field).or_insert(first_state(rules, states).cloned().into());
+    }
+    row
+}
+
+/// Chooses among a type's first states, and prefers one from which a match step starts.
+fn first_state<'a>(rules: &KeyRules, states: &'a States) -> Option<&'a String> {
+    for state in &states.first {
+        if rules.match_steps().any(|step| step.from == *state) {
+            return Some(state);
+        }
+    }
+    states.first.first()
+}
+
+/// Returns a new record with the only first state of its type. Returns `None` if the record has a
+/// state, or the type offers a choice.
 pub fn with_first_state(rules: &KeyRules, content: &Content) -> Option<Content> {
     let states = rules.states.as_ref()?;
     let [first] = states.first.as_slice() else { return None };
     if state_value(states, content).is_some_and(|state| !state.is_null() && state != "") {
         return None;
     }
+
     let mut record = content.to_json().ok()?;
     record.as_object_mut()?.insert(states.field.clone(), first.as_str().into());
     Some(Content::from_json(&record))
 }
 
+/// Returns the match step that starts from the state of this content.
 fn match_step<'a>(rules: &'a KeyRules, content: &Value) -> Option<&'a Step> {
     let state = content.get(&rules.states.as_ref()?.field)?.as_str()?;
     rules.match_steps().find(|step| step.from == state)
-}
-
-impl<T: Revisions> Sheet<'_, T> {
-    /// Compares a row as a party's report, and replaces its content by the [`matching_row`].
-    pub fn compare_matching(
-        &self,
-        row: &mut RowToCompare,
-    ) -> Result<(Comparison, Option<Matching>), T::Error> {
-        let Ok(id) = self.id_of(row) else { return Ok((self.compare(row)?, None)) };
-        let outcome = self.match_with(row, &id, self.table.current(&id)?, &[])?;
-        Ok((outcome.comparison, outcome.matching))
-    }
-
-    /// The same for a caller that has read the row's record.
-    pub fn match_with(
-        &self,
-        row: &mut RowToCompare,
-        id: &RecordId,
-        current: Option<Revision>,
-        open: &[&Formula],
-    ) -> Result<RowOutcome, T::Error> {
-        let (_, _, rules) = self.record_type;
-        if rules.match_steps().next().is_none() || row.revision.is_some() || self.cancel {
-            if current.is_none()
-                && let Some(content) = with_first_state(rules, &row.content)
-            {
-                row.content = content;
-            }
-            return self.compare_with(row, id, current, open);
-        }
-        let before = current.as_ref().map(|current| json(&current.content));
-        let takes_step = current.as_ref().is_some_and(|current| self.may_match(id, current));
-        let given = &matching_row(rules, before.as_ref(), json(&row.content), takes_step);
-        row.content = Content::from_json(given);
-        let mut outcome = match current.as_ref().zip(before.as_ref()) {
-            Some((current, before)) => {
-                self.compare_existing(&RowAndRecord { row, id, current, given, before, open })?
-            }
-            None => self.compare_new(row, id, open)?,
-        };
-        outcome.comparison.current = current;
-        let Comparison { verdict, changes, .. } = &outcome.comparison;
-        outcome.matching =
-            match_step(rules, before.as_ref().unwrap_or(given)).and_then(|step| match verdict {
-                Verdict::Changed(_) if takes_step => {
-                    let differs = changes.iter().any(|change| rules.is_term(&change.field, step));
-                    Some(if differs { Matching::Break } else { Matching::Match })
-                }
-                Verdict::New(_) | Verdict::Unchanged => Some(Matching::Unmatched),
-                _ => None,
-            });
-        Ok(outcome)
-    }
-
-    /// Whether the author is a party that has not consented, or all parties have.
-    fn may_match(&self, id: &RecordId, current: &Revision) -> bool {
-        let mut open =
-            Moves::of(self.record_type.2, id, &current.content).unwrap_or_default().parties();
-        let is_party = open.contains(self.author);
-        open.retain(|party| !current.consent.iter().any(|consent| consent.parties.contains(party)));
-        is_party && !current.cancelled && (open.is_empty() || open.contains(self.author))
-    }
 }

@@ -6,6 +6,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `sheet`, `source`, `compare` | what would become of the rows of a sheet |
+//! | `dry_run` | whether the rules would accept the edit that a row stands for |
 //! | `matching`, `preview` | which rows match another party's, and what they would pay |
 //! | `formulas`, `computation` | the values of computed fields |
 //! | `record_view` | the public and private records that a caller may read |
@@ -15,6 +16,7 @@
 
 mod compare;
 mod computation;
+mod dry_run;
 mod formulas;
 pub mod lookalikes;
 mod matching;

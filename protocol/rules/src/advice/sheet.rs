@@ -1,4 +1,5 @@
-//! A sheet whose rows are compared with their records, and what is said of each row.
+//! Defines the input and the result of comparing a row with its record, and builds the edit that a
+//! row stands for. `compare`, `matching` and `preview` do the comparing.
 
 use std::collections::BTreeSet;
 
@@ -18,39 +19,43 @@ use minidlt_core::{
     types::{Name, Timestamp},
 };
 
-/// How the rows of a sheet are to be read.
+/// The context in which the rows of one sheet are compared with their records.
 pub struct Sheet<'a, T> {
+    /// The source of the records.
     pub table: T,
     pub registry: &'a Registry,
-    /// The version that the rows get. Records of an earlier one are upgraded.
+    /// The version of the type that the rows get. Records of an earlier version are upgraded.
     pub record_type: (&'a Name, &'a RecordType, &'a KeyRules),
-    /// Those of the type.
+    /// The formats of the type's fields.
     pub formats: Formats,
-    /// The organisation of whoever loads it.
+    /// The organisation that loads the sheet.
     pub author: &'a Name,
-    /// Its columns. Of the fields that a row lacks, its record keeps those that are not among
-    /// these, and empty texts. `None`: rows are whole.
+    /// The sheet's columns, or `None` if each row is a whole record. A record keeps a field that
+    /// its row lacks if the field has no column, or holds an empty text.
     pub fields: Option<BTreeSet<String>>,
     /// Whether a row may bring an earlier revision back.
     pub insist: bool,
     /// Whether the rows name records to be cancelled.
     pub cancel: bool,
-    /// The time for checks.
+    /// The time at which the type's checks are evaluated.
     pub now: Timestamp,
 }
 
+/// One row of a sheet.
 pub struct RowToCompare {
     pub content: Content,
-    /// The revision from which it was exported.
+    /// The revision from which the row was exported.
     pub revision: Option<u64>,
+    /// The owner of the row's record. The default is the sheet's author.
     pub owner: Option<Name>,
 }
 
+/// What loading a row would do.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
-    /// There is no such record yet. With the policies that creating it must meet.
+    /// There is no such record yet. Creating it must meet these policies.
     New(Vec<Demand>),
-    /// The record differs. With the policies that amending it must meet.
+    /// The record differs. Amending or cancelling it must meet these policies.
     Changed(Vec<Demand>),
     /// The record has this content.
     Unchanged,
@@ -58,6 +63,7 @@ pub enum Verdict {
     Outdated,
     /// The record had this content, and was cancelled.
     Cancelled,
+    /// The row cannot be loaded.
     Refused(EditRefusal),
 }
 
@@ -73,31 +79,33 @@ pub enum Matching {
     Unmatched,
 }
 
+/// The result of comparing one row with its record.
 pub struct Comparison {
-    /// `None` if the row has no proper key.
+    /// The record that the row names, or `None` if the row has no valid key.
     pub id: Option<RecordId>,
+    /// The current revision, if the record exists.
     pub current: Option<Revision>,
     /// What the row would change.
     pub changes: Vec<FieldChange>,
     /// The fields that a changed row only spells differently. They keep the record's spelling.
     pub kept: Vec<String>,
     pub verdict: Verdict,
-    /// The records of its own type that it names, and that are not there. Other rows must bring
-    /// them.
+    /// The missing records of the sheet's type that the row refers to. Other rows must create them.
     pub awaits: Vec<RecordId>,
-    /// Like `awaits`, but other organisations have these keys, so no row need bring them.
+    /// The missing records of the sheet's type that the row refers to, but whose keys other
+    /// organisations have. No row needs to create them.
     pub follows: Vec<RecordId>,
-    /// About how many bytes were read for it. Each look of its checks counts as one.
+    /// The approximate number of bytes read for the row. Each unit of fuel counts as one.
     pub read: usize,
-    /// Until when its checks hold.
+    /// The time until which the row's checks hold.
     pub deadline: Timestamp,
-    /// Who would then have agreed to its terms. [`Sheet::preview`] sets this, if its type has
-    /// moves.
+    /// The parties that would have agreed to the record's terms after the edit. [`Sheet::preview`]
+    /// sets this, if the type has moves.
     pub consent: Option<RecordConsent>,
 }
 
 impl Comparison {
-    /// Of a row for which nothing was read.
+    /// Creates the comparison of a row for which nothing was read.
     pub fn new(verdict: Verdict) -> Self {
         Self {
             id: None,
@@ -113,7 +121,7 @@ impl Comparison {
         }
     }
 
-    /// Whether the row is new or changed.
+    /// Returns whether the row is new or changed.
     pub fn is_open(&self) -> bool {
         matches!(self.verdict, Verdict::New(_) | Verdict::Changed(_))
     }
@@ -136,51 +144,70 @@ impl From<Comparison> for RowOutcome {
 }
 
 impl<T> Sheet<'_, T> {
-    /// The record that a row means.
+    /// Returns the id of the record that a row names.
     pub fn id_of(&self, row: &RowToCompare) -> Result<RecordId, EditRefusal> {
-        let (name, _, rules) = self.record_type;
+        let key = key(self.rules(), in_place(&row.content)?)?;
         let owner = row.owner.as_ref().unwrap_or(self.author);
-        Ok(RecordId::new(name, rules, key(rules, in_place(&row.content)?)?, owner))
+        Ok(RecordId::new(self.type_name(), self.rules(), key, owner))
     }
 
-    /// The edit that makes the changes of a compared row.
-    pub fn edit_of(&self, row: &RowToCompare, compared: &Comparison) -> Edit {
-        let Some(current) = &compared.current else { return self.creation_of(row) };
-        let mut content = json(&current.content).as_object().cloned().unwrap_or_default();
-        for change in &compared.changes {
-            content.remove(&change.field);
-            content.extend(change.to.clone().map(|to| (change.field.clone(), to)));
+    /// Returns the edit that makes the changes of a compared row.
+    pub fn edit_of(&self, row: &RowToCompare, comparison: &Comparison) -> Edit {
+        let Some(current) = &comparison.current else { return self.creation_of(row) };
+        if self.cancel {
+            return self.replacement_of(current, None);
         }
-        self.replacement_of(current, (!self.cancel).then(|| Content::from_json(&content.into())))
+
+        let mut content = json(&current.content).as_object().cloned().unwrap_or_default();
+        for change in &comparison.changes {
+            content.remove(&change.field);
+            if let Some(value) = &change.to {
+                content.insert(change.field.clone(), value.clone());
+            }
+        }
+        self.replacement_of(current, Some(Content::from_json(&content.into())))
     }
 
+    /// Returns the edit that creates a record from a row.
     pub(super) fn creation_of(&self, row: &RowToCompare) -> Edit {
-        let creation = Edit::create(self.record_type.0.clone(), row.content.clone());
-        self.with_versions(Edit { owner: row.owner.clone(), ..creation }, None)
-    }
-
-    pub(super) fn replacement_of(&self, current: &Revision, content: Option<Content>) -> Edit {
-        self.with_versions(current.edit(self.record_type.0.clone(), content), Some(current))
-    }
-
-    /// An edit of the `current` revision, with the versions that judge it. Its consent has no
-    /// parties yet.
-    fn with_versions(&self, mut edit: Edit, current: Option<&Revision>) -> Edit {
-        let (_, RecordType { terms, .. }, rules) = self.record_type;
-        let after = (*terms > 0 || !rules.moves.is_empty())
-            .then(|| RecordConsent { terms: *terms, parties: vec![] });
-        edit.state_consent(
-            current.and_then(|current| current.consent.as_deref()),
-            after,
-            self.registry,
-        );
+        let mut edit = Edit::create(self.type_name().clone(), row.content.clone());
+        edit.owner = row.owner.clone();
+        edit.state_consent(None, self.consent_without_parties(), self.registry);
         edit
     }
 
+    /// Returns the edit that gives a record this content, or cancels it if there is none.
+    pub(super) fn replacement_of(&self, current: &Revision, content: Option<Content>) -> Edit {
+        let mut edit = current.edit(self.type_name().clone(), content);
+        let old_consent = current.consent.as_deref();
+        edit.state_consent(old_consent, self.consent_without_parties(), self.registry);
+        edit
+    }
+
+    /// Returns a consent that only names the version by which an edit is judged. The preview adds
+    /// the parties. Version 0 of a type without moves has no consent.
+    fn consent_without_parties(&self) -> Option<RecordConsent> {
+        if self.version() == 0 && self.rules().moves.is_empty() {
+            return None;
+        }
+        Some(RecordConsent { terms: self.version(), parties: vec![] })
+    }
+
+    /// Returns whether the sheet would give a record another version of its type.
     pub(super) fn upgrades(&self, current: &Revision) -> bool {
-        let (name, RecordType { terms, .. }, _) = self.record_type;
-        self.registry
-            .type_of(name, current.consent.as_deref())
-            .is_some_and(|own| own.terms != *terms)
+        let current_type = self.registry.type_of(self.type_name(), current.consent.as_deref());
+        current_type.is_some_and(|current_type| current_type.terms != self.version())
+    }
+
+    pub(super) fn type_name(&self) -> &Name {
+        self.record_type.0
+    }
+
+    fn version(&self) -> u64 {
+        self.record_type.1.terms
+    }
+
+    pub(super) fn rules(&self) -> &KeyRules {
+        self.record_type.2
     }
 }

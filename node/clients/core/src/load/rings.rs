@@ -13,15 +13,16 @@ use sha2::{Digest as _, Sha256};
 
 use crate::{error::Result, sheet::Change};
 
-/// Whether the changes that were cut for one transaction are rings instead.
+/// Returns whether changes that were cut for one transaction have different holders, and so are
+/// rings instead.
 pub(super) fn has_rings(part: &[Change]) -> bool {
-    let mut holders =
-        part.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
-    holders.next().is_some_and(|first| holders.any(|other| other != first))
+    let mut private_changes = part.iter().filter(|change| change.is_private());
+    let Some(first) = private_changes.next() else { return false };
+    private_changes.any(|change| change.private.holders != first.private.holders)
 }
 
-/// A ring is sent whole even if it has more than `at_once` transactions, because each of them waits
-/// for the others.
+/// Sends the rings of these parts, and reports each transaction. A ring is sent whole even if it
+/// has more than `at_once` transactions, because each of them waits for the others.
 pub(super) async fn send_rings<T, E>(
     parts: &[&[Change]],
     at_once: usize,
@@ -30,32 +31,37 @@ pub(super) async fn send_rings<T, E>(
     report: impl Fn(&[Change], Result<T, E>),
 ) {
     let rings = parts.iter().flat_map(|part| part.split_inclusive(|change| !change.is_tied));
-    let groups: Vec<_> = rings.map(transactions).collect();
-    let largest = groups.iter().map(Vec::len).max().unwrap_or(1);
+    let groups: Vec<_> = rings.map(labelled_transactions).collect();
+    let largest_group = groups.iter().map(Vec::len).max().unwrap_or(1);
+    let groups_at_once = (at_once / largest_group).max(1);
 
-    let send_member = async |changes: Vec<Change>| report(&changes, send(&changes).await);
+    let send_transaction = async |changes: Vec<Change>| report(&changes, send(&changes).await);
     let send_group = async |group: Vec<Vec<Change>>| {
         if continues() {
-            stream::iter(group).for_each_concurrent(None, &send_member).await;
+            stream::iter(group).for_each_concurrent(None, &send_transaction).await;
         }
     };
-    stream::iter(groups).for_each_concurrent((at_once / largest).max(1), &send_group).await;
+    stream::iter(groups).for_each_concurrent(groups_at_once, &send_group).await;
 }
 
-fn transactions(ring: &[Change]) -> Vec<Vec<Change>> {
-    let mut by_holders = BTreeMap::<_, Vec<Change>>::new();
+/// Splits a ring into one transaction for each set of holders, and labels them as a group.
+fn labelled_transactions(ring: &[Change]) -> Vec<Vec<Change>> {
     // The ledger shows these tags anyway, so the group's id tells nothing about contents.
     let mut tags = Sha256::new();
     for change in ring {
-        by_holders.entry(&change.private.holders).or_default().push(change.clone());
         tags.update(codec::encode(&change.private.keyed));
     }
     let digest = tags.finalize();
-    let group = array::from_fn(|at| digest[at]);
+    let group_id = array::from_fn(|index| digest[index]);
+
+    let mut by_holders = BTreeMap::<_, Vec<Change>>::new();
+    for change in ring {
+        by_holders.entry(&change.private.holders).or_default().push(change.clone());
+    }
 
     let size = by_holders.len();
     for (position, changes) in by_holders.values_mut().enumerate() {
-        changes[0].label = GroupLabel::new(group, position, size);
+        changes[0].label = GroupLabel::new(group_id, position, size);
     }
     by_holders.into_values().collect()
 }

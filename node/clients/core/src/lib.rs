@@ -36,6 +36,7 @@ pub mod printable;
 pub mod privacy;
 pub mod private;
 pub mod private_matches;
+pub mod proposal_round;
 pub mod proposals;
 mod selection;
 pub mod sheet;

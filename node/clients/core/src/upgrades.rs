@@ -26,7 +26,7 @@ use crate::{
     inbox::{Offer, offers, sign_crossed},
     load::{Load, in_memory},
     payments::Payment,
-    proposals::{propose, skip_proposed},
+    proposals::{EarlierProposal, Halving, Records, propose, skip_proposed},
     selection::{KEEPER_REFUSAL, check_count, for_each_record, is_party, selects_key, unseen},
     sheet::{Amend, Change, InputRow, Sheet, replacement},
     survey::{Finding, survey},
@@ -135,11 +135,11 @@ impl UpgradeRun {
         changes.retain(|change| !offered.contains(&change.row));
         report.signed = offered.len();
         report.proposals.extend(offers.iter().map(|offer| offer.proposal));
-        for (earlier, rows) in
-            skip_proposed((host, &sheet), (user, true), &mut changes, Value::clone).await?
+        for EarlierProposal { proposal, rows } in
+            skip_proposed(host, &sheet, user, Records::Keyed, &mut changes, Value::clone).await?
         {
             report.proposed += rows.len();
-            report.proposals.extend(Hash::deserialize(&earlier["id"]));
+            report.proposals.extend(Hash::deserialize(&proposal["id"]));
         }
         let (waiting, direct): (Vec<_>, Vec<_>) =
             by_parties(changes).into_iter().partition(|batch| waits_for(batch).is_some());
@@ -266,7 +266,7 @@ impl<H: Host> UpgradePlan<'_, H> {
         let send = async |part: &[Change]| {
             sender.propose(part).await.map(|id| report.borrow_mut().proposals.push(id))
         };
-        propose(cut(&self.waiting, most), false, send).await?;
+        propose(cut(&self.waiting, most), Halving::Allowed, send).await?;
         let sign = async |offer: &Offer| sender.sign(offer).await;
         sign_crossed(
             (self.host, &self.sheet.types(), &self.user.organisation),

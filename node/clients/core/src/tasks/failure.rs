@@ -1,5 +1,7 @@
 //! Why a task failed, in the words of the client libraries.
 
+use std::collections::BTreeMap;
+
 use minidlt_rules::api::rows::Objection;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -49,4 +51,27 @@ pub fn described(errors: impl IntoIterator<Item = RowError>) -> Vec<Value> {
         described
     };
     errors.into_iter().map(describe).collect()
+}
+
+/// The first error of each row.
+#[derive(Default)]
+pub struct RowErrors(BTreeMap<usize, RowError>);
+
+impl RowErrors {
+    pub fn add(&mut self, error: RowError) {
+        self.0.entry(error.row).or_insert(error);
+    }
+
+    pub fn contains(&self, row: usize) -> bool {
+        self.0.contains_key(&row)
+    }
+
+    pub fn into_json(self) -> Vec<Value> {
+        described(self.0.into_values())
+    }
+
+    /// Fails if any row has an error.
+    pub fn into_result(self) -> Result<(), Failure> {
+        if self.0.is_empty() { Ok(()) } else { Err(Failure::Rows(self.into_json())) }
+    }
 }

@@ -13,6 +13,7 @@ use minidlt_rules::{
     api::rows::{ComparedRows, Rows},
     private::{PrivateEdit, PrivateRecord},
     transaction::Operation,
+    withdrawal::Withdrawal,
 };
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json, to_value};
@@ -23,11 +24,12 @@ use crate::{
     batches::waits_for,
     error::{Error, Result},
     host::{Host, ListPage, PAUSE_MILLIS, compare_path, version_path},
-    inbox::{Offer, explain_withdrawal, outdated_breaks},
+    inbox::Offer,
     private::{build, deadline, derived},
     sheet::{Change, Sheet},
 };
 
+/// The host of a running task. It turns all I/O into requests to the client library.
 pub struct Job {
     pub exchange: Rc<Exchange>,
     pub sheet: Sheet,
@@ -47,7 +49,7 @@ impl Host for Job {
     }
 
     async fn get_from_own_node(&self, path: &str) -> Result<Value, RequestId> {
-        self.http_at(Some(&self.author.organisation), "GET", path, None).await
+        self.http_at(Some(self.own_organisation()), "GET", path, None).await
     }
 
     async fn get_page(&self, path: &str) -> Result<ListPage, RequestId> {
@@ -80,8 +82,124 @@ impl Host for Job {
 }
 
 impl Job {
+    /// Returns the holders that the caller has named, if any.
     pub fn holders(&self) -> &[Name] {
         self.sheet.options.holders.as_deref().unwrap_or_default()
+    }
+
+    /// Commits keyed changes as one transaction, and returns its id.
+    pub async fn commit(&self, part: &[Change]) -> Result<String, RequestId> {
+        let (_, id) = self.exchange.request("submit", self.keyed_transaction(part)?).await?;
+        Ok(id)
+    }
+
+    /// Proposes keyed changes as one transaction, and returns its id.
+    pub async fn propose(&self, part: &[Change]) -> Result<String, RequestId> {
+        let (_, id) = self.exchange.request("propose", self.keyed_transaction(part)?).await?;
+        Ok(id)
+    }
+
+    /// Signs a waiting proposal, and returns the id of that request.
+    pub async fn sign(&self, offer: &Offer) -> Result<RequestId, RequestId> {
+        let request = json!({ "proposal": offer.proposal, "only": self.permitted_organisations() });
+        let (request_id, _) = self.exchange.request("sign", request).await?;
+        Ok(request_id)
+    }
+
+    /// Commits the withdrawal of a proposal.
+    pub async fn withdraw(&self, withdrawal: Withdrawal) -> Result<(), RequestId> {
+        let mut transaction = self.transaction(&Operation::Withdraw(withdrawal.into()), vec![])?;
+        transaction["attach"] = false.into();
+        self.exchange.request("submit", transaction).await?;
+        Ok(())
+    }
+
+    /// Returns the transaction of some keyed records.
+    pub fn keyed_transaction(&self, part: &[Change]) -> Result<Value, RequestId> {
+        let (operation, contents) = build::<RequestId>(part, &self.author, &self.next_seed())?;
+        let mut transaction = self.transaction(&operation, contents)?;
+        transaction["endorse"] = waits_for(part).is_some().into();
+
+        if let [change] = part
+            && let Some(Some(_)) = self.sheet.options.originals.get(change.row)
+            && !change.edit.documents.is_empty()
+        {
+            transaction["original"] = change.row.into();
+        }
+        Ok(transaction)
+    }
+
+    /// Returns the transaction of some records without a key. A private record must come alone.
+    pub fn unkeyed_transaction(
+        &self,
+        part: &[Change],
+        keep_for_millis: Option<u64>,
+    ) -> Result<Value, RequestId> {
+        let mut contents: Vec<_> =
+            part.iter().filter_map(|change| change.edit.content.clone()).collect();
+        let record_type = Some(self.sheet.record_type.clone());
+        let documents = self.sheet.options.attachments.clone();
+
+        if !self.holders().is_empty()
+            && let Some(content) = contents.pop()
+        {
+            let seed = *self.next_seed().as_bytes();
+            let content =
+                PrivateContent::new(self.author.clone(), seed, content).with_attachments(documents);
+            let root = content.root().map_err(Error::unfit)?;
+
+            let now = Timestamp::from_millis(self.exchange.now.get());
+            let record = PrivateRecord {
+                record_type,
+                until: keep_for_millis.map(|millis| now.plus_millis(millis)),
+                needs: part[0].private.needs.clone(),
+                deadline: deadline(&part[0].private, part),
+                ..PrivateRecord::new(root, self.holders().to_vec())
+            };
+            return self.transaction(&Operation::Private(record.into()), vec![content]);
+        }
+
+        self.transaction(&Operation::Record { record_type, contents, documents }, vec![])
+    }
+
+    /// Returns the body of a request to submit or propose an operation.
+    fn transaction(
+        &self,
+        operation: &Operation,
+        contents: Vec<PrivateContent>,
+    ) -> Result<Value, RequestId> {
+        let mut transaction = json!({
+            "operation": STANDARD.encode(codec::encode(operation)),
+            "content": null,
+            "record": describe(operation, &contents).map_err(Error::unfit)?,
+            "only": null,
+            "endorse": false,
+            "attach": true,
+            "audience": Audiences::of(operation).to_json(),
+        });
+        let Some(record) = operation.private_records().first() else { return Ok(transaction) };
+
+        // The node that gave a keyed record its tag has the revision before it.
+        let gateways =
+            if record.keyed.is_some() { self.own_organisation() } else { &record.holders };
+        transaction["only"] = json!(gateways);
+        transaction["content"] = STANDARD.encode(codec::encode(&PrivateContents(contents))).into();
+        transaction["attach"] = (record.keyed != Some(PrivateEdit::Secret)).into();
+        Ok(transaction)
+    }
+
+    fn next_seed(&self) -> Hash {
+        derived(&self.seed, self.exchange.next_number())
+    }
+
+    fn own_organisation(&self) -> &[Name] {
+        slice::from_ref(&self.author.organisation)
+    }
+
+    /// Returns the organisations whose nodes may be asked, or `None` for all. Other organisations
+    /// must not learn the keys and contents of private records.
+    fn permitted_organisations(&self) -> Option<&[Name]> {
+        if self.is_private { Some(self.own_organisation()) } else { None }
     }
 
     async fn http<T: DeserializeOwned>(
@@ -90,113 +208,32 @@ impl Job {
         path: &str,
         body: Option<String>,
     ) -> Result<T, RequestId> {
-        // No other node may learn the keys and contents of private records.
-        self.http_at(self.is_private.then_some(&self.author.organisation), method, path, body).await
+        self.http_at(self.permitted_organisations(), method, path, body).await
     }
 
     async fn http_at<T: DeserializeOwned>(
         &self,
-        organisation: Option<&Name>,
+        organisations: Option<&[Name]>,
         method: &str,
         path: &str,
         body: Option<String>,
     ) -> Result<T, RequestId> {
-        let only = organisation.map(slice::from_ref);
-        let request = json!({ "method": method, "path": path, "body": body, "only": only });
+        let request =
+            json!({ "method": method, "path": path, "body": body, "only": organisations });
         let (_, answer) = self.exchange.request("http", request).await?;
         serde_json::from_slice(answer.as_bytes()).map_err(|_| Error::Node("unexpected JSON"))
     }
+}
 
-    /// The transaction of some keyed records.
-    pub fn edits(&self, part: &[Change]) -> Result<Value, RequestId> {
-        let (operation, contents) = build::<RequestId>(part, &self.author, &self.next_seed())?;
-        let mut transaction = self.transaction(&operation, contents)?;
-        transaction["endorse"] = waits_for(part).is_some().into();
-        if let [only] = part
-            && self.sheet.options.originals.get(only.row).is_some_and(Option::is_some)
-            && !only.edit.documents.is_empty()
-        {
-            transaction["original"] = only.row.into();
-        }
-        Ok(transaction)
+/// Returns what a transaction holds. The user is shown this if its outcome is unknown.
+fn describe(operation: &Operation, contents: &[PrivateContent]) -> serde_json::Result<Value> {
+    if let Operation::Record { contents, .. } = operation {
+        return to_value(contents.first());
     }
 
-    /// The transaction of some records without a key.
-    pub fn records(&self, part: &[Change], keep_for: Option<u64>) -> Result<Value, RequestId> {
-        let mut contents: Vec<_> =
-            part.iter().filter_map(|change| change.edit.content.clone()).collect();
-        let record_type = Some(self.sheet.record_type.clone());
-        let documents = self.sheet.options.attachments.clone();
-        let Some(record) = contents.pop_if(|_| !self.holders().is_empty()) else {
-            return self
-                .transaction(&Operation::Record { record_type, contents, documents }, vec![]);
-        };
-        let content =
-            PrivateContent::new(self.author.clone(), *self.next_seed().as_bytes(), record)
-                .with_attachments(documents);
-        let until = keep_for
-            .map(|millis| Timestamp::from_millis(self.exchange.now.get()).plus_millis(millis));
-        let record =
-            PrivateRecord::new(content.root().map_err(Error::unfit)?, self.holders().to_vec());
-        let needs = part[0].private.needs.clone();
-        let deadline = deadline(&part[0].private, part);
-        let record = PrivateRecord { record_type, until, needs, deadline, ..record };
-        self.transaction(&Operation::Private(record.into()), vec![content])
-    }
-
-    pub async fn commit(&self, part: &[Change]) -> Result<(RequestId, String), RequestId> {
-        self.exchange.request("submit", self.edits(part)?).await
-    }
-
-    pub async fn sign(&self, offer: &Offer) -> Result<(RequestId, String), RequestId> {
-        let only = self.is_private.then_some([&self.author.organisation]);
-        self.exchange.request("sign", json!({ "proposal": offer.proposal, "only": only })).await
-    }
-
-    pub async fn withdraw_outdated(&self, changes: &[Change]) -> Result<(), RequestId> {
-        for withdrawal in
-            outdated_breaks((self, &self.sheet.types(), &self.author), changes).await?
-        {
-            let mut transaction =
-                self.transaction(&Operation::Withdraw(withdrawal.clone().into()), vec![])?;
-            transaction["attach"] = false.into();
-            self.exchange
-                .request("submit", transaction)
-                .await
-                .map_err(|error| explain_withdrawal(&withdrawal, error))?;
-        }
-        Ok(())
-    }
-
-    fn next_seed(&self) -> Hash {
-        derived(&self.seed, self.exchange.next_number())
-    }
-
-    fn transaction(
-        &self,
-        operation: &Operation,
-        contents: Vec<PrivateContent>,
-    ) -> Result<Value, RequestId> {
-        // This tells the user what a submission holds, if its outcome is unknown.
-        let record = match (operation, &contents[..]) {
-            (Operation::Record { contents, .. }, _) => to_value(contents.first()),
-            (_, []) => to_value(operation),
-            (_, [only]) => to_value(&only.record),
-            (_, all) => to_value(all.iter().map(|content| &content.record).collect::<Vec<_>>()),
-        };
-        let record = record.map_err(Error::unfit)?;
-        let first = operation.private_records().first();
-        // The node that gave the tag has the revision before it.
-        let own = slice::from_ref(&self.author.organisation);
-        let only = first.map(|first| if first.keyed.is_some() { own } else { &first.holders[..] });
-        let content = first.map(|_| STANDARD.encode(codec::encode(&PrivateContents(contents))));
-        let attach = first.is_none_or(|first| first.keyed != Some(PrivateEdit::Secret));
-        Ok(json!({
-            "operation": STANDARD.encode(codec::encode(operation)),
-            "content": content,
-            "record": record,
-            "only": only,
-            "endorse": false, "attach": attach, "audience": Audiences::of(operation).to_json(),
-        }))
+    match contents {
+        [] => to_value(operation),
+        [content] => to_value(&content.record),
+        _ => to_value(contents.iter().map(|content| &content.record).collect::<Vec<_>>()),
     }
 }

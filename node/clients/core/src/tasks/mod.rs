@@ -4,7 +4,11 @@
 mod exchange;
 mod failure;
 mod job;
+mod load;
+mod options;
+mod preview;
 mod task;
+mod unkeyed;
 mod upgrade;
 
 pub use self::{

@@ -25,7 +25,7 @@ impl Job {
     }
 
     async fn send(&self, kind: &'static str, part: &[Change]) -> Result<Hash, RequestId> {
-        let (_, id) = self.exchange.request(kind, self.edits(part)?).await?;
+        let (_, id) = self.exchange.request(kind, self.keyed_transaction(part)?).await?;
         id.parse().map_err(|_| Error::Node("a transaction without its id"))
     }
 }

@@ -197,6 +197,14 @@ pub enum Per {
     Row,
 }
 
+/// What a transaction is signed for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    Commit,
+    /// It waits at the nodes until other people have signed it.
+    Propose,
+}
+
 /// Without a unit, somebody who means days would lose his records after seconds.
 fn keep_for(text: &str) -> Result<Duration, String> {
     if text.ends_with(|last: char| last.is_ascii_digit()) {
@@ -275,15 +283,16 @@ impl Submit {
         }
     }
 
-    /// `proposes`: whether what it signs waits at the nodes.
-    pub async fn signer(&self, session: &Session, proposes: bool) -> Result<Signer, ClientError> {
+    /// Returns a signer whose transactions live long enough for their purpose.
+    pub async fn signer(&self, session: &Session, purpose: Purpose) -> Result<Signer, ClientError> {
         let travels = self.out.is_some()
             && session
                 .rules_up_to(RulesVersion::THIRD)
                 .await
                 .is_ok_and(|rules| rules >= RulesVersion::THIRD);
         let user = &*session.user;
-        let millis = lifetime_millis(self.lifetime, proposes || travels, session).await?;
+        let is_for_people = purpose == Purpose::Propose || travels;
+        let millis = lifetime_millis(self.lifetime, is_for_people, session).await?;
         // A private record that is committed after its term would be of no use.
         let millis = self
             .keep_for

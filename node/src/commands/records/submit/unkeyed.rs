@@ -32,7 +32,7 @@ use minidlt_protocol::{
 
 use super::{
     check::check_holders,
-    flags::Submit,
+    flags::{Purpose, Submit},
     outcome::{IDS_KEPT, Incomplete, conclude, fetch_receipts, print},
 };
 use crate::{
@@ -97,7 +97,8 @@ impl UnkeyedSubmission<'_> {
             }
         }
 
-        let signer = flags.signer(&self.session, proposes_whole).await?.with_type(definition);
+        let purpose = if proposes_whole { Purpose::Propose } else { Purpose::Commit };
+        let signer = flags.signer(&self.session, purpose).await?.with_type(definition);
         let unsigned = UnsignedRecords { records, is_stream, signer };
         match &flags.out {
             Some(out) => self.write_out(unsigned, out).await,

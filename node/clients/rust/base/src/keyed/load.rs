@@ -1,39 +1,35 @@
-//! Submits the rows of a sheet that are new or changed, and waits until they are committed.
+//! Runs the stages of the client core's load on a file: signs, talks to nodes, and names rows by
+//! their places in the file. [`minidlt_client_core::load::delivery`] has the order of the stages.
 
 use std::{
-    cell::RefCell,
     collections::BTreeMap,
-    slice,
     time::{Duration, Instant},
 };
 
 use minidlt_client_core::{
     audience,
     batches::{CONTENT_BYTES, bytes},
-    error::{Error, FAILED, REFUSED_BY_KEEPER},
-    load::{self, Sending, Unsent},
+    error::Error,
+    load::{self, RowsToPropose, Sending, Unsent},
     sheet::{self, Change},
     survey::Counts,
 };
 use minidlt_import::{Place, RecordError};
 use minidlt_protocol::{
-    detail::ErrorDetail,
     keyed::{Edit, Matching},
     limits::MAX_RECORDS,
-    state::ExecutionResult,
     types::Hash,
 };
 use thiserror::Error;
 
 use super::{
+    commit::{Committer, Conflict, nodes_for},
     holders::{SECRET_LIFETIME_MILLIS, commit_secret},
     sheet::{RowEdit, Sheet},
     survey::Survey,
     words::listed,
 };
 use crate::{
-    api::transactions::TransactionOutcome,
-    changes::{decide_with, result_of},
     error::ClientError,
     notices::{Progress, counted},
     session::Session,
@@ -72,7 +68,7 @@ impl From<RecordError> for LoadError {
 pub struct Load<'a> {
     pub(crate) sheet: &'a Sheet<'a>,
     pub(crate) core: load::Load<'a, NodeClient>,
-    surveyed: Option<Instant>,
+    surveyed_at: Option<Instant>,
     /// The place of each row in the file.
     pub places: Vec<Place>,
     /// The rows that are done, or needed nothing.
@@ -89,41 +85,36 @@ pub struct WaitingRows {
 }
 
 impl WaitingRows {
+    /// Adds a row, unless that exceeds the limit of memory.
     pub fn push(&mut self, row: RowEdit) -> Result<(), ClientError> {
-        self.reserve(row.place, &row.edit).map(|()| self.rows.push(row))
+        self.reserve(row.place, &row.edit)?;
+        self.rows.push(row);
+        Ok(())
     }
 
-    /// Counts an edit towards the limit.
+    /// Counts an edit towards the limit of memory.
     pub fn reserve(&mut self, place: Place, edit: &Edit) -> Result<(), ClientError> {
         self.bytes += bytes(edit);
-        let what = || {
-            format!(
+        if self.bytes > PROPOSED_BYTES {
+            return Err(ClientError::Usage(format!(
                 "{place}: --propose takes {} MiB of records; select fewer --rows or files",
                 PROPOSED_BYTES >> 20
-            )
-        };
-        if self.bytes > PROPOSED_BYTES { Err(ClientError::Usage(what())) } else { Ok(()) }
+            )));
+        }
+        Ok(())
     }
 }
 
 impl<'a> Load<'a> {
-    pub fn new(
-        sheet: &'a Sheet<'a>,
-        Survey { plan, options, places, rows, finished, .. }: Survey,
-    ) -> Self {
-        let terms = sheet::Sheet { record_type: sheet.record_type.clone(), options };
-        let core = load::Load::new(sheet.node, terms, move || rows.all(sheet), plan);
-        Self { sheet, counts: core.counts(), core, surveyed: finished, places, ids: Vec::new() }
+    pub fn new(sheet: &'a Sheet<'a>, survey: Survey) -> Self {
+        let Survey { plan, options, places, rows, finished, .. } = survey;
+        let core_sheet = sheet::Sheet { record_type: sheet.record_type.clone(), options };
+        let core = load::Load::new(sheet.node, core_sheet, move || rows.all(sheet), plan);
+
+        Self { sheet, counts: core.counts(), core, surveyed_at: finished, places, ids: Vec::new() }
     }
 
-    /// Only a comparison finds that a public row has got a private namesake, or a key a look-alike.
-    fn forget_old_survey(&self) {
-        if self.surveyed.is_some_and(|surveyed| surveyed.elapsed() > SURVEY_LIFETIME) {
-            self.core.forget_changes();
-        }
-    }
-
-    /// How many rows are still to be done.
+    /// Returns how many rows are still to be done.
     pub fn left(&self) -> u64 {
         self.core.left()
     }
@@ -131,113 +122,78 @@ impl<'a> Load<'a> {
     /// Commits the secrets that new private rows need before they can be signed.
     pub async fn agree_on_secrets(&self, session: &Session) -> Result<(), ClientError> {
         let commit = async |part: &[Change]| {
-            commit_secret(
-                &nodes_for(part, &session.nodes),
-                Signer::new(&session.user, SECRET_LIFETIME_MILLIS),
-                part,
-            )
-            .await
+            let nodes = nodes_for(part, &session.nodes);
+            let signer = Signer::new(&session.user, SECRET_LIFETIME_MILLIS);
+            commit_secret(&nodes, signer, part).await
         };
         self.core.agree_on_secrets(commit).await.map_err(|error| self.sheet.node.error_of(error))
     }
 
-    /// The breaks, and the matches that need more people, which a run has set aside to be proposed.
-    pub fn take_breaks(&self) -> Vec<Change> {
-        self.core.take_breaks()
-    }
-
-    /// Fails if rows were set aside because of their holders, their keeper, or a content that the
-    /// node lacks.
-    pub fn check_sent(&self) -> Result<(), LoadError> {
-        let unsent = self.core.take_unsent();
-        let deferred = self.core.deferred_by_cause();
-        let rows = unsent.iter().flat_map(|group| &group.rows).chain(deferred.values().flatten());
-        let Some(first) = rows.min() else { return Ok(()) };
-        let describe_deferred = |(cause, rows): (&String, &Vec<usize>)| {
-            let places = listed(
-                rows.iter().map(|row| self.sheet.file.describe(self.places[*row])),
-                NAMED_ROWS,
-            )
-            .join(", ");
-            format!("{} not sent ({places}): {cause}", counted(rows.len(), "record"))
-        };
-        let describe = |Unsent { holders, rows, cause, is_refused }: &Unsent<ClientError>| {
-            let places = listed(
-                rows.iter().map(|row| self.sheet.file.describe(self.places[*row])),
-                NAMED_ROWS,
-            )
-            .join(", ");
-            let count = counted(rows.len(), "record");
-            let what = if *is_refused { "refused" } else { "not sent" };
-            format!("{count} for {} {what} ({places}): {cause}", audience::listed(holders))
-        };
-        let reason = unsent
-            .iter()
-            .map(describe)
-            .chain(listed(deferred.iter().map(describe_deferred), NAMED_ROWS))
-            .collect::<Vec<_>>()
-            .join("; ");
-        Err(LoadError::Conflict { place: self.places[*first], reason })
-    }
-
-    /// The edits, for others to sign. `None` if they are more than one transaction holds.
+    /// Returns the edits of the open rows, for others to sign, or `None` if one transaction cannot
+    /// hold them.
     pub async fn edits(&self) -> Result<Option<Vec<RowEdit>>, LoadError> {
-        Ok(self.changes().await?.map(|all| self.row_edits(all)))
+        let changes = self.changes().await?;
+        Ok(changes.map(|changes| self.row_edits(changes)))
     }
 
-    /// The same, for [`Signer::sign_changes`].
+    /// Returns the changes of the open rows, for [`Signer::sign_changes`], or `None` if one
+    /// transaction cannot hold them.
     pub async fn changes(&self) -> Result<Option<Vec<Change>>, LoadError> {
         self.check_sent()?;
         self.forget_old_survey();
-        let mut all = Vec::new();
+
+        let mut changes = Vec::new();
         for page in self.core.pages(usize::MAX) {
-            all.extend(
-                async { self.core.changes(page?).await }
-                    .await
-                    .map_err(|error| self.error_of(error))?,
-            );
-            if all.len() > MAX_RECORDS
-                || all.iter().map(|change| bytes(&change.edit)).sum::<usize>() > CONTENT_BYTES
-            {
+            let page = page.map_err(|error| self.error_of(error))?;
+            changes.extend(self.core.changes(page).await.map_err(|error| self.error_of(error))?);
+
+            let size: usize = changes.iter().map(|change| bytes(&change.edit)).sum();
+            if changes.len() > MAX_RECORDS || size > CONTENT_BYTES {
                 return Ok(None);
             }
         }
-        Ok(Some(all))
+        Ok(Some(changes))
     }
 
-    /// Takes out the rows that people must sign, or `all` rows, so that they can be proposed.
+    /// Takes out the rows that people must sign, or `all` rows, for
+    /// [`crate::proposals::Batch::propose`].
     pub async fn take_waiting(
         &mut self,
         all: bool,
         progress: &mut dyn Progress,
     ) -> Result<Vec<RowEdit>, LoadError> {
-        self.take_changes(all, progress).await.map(|changes| self.row_edits(changes))
+        let changes = self.take_changes(all, progress).await?;
+        Ok(self.row_edits(changes))
     }
 
-    /// The same, for [`crate::proposals::Batch::propose_changes`].
+    /// Takes out the rows that people must sign, or `all` rows, for
+    /// [`crate::proposals::Batch::propose_changes`].
     pub async fn take_changes(
         &mut self,
         all: bool,
         progress: &mut dyn Progress,
     ) -> Result<Vec<Change>, LoadError> {
         self.forget_old_survey();
+        let rows = if all { RowsToPropose::All } else { RowsToPropose::Waiting };
         let total = self.left();
+
         let mut done = 0;
-        let mut taken = Vec::new();
+        let mut changes = Vec::new();
         let mut limit = WaitingRows::default();
         for page in self.core.pages(usize::MAX) {
             let page = page.map_err(|error| self.error_of(error))?;
             done += page.len() as u64;
-            for change in
-                self.core.take_waiting(page, all).await.map_err(|error| self.error_of(error))?
-            {
+
+            let waiting = self.core.take_waiting(page, rows).await;
+            for change in waiting.map_err(|error| self.error_of(error))? {
                 limit.reserve(self.places[change.row], &change.edit)?;
-                taken.push(change);
+                changes.push(change);
             }
             progress.update(done, total, "compared");
         }
+
         self.counts = self.core.counts();
-        Ok(taken)
+        Ok(changes)
     }
 
     /// Submits the rows, at most `most` in a transaction. `progress` gets a note of each amendment
@@ -249,11 +205,11 @@ impl<'a> Load<'a> {
         (most, in_order): (usize, bool),
         progress: &mut dyn Progress,
     ) -> Result<(), LoadError> {
-        self.send(nodes, signer, Sending { most, in_order, before_proposals: false }, progress)
-            .await
+        let sending = Sending { most, in_order, before_proposals: false };
+        self.send(nodes, signer, sending, progress).await
     }
 
-    /// The same, with all options of the core.
+    /// Submits the rows like [`Self::run`], with all options of the core.
     pub async fn send(
         &mut self,
         nodes: &[NodeClient],
@@ -265,8 +221,8 @@ impl<'a> Load<'a> {
         if sending.before_proposals { Ok(()) } else { self.check_sent() }
     }
 
-    /// The same, but rows that were set aside are no error. Propose the breaks, then call
-    /// [`Self::check_sent`].
+    /// Submits the rows like [`Self::send`], but succeeds even if some were set aside. Propose the
+    /// breaks afterwards, then call [`Self::check_sent`].
     pub async fn send_possible(
         &mut self,
         nodes: &[NodeClient],
@@ -275,114 +231,115 @@ impl<'a> Load<'a> {
         progress: &mut dyn Progress,
     ) -> Result<(), LoadError> {
         self.forget_old_survey();
-        let Self { sheet, core, places, counts, ids, .. } = self;
-        let total = core.left();
-        let before = core.counts().total();
-        let mut by_row = BTreeMap::new();
-        let signer = RefCell::new(signer);
-        let conflict = RefCell::new(None);
-        let commit = async |part: &[Change]| {
-            let signed = signer.borrow_mut().sign_changes(part)?;
-            let original =
-                sheet.file.original(part[0].row).filter(|_| !part[0].edit.documents.is_empty());
-            let files = original.map_or(sheet.files(), slice::from_ref);
-            let decided =
-                decide_with(&nodes_for(part, nodes), &signed.id, &signed.bytes, files).await;
-            let Some((error, detail)) = failure(signed.id, decided) else { return Ok(signed.id) };
-            if error.is_conflict() {
-                let place =
-                    places[detail.index.and_then(|at| part.get(at)).unwrap_or(&part[0]).row];
-                let reason = detail
-                    .record
-                    .into_iter()
-                    .chain([detail.message])
-                    .collect::<Vec<_>>()
-                    .join(": ");
-                conflict.replace(Some(LoadError::Conflict { place, reason }));
-            }
-            Err(error)
-        };
+        let total = self.left();
+        let done_before = self.core.counts().total();
+        let ids_before = self.ids.len();
+
+        let committer = Committer::new(self.sheet, nodes, signer);
+        let commit = async |part: &[Change]| committer.commit(part).await;
+        self.core
+            .agree_on_secrets(&commit)
+            .await
+            .map_err(|error| self.sheet.node.error_of(error))?;
+
+        // The fields follow each commit, because a signal may make the caller drop this future.
+        let mut ids_by_row = BTreeMap::new();
         let report = |part: &[Change], id| {
-            let amends = |change: &&Change| {
-                change.edit.replaces.is_some() && change.matching != Some(Matching::Match)
-            };
-            for Change { row, name, fields, .. } in part.iter().filter(amends) {
-                progress.note(&format!(
-                    "{}: amends {}",
-                    sheet.file.describe(places[*row]),
-                    sheet.described(name, fields)
-                ));
-            }
-            *counts = core.counts();
-            ids.push(id);
-            by_row.insert(part[0].row, id);
-            progress.update(counts.total() - before, total, "loaded");
+            note_amendments(self.sheet, &self.places, part, progress);
+            self.counts = self.core.counts();
+            self.ids.push(id);
+            ids_by_row.insert(part[0].row, id);
+            progress.update(self.counts.total() - done_before, total, "loaded");
         };
-        core.agree_on_secrets(&commit).await.map_err(|error| sheet.node.error_of(error))?;
-        let ended = core.run(sending, commit, report).await;
-        *counts = core.counts();
-        // In the order of the file, whichever was committed first.
-        ids.splice(ids.len() - by_row.len().., by_row.into_values());
-        ended.map_err(|error| {
-            conflict.take().filter(|_| error.is_conflict()).unwrap_or_else(|| self.error_of(error))
-        })
+        let outcome = self.core.run(sending, commit, report).await;
+        self.counts = self.core.counts();
+
+        // The ids end up in the order of the file, whichever was committed first.
+        self.ids.truncate(ids_before);
+        self.ids.extend(ids_by_row.into_values());
+
+        let Err(error) = outcome else { return Ok(()) };
+        if error.is_conflict()
+            && let Some(Conflict { row, reason }) = committer.take_last_conflict()
+        {
+            return Err(LoadError::Conflict { place: self.places[row], reason });
+        }
+        Err(self.error_of(error))
+    }
+
+    /// Takes the breaks, and the matches that need more people, which a run has left to be
+    /// proposed.
+    pub fn take_breaks(&self) -> Vec<Change> {
+        self.core.take_breaks()
+    }
+
+    /// Fails if rows were set aside because of their holders, their keeper, or a content that the
+    /// node lacks.
+    pub fn check_sent(&self) -> Result<(), LoadError> {
+        let unsent = self.core.take_unsent();
+        let deferred = self.core.deferred_by_cause();
+        let rows = unsent.iter().flat_map(|group| &group.rows).chain(deferred.values().flatten());
+        let Some(&first_row) = rows.min() else { return Ok(()) };
+
+        let mut reasons: Vec<_> = unsent.iter().map(|group| self.describe_unsent(group)).collect();
+        let deferrals = deferred.iter().map(|(cause, rows)| self.describe_deferred(rows, cause));
+        reasons.extend(listed(deferrals, NAMED_ROWS));
+
+        Err(LoadError::Conflict { place: self.places[first_row], reason: reasons.join("; ") })
+    }
+
+    fn describe_unsent(&self, unsent: &Unsent<ClientError>) -> String {
+        let count = counted(unsent.rows.len(), "record");
+        let holders = audience::listed(&unsent.holders);
+        let what = if unsent.is_refused { "refused" } else { "not sent" };
+        let places = self.describe_places(unsent.rows.iter().copied());
+        format!("{count} for {holders} {what} ({places}): {}", unsent.cause)
+    }
+
+    fn describe_deferred(&self, rows: &[usize], cause: &str) -> String {
+        let places = self.describe_places(rows.iter().copied());
+        format!("{} not sent ({places}): {cause}", counted(rows.len(), "record"))
+    }
+
+    fn describe_places(&self, rows: impl ExactSizeIterator<Item = usize>) -> String {
+        let places = rows.map(|row| self.sheet.file.describe(self.places[row]));
+        listed(places, NAMED_ROWS).join(", ")
+    }
+
+    /// Drops the changes of an old survey. Only a new comparison finds that a public row has got a
+    /// private namesake, or a key a look-alike.
+    fn forget_old_survey(&self) {
+        if self.surveyed_at.is_some_and(|time| time.elapsed() > SURVEY_LIFETIME) {
+            self.core.forget_changes();
+        }
     }
 
     fn row_edits(&self, changes: Vec<Change>) -> Vec<RowEdit> {
-        let places = changes.into_iter().map(|change| (self.places[change.row], change));
-        places
-            .map(|(place, Change { edit, needs, waits_for, private, .. })| RowEdit {
-                place,
-                edit,
-                needs,
-                waits_for,
-                private,
-            })
-            .collect()
+        let mut edits = Vec::with_capacity(changes.len());
+        for Change { row, edit, needs, waits_for, private, .. } in changes {
+            edits.push(RowEdit { place: self.places[row], edit, needs, waits_for, private });
+        }
+        edits
     }
 
     fn error_of(&self, error: Error<ClientError>) -> LoadError {
-        let Error::Row(error) = error else { return self.sheet.node.error_of(error).into() };
-        LoadError::Overtaken {
-            place: self.places[error.row],
-            what: self.sheet.explained(&error, &self.places),
+        match error {
+            Error::Row(error) => LoadError::Overtaken {
+                place: self.places[error.row],
+                what: self.sheet.explained(&error, &self.places),
+            },
+            error => self.sheet.node.error_of(error).into(),
         }
     }
 }
 
-/// Private changes go only to nodes of the user's organisation.
-pub(super) fn nodes_for(part: &[Change], nodes: &[NodeClient]) -> Vec<NodeClient> {
-    let may_see = |node: &&NodeClient| {
-        let user = node.asker.as_ref().filter(|_| part.iter().any(Change::is_private));
-        user.is_none_or(|user| node.accept_only(slice::from_ref(&user.organisation)) != Some(false))
-    };
-    nodes.iter().filter(may_see).cloned().collect()
-}
-
-/// Why a transaction took no effect, and which of its edits caused that. Nodes of release 0.3 give
-/// only a text.
-pub(super) fn failure(
-    id: Hash,
-    decided: Result<TransactionOutcome, ClientError>,
-) -> Option<(Error<ClientError>, ErrorDetail)> {
-    let (kind, details) = match &decided {
-        Ok(TransactionOutcome::Rejected(rejected)) => {
-            (rejected.kind.clone(), rejected.errors.clone())
+/// Reports each amendment of a committed transaction. A match does not count as one.
+fn note_amendments(sheet: &Sheet<'_>, places: &[Place], part: &[Change], progress: &dyn Progress) {
+    for change in part {
+        if change.edit.replaces.is_some() && change.matching != Some(Matching::Match) {
+            let place = sheet.file.describe(places[change.row]);
+            let record = sheet.described(&change.name, &change.fields);
+            progress.note(&format!("{place}: amends {record}"));
         }
-        Ok(TransactionOutcome::Committed(committed)) => (FAILED.into(), committed.errors.clone()),
-        Err(ClientError::Refused { problem, .. }) => {
-            (problem.kind().into(), problem.errors.clone())
-        }
-        _ => Default::default(),
-    };
-    let cause = match decided.map(result_of) {
-        Ok(Ok((_, ExecutionResult::Failed { reason })) | Err(reason)) => {
-            ClientError::NotCommitted { id, reason }
-        }
-        Ok(Ok(_)) => return None,
-        Err(error) => error,
-    };
-    let detail = details.into_iter().next().unwrap_or_else(|| ErrorDetail::new(&kind, &cause));
-    let kind = if detail.code == REFUSED_BY_KEEPER { REFUSED_BY_KEEPER.into() } else { kind };
-    Some((Error::Host { kind, cause }, detail))
+    }
 }

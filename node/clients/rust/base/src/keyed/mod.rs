@@ -1,6 +1,7 @@
 //! Records with a key: loads files by means of the client core, makes and describes edits, and
 //! follows links.
 
+mod commit;
 mod holders;
 mod links;
 mod load;

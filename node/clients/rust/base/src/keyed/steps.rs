@@ -12,7 +12,7 @@ use minidlt_client_core::{
 use minidlt_protocol::types::{Hash, Name};
 use minidlt_wire::Objection;
 
-use super::load::{failure, nodes_for};
+use super::commit::{failure, nodes_for};
 use crate::{
     api::authorities::AuthorityNotices,
     changes::decide,
@@ -119,7 +119,7 @@ pub(crate) async fn commit_changes(
     let outcome = decide(&nodes, &envelope.id, &envelope.bytes).await;
 
     match failure(envelope.id, outcome) {
-        Some((error, _)) => Err(error),
+        Some(failure) => Err(failure.error),
         None => Ok(envelope.id),
     }
 }

@@ -4,10 +4,10 @@
 use std::cell::RefCell;
 
 use minidlt_client_core::{
-    batches::{by_parties, cut},
     error::Error,
-    inbox::{Offer, explain_withdrawal, outdated_breaks, sign_crossed, take_offered},
-    proposals::{propose, skip_proposed},
+    inbox::{Offer, take_offered},
+    proposal_round::{ProposalRound, Proposals, RoundOptions},
+    proposals::{EarlierProposal, Records},
     sheet::{Change, Options, Sheet},
 };
 use minidlt_import::Place;
@@ -106,92 +106,124 @@ impl Batch<'_> {
         self.propose_changes((changes, &places), sign, report).await
     }
 
-    /// The same for changes, which know the rows that they refer to. `places` has the place of each
-    /// row of their file.
+    /// Proposes the changes that do not wait yet, and reports each proposal. Changes know the rows
+    /// that they refer to. `places` has the place of each row of their file.
     pub async fn propose_changes(
         &self,
-        (mut changes, places): (Vec<Change>, &[Place]),
+        (changes, places): (Vec<Change>, &[Place]),
         sign: impl FnMut(&[Change]) -> Result<Envelope, ClientError>,
         mut report: impl FnMut(Group),
     ) -> Result<(), ClientError> {
-        let Proposer { session, node, attached, replaces } = self.proposer;
-        let holders = Some(self.holders.to_vec()).filter(|holders| !holders.is_empty());
-        let attachments = AttachmentFile::named(attached);
-        let force = self.insist;
-        let batch = changes.iter().any(|change| change.is_batched);
-        let options = Options { holders, batch, attachments, force, ..Options::default() };
-        let sheet = Sheet { record_type: self.record_type.clone(), options };
-        let types = if self.is_keyed { node.type_catalog().await? } else { Default::default() };
-        if replaces.is_none() {
-            let outdated = outdated_breaks((node, &types, &session.user.identity), &changes).await;
-            for withdrawal in outdated.map_err(|error| node.error_of(error))? {
-                let withdrawn = withdraw(session, withdrawal.clone()).await;
-                withdrawn.map_err(|error| {
-                    node.error_of(explain_withdrawal(&withdrawal, error.into()))
-                })?;
-            }
-            let reveal = |record: &Value| {
-                self.openings.reveal(Content::from_json(record)).to_json().unwrap_or_default()
-            };
-            let earlier = skip_proposed(
-                (node, &sheet),
-                (&session.user.identity, self.is_keyed),
-                &mut changes,
-                reveal,
-            );
-            for (proposal, rows) in earlier.await.map_err(|error| node.error_of(error))? {
-                let proposal = serde_json::from_value(proposal)
-                    .map_err(|error| node.unexpected(&error.to_string()))?;
-                report(Group {
-                    proposal,
-                    first: places[rows[0]],
-                    rows: rows.len(),
-                    is_new: false,
-                    is_signed: false,
-                });
-            }
-        }
-        let own = &session.user.identity.organisation;
+        let proposals = self.prepare(changes, places, &mut report).await?;
+        self.proposer.send_prepared(&proposals, places, sign, report).await
+    }
+
+    /// Reports the existing proposals that hold some of these changes, and groups the others.
+    #[doc(hidden)]
+    pub async fn prepare(
+        &self,
+        mut changes: Vec<Change>,
+        places: &[Place],
+        mut report: impl FnMut(Group),
+    ) -> Result<Proposals, ClientError> {
+        let Proposer { session, node, replaces, .. } = self.proposer;
         let error_of = |error| node.error_of(error);
+        let sheet = self.sheet(&changes);
+        let round = self.round().await?;
+
+        let withdraw = async |withdrawal| {
+            withdraw(session, withdrawal).await?;
+            Ok(())
+        };
+        let review = round.review(node, &sheet, &mut changes, withdraw, |row| self.reveal(row));
+        for EarlierProposal { proposal, rows } in review.await.map_err(error_of)? {
+            let proposal = serde_json::from_value(proposal)
+                .map_err(|error| node.unexpected(&error.to_string()))?;
+            let first = places[rows[0]];
+            report(Group { proposal, first, rows: rows.len(), is_new: false, is_signed: false });
+        }
+
+        // For keyed rows, the survey has found the equal proposals of others.
         if replaces.is_none() && !self.is_keyed {
-            for offer in
-                take_offered((node, &sheet, own), &mut changes, true).await.map_err(error_of)?
-            {
+            let organisation = &session.user.identity.organisation;
+            let offers = take_offered((node, &sheet, organisation), &mut changes, true).await;
+            for offer in offers.map_err(error_of)? {
                 report(signed(session, node, &offer, places).await.map_err(error_of)?);
             }
         }
-        let batches = if replaces.is_some() { vec![changes] } else { by_parties(changes) };
-        let parts = cut(&batches, sheet.rows_per_transaction(self.most));
-        if replaces.is_some() && parts.len() > 1 {
-            return Err(ClientError::Usage(
-                "--replaces is limited to one proposal; select fewer --rows".into(),
-            ));
+
+        let proposals = round.group(changes, sheet.rows_per_transaction(self.most));
+        if replaces.is_some() && proposals.parts().len() > 1 {
+            let what = "--replaces is limited to one proposal; select fewer --rows";
+            return Err(ClientError::Usage(what.into()));
         }
+        Ok(proposals)
+    }
+
+    fn sheet(&self, changes: &[Change]) -> Sheet {
+        let options = Options {
+            holders: if self.holders.is_empty() { None } else { Some(self.holders.to_vec()) },
+            batch: changes.iter().any(|change| change.is_batched),
+            attachments: AttachmentFile::named(self.proposer.attached),
+            force: self.insist,
+            ..Options::default()
+        };
+        Sheet { record_type: self.record_type.clone(), options }
+    }
+
+    async fn round(&self) -> Result<ProposalRound, ClientError> {
+        let Proposer { session, node, replaces, .. } = self.proposer;
+        Ok(ProposalRound {
+            author: session.user.identity.clone(),
+            types: if self.is_keyed { node.type_catalog().await? } else { Default::default() },
+            records: if self.is_keyed { Records::Keyed } else { Records::Unkeyed },
+            options: match replaces {
+                Some(_) => RoundOptions::replacement(),
+                None => RoundOptions::default(),
+            },
+        })
+    }
+
+    /// Restores the hidden fields of a record that was proposed before.
+    fn reveal(&self, record: &Value) -> Value {
+        self.openings.reveal(Content::from_json(record)).to_json().unwrap_or_default()
+    }
+}
+
+impl Proposer<'_> {
+    /// Signs and sends the proposals that [`Batch::prepare`] has returned, and reports each.
+    #[doc(hidden)]
+    pub async fn send_prepared(
+        &self,
+        proposals: &Proposals,
+        places: &[Place],
+        sign: impl FnMut(&[Change]) -> Result<Envelope, ClientError>,
+        report: impl FnMut(Group),
+    ) -> Result<(), ClientError> {
+        // Several proposals are under way at once.
         let sign = RefCell::new(sign);
         let report = RefCell::new(report);
+
         let send = async |part: &[Change]| {
-            let draft = Draft::of((*sign.borrow_mut())(part)?.bytes, &session.user.network);
-            let draft = draft.map_err(|refusal| ClientError::Usage(refusal.to_string()))?;
-            let proposal = patiently(async || self.proposer.propose(&draft).await).await?;
-            (*report.borrow_mut())(Group {
-                proposal,
-                first: places[part[0].row],
-                rows: part.len(),
-                is_new: true,
-                is_signed: false,
-            });
+            let envelope = (*sign.borrow_mut())(part)?;
+            let draft = Draft::of(envelope.bytes, &self.session.user.network)
+                .map_err(|refusal| ClientError::Usage(refusal.to_string()))?;
+            let proposal = patiently(async || self.propose(&draft).await).await?;
+
+            let first = places[part[0].row];
+            let group = Group { proposal, first, rows: part.len(), is_new: true, is_signed: false };
+            (*report.borrow_mut())(group);
             Ok(())
         };
-        propose(parts, replaces.is_some(), send).await.map_err(error_of)?;
-        if replaces.is_some() || !self.is_keyed {
-            return Ok(());
-        }
-        // Their rows are counted in the user's own proposals.
-        let sign = async |offer: &Offer| {
-            signed(session, node, offer, places)
-                .await
-                .map(|group| (*report.borrow_mut())(Group { rows: 0, ..group }))
+
+        let sign_crossed = async |offer: &Offer| {
+            let group = signed(self.session, self.node, offer, places).await?;
+            // Its rows are counted in the user's own proposals.
+            (*report.borrow_mut())(Group { rows: 0, ..group });
+            Ok(())
         };
-        sign_crossed((node, &types, own), &batches, sign).await.map_err(error_of)
+
+        let outcome = proposals.send(self.node, send, sign_crossed).await;
+        outcome.map_err(|error| self.node.error_of(error))
     }
 }

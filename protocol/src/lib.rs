@@ -51,9 +51,9 @@ pub mod keyed {
     pub use minidlt_rules::advice::RowToCompare as Row;
     pub use minidlt_rules::{
         advice::{
-            Calculator, Comparison, Compute, ComputedValue, Formula, MAX_COMPARED_BYTES, Matching,
-            Preview, PrivateBalances, Revisions, RowOutcome, RowToCompare, Sheet, Verdict,
-            matching_of, matching_row, merged, with_first_state,
+            Calculator, Comparison, ComparisonContext as Sheet, Compute, ComputedValue, Formula,
+            MAX_COMPARED_BYTES, Matching, Preview, PrivateBalances, Revisions, RowOutcome,
+            RowToCompare, Verdict, matching_of, matching_row, merged, with_first_state,
         },
         books,
         edits::*,

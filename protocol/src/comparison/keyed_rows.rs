@@ -22,12 +22,12 @@ use super::{
     },
 };
 use crate::{
-    advice::{PrivateRevision, RecordView},
+    advice::{ComparisonContext, PrivateRevision, RecordView},
     books::{Balance, BalanceId, BookTable},
     decimal::Decimal,
     keyed::{
         self, Comparison, Derivation, Edit, EditRefusal, Formula, Preview, RecordId, Revision,
-        RowOutcome, RowToCompare, Sheet, TypeVersion, Verdict, terms_of,
+        RowOutcome, RowToCompare, TypeVersion, Verdict, terms_of,
     },
     private::{Attachment, PrivateRefused},
     private_keyed::{HoldingsError, Scope},
@@ -46,7 +46,7 @@ struct Comparer<'a, R: ?Sized> {
     request: &'a Request<'a>,
     /// How the current row is compared. It has the type version of that row, and sees private
     /// records only if the request asks for them.
-    sheet: Sheet<'a, RecordView<'a, R>>,
+    context: ComparisonContext<'a, RecordView<'a, R>>,
     /// All records that the caller may read.
     readable: &'a RecordView<'a, R>,
     key_guard: KeyGuard<'a, R>,
@@ -74,7 +74,7 @@ pub fn compare_keyed<R: StateReader + ?Sized, N: ComparingNode>(
 ) -> Result<ComparedRows, N::Error> {
     let given_rows = mem::take(&mut request.asked.rows);
 
-    // The comparer's sheet borrows these rules, so the comparer cannot own them.
+    // The comparer's context borrows these rules, so the comparer cannot own them.
     let mut unlinked_rules = BTreeMap::new();
     if request.asked.skip_references {
         for version in request.registry.type_versions(request.record_type) {
@@ -118,7 +118,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         unlinked_rules: &'a BTreeMap<u64, OnceCell<KeyRules>>,
     ) -> Result<Self, HoldingsError> {
         let private = if request.has_private() { readable.private } else { None };
-        let sheet = Sheet {
+        let context = ComparisonContext {
             table: RecordView { private, ..*readable },
             registry: request.registry,
             record_type: (request.record_type, record_type, rules),
@@ -132,7 +132,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
 
         Ok(Self {
             request,
-            sheet,
+            context,
             readable,
             key_guard: KeyGuard::new(request, rules, readable)?,
             signers: SignerFinder::new(request),
@@ -155,7 +155,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         if matches!(result, Err(HoldingsError::Refused(PrivateRefused::NotHere)))
             && let Some(cause) = node.explain_missing()?
         {
-            let name = self.sheet.id_of(&row).ok().map(|id| id.name());
+            let name = self.context.id_of(&row).ok().map(|id| id.name());
             let refusal = objection(&cause.code, &cause.message, vec![cause.clone()]);
             return Ok(ComparedRow { name, ..refused_row(refusal) });
         }
@@ -168,7 +168,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         row: &mut RowToCompare,
         node: &impl ComparingNode,
     ) -> Result<ComparedRow, HoldingsError> {
-        let id = match self.sheet.id_of(row) {
+        let id = match self.context.id_of(row) {
             Ok(id) => id,
             Err(refusal) => return Ok(refused_row(edit_objection(&refusal))),
         };
@@ -185,8 +185,8 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
     }
 
     fn is_held_by_others(&self, id: &RecordId) -> Result<bool, HoldingsError> {
-        let Some(record) = self.sheet.table.held(id)? else { return Ok(false) };
-        Ok(!record.holders().contains(self.sheet.author))
+        let Some(record) = self.context.table.held(id)? else { return Ok(false) };
+        Ok(!record.holders().contains(self.context.author))
     }
 
     /// Reads the record of a row, and compares the two.
@@ -198,7 +198,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
     ) -> Result<Judgement, HoldingsError> {
         let mut current = None;
         let mut private = None;
-        if let Some(record) = self.sheet.table.get(id)? {
+        if let Some(record) = self.context.table.get(id)? {
             node.log_read(&record);
             current = Some(record.revision);
             private = record.private;
@@ -223,14 +223,14 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         }
 
         let outcome = if self.request.asked.matching {
-            self.sheet.match_with(row, id, current, &open_formulas)?
+            self.context.match_with(row, id, current, &open_formulas)?
         } else {
-            self.sheet.compare_with(row, id, current, &open_formulas)?
+            self.context.compare_with(row, id, current, &open_formulas)?
         };
         Ok(Judgement { outcome, private })
     }
 
-    /// Switches the sheet to the type version that a row gets, and returns that version.
+    /// Switches the context to the type version that a row gets, and returns that version.
     fn select_version(
         &mut self,
         current: Option<&Revision>,
@@ -250,11 +250,11 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             rules = cell.get_or_init(|| KeyRules { references: BTreeMap::new(), ..rules.clone() });
         }
 
-        let (_, previous_type, _) = self.sheet.record_type;
+        let (_, previous_type, _) = self.context.record_type;
         if previous_type.terms != record_type.terms {
-            self.sheet.formats = Formats::of_type(record_type);
+            self.context.formats = Formats::of_type(record_type);
         }
-        self.sheet.record_type = (name, record_type, rules);
+        self.context.record_type = (name, record_type, rules);
         Ok(record_type)
     }
 
@@ -275,19 +275,24 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         if self.request.asked.attach {
             self.attach_file(&mut comparison);
         } else if self.request.version.is_some() {
-            is_upgrade = self.sheet.upgrade_legacy(&mut comparison)?;
+            is_upgrade = self.context.upgrade_legacy(&mut comparison)?;
         }
 
         let mut preview = Preview::default();
         let mut private_fields = Ok(None);
         if comparison.is_open() {
-            let edit = edit.unwrap_or_else(|| self.sheet.edit_of(row, &comparison));
+            let edit = edit.unwrap_or_else(|| self.context.edit_of(row, &comparison));
             let derivation = Derivation::new(&edit, id, &caller.organisation, registry)?;
             preview = self.preview(&derivation, &mut comparison, node)?;
 
             let record = private.as_ref().map(|revision| &revision.record);
-            let fields =
-                self.sheet.private_fields_of(&derivation, &comparison, record, caller, is_upgrade);
+            let fields = self.context.private_fields_of(
+                &derivation,
+                &comparison,
+                record,
+                caller,
+                is_upgrade,
+            );
             private_fields = confine_to_row(fields)?;
         }
 
@@ -309,14 +314,19 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
     fn attach_file(&self, comparison: &mut Comparison) {
         let Verdict::Unchanged = comparison.verdict else { return };
         let Some(current) = &comparison.current else { return };
-        let (name, record_type, rules) = self.sheet.record_type;
+        let (name, record_type, rules) = self.context.record_type;
 
         // Who must sign does not depend on the file.
         let documents = vec![Attachment { name: String::new(), bytes: 0, sha256: Hash::ZERO }];
         let edit = Edit { documents, ..current.edit(name.clone(), Some(current.content.clone())) };
 
-        let demands =
-            keyed::demands(&edit, record_type, rules, self.sheet.author, self.sheet.registry.rules);
+        let demands = keyed::demands(
+            &edit,
+            record_type,
+            rules,
+            self.context.author,
+            self.context.registry.rules,
+        );
         comparison.verdict = match demands {
             Ok(demands) => Verdict::Changed(demands),
             Err(refusal) => Verdict::Refused(refusal),
@@ -355,7 +365,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             return Ok(balance);
         }
 
-        let (_, _, rules) = self.sheet.record_type;
+        let (_, _, rules) = self.context.record_type;
         let balance = if rules.private.is_some() {
             node.private_balance(id)?
         } else {
@@ -377,12 +387,12 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         let disclosure = if is_public { self.key_guard.check_public(comparison)? } else { None };
 
         // This check runs in any case, because it also notes the key for later rows.
-        let suspicion = self.key_guard.check_new(comparison, &self.sheet.table)?;
+        let suspicion = self.key_guard.check_new(comparison, &self.context.table)?;
         if let Some(objection) = disclosure.or(suspicion) {
             return Ok(Err(objection));
         }
 
-        let (_, version, _) = self.sheet.record_type;
+        let (_, version, _) = self.context.record_type;
         if let Some(objection) = misread_version(self.request, version) {
             return Ok(Err(objection));
         }
@@ -416,7 +426,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
     /// Returns whether the client must commit a secret before it can send these rows.
     fn is_secret_missing(&self, rows: &[ComparedRow]) -> Result<bool, HoldingsError> {
         let has_holders_per_row = self.request.asked.private;
-        if !has_holders_per_row && let Some(holdings) = self.sheet.table.private {
+        if !has_holders_per_row && let Some(holdings) = self.context.table.private {
             let scope = Scope {
                 record_type: self.request.record_type.clone(),
                 holders: self.readable.holders.to_vec(),

@@ -2,8 +2,9 @@
 //! Nodes answer this for all clients, so that loading is the same everywhere. It is advice, and no
 //! block validity rule.
 //!
-//! `comparison` in `minidlt-protocol` calls [`Sheet::compare_with`] for a row, directly or through
-//! `matching`. This file finds the edit that the row stands for, and `dry_run` checks that edit.
+//! `comparison` in `minidlt-protocol` calls [`ComparisonContext::compare_with`] for a row, directly
+//! or through `matching`. This file finds the edit that the row stands for, and `dry_run` checks
+//! that edit.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +12,7 @@ use serde_json::Value;
 
 use super::{
     formulas::Formula,
-    sheet::{Comparison, RowOutcome, RowToCompare, Sheet, Verdict},
+    sheet::{Comparison, ComparisonContext, RowOutcome, RowToCompare, Verdict},
     source::Revisions,
 };
 use crate::{
@@ -53,7 +54,7 @@ struct Amendment {
     kept: Vec<String>,
 }
 
-impl<T: Revisions> Sheet<'_, T> {
+impl<T: Revisions> ComparisonContext<'_, T> {
     /// Reads the record that a row names, and compares the row with it.
     pub fn compare(&self, row: &RowToCompare) -> Result<Comparison, T::Error> {
         let id = match self.id_of(row) {

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::{
     formulas::{ComputedValue, Formula},
-    sheet::{RowOutcome, Sheet},
+    sheet::{ComparisonContext, RowOutcome},
     source::Revisions,
 };
 use crate::{
@@ -20,7 +20,7 @@ use crate::{
 };
 use minidlt_core::content::Content;
 
-impl<T: Revisions> Sheet<'_, T> {
+impl<T: Revisions> ComparisonContext<'_, T> {
     /// Completes an edit in which the `open` fields still have the values of the `current`
     /// revision.
     pub(super) fn compute(

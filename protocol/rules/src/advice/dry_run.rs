@@ -4,7 +4,7 @@
 //! Consent and cover are left to `preview`.
 
 use super::{
-    sheet::{Comparison, Sheet},
+    sheet::{Comparison, ComparisonContext},
     source::Revisions,
 };
 use crate::{
@@ -20,7 +20,7 @@ struct PrecheckedEdit<'e> {
     candidate: Option<Candidate<'e>>,
 }
 
-impl<T: Revisions> Sheet<'_, T> {
+impl<T: Revisions> ComparisonContext<'_, T> {
     /// Checks an edit of the record `id`, which has these links so far. Returns the policies that
     /// the edit must meet, and updates the comparison's `read` and `deadline`.
     pub(super) fn dry_run(

@@ -1,15 +1,15 @@
 //! Decides whether a row matches another party's. Each party loads its own rows, and a row with the
 //! terms of its record takes the step marked `match`.
 //!
-//! `comparison` in `minidlt-protocol` calls [`Sheet::match_with`], which gives the row its state,
-//! and then compares it like any other. This is advice, and no block validity rule.
+//! `comparison` in `minidlt-protocol` calls [`ComparisonContext::match_with`], which gives the row
+//! its state, and then compares it like any other. This is advice, and no block validity rule.
 
 use serde_json::Value;
 
 use super::{
     compare::RowAndRecord,
     formulas::Formula,
-    sheet::{Comparison, Matching, RowOutcome, RowToCompare, Sheet, Verdict},
+    sheet::{Comparison, ComparisonContext, Matching, RowOutcome, RowToCompare, Verdict},
     source::Revisions,
 };
 use crate::{
@@ -19,7 +19,7 @@ use crate::{
 };
 use minidlt_core::content::Content;
 
-impl<T: Revisions> Sheet<'_, T> {
+impl<T: Revisions> ComparisonContext<'_, T> {
     /// Reads the record that a row names, and compares the row with it as a party's report.
     /// Replaces the row's content by the [`matching_row`].
     pub fn compare_matching(

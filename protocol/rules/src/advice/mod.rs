@@ -34,6 +34,6 @@ pub use self::{
     preview::{Preview, PrivateBalances},
     private_fields::PrivateFields,
     record_view::{PrivateRevision, RecordView, ViewedRecord},
-    sheet::{Comparison, Matching, RowOutcome, RowToCompare, Sheet, Verdict},
+    sheet::{Comparison, ComparisonContext, Matching, RowOutcome, RowToCompare, Verdict},
     source::Revisions,
 };

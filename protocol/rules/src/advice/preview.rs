@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::sheet::{Comparison, RowToCompare, Sheet, Verdict};
+use super::sheet::{Comparison, ComparisonContext, RowToCompare, Verdict};
 use crate::{
     books::{
         Balance, BalanceId, BookTable, Controls, Funds, OUTSTANDING, RecordTransfers, Transfer,
@@ -112,7 +112,7 @@ impl Preview {
     }
 }
 
-impl<T> Sheet<'_, T> {
+impl<T> ComparisonContext<'_, T> {
     /// Completes the verdict on a row: its moves may refuse it, or need more signatures.
     pub fn preview<R: StateReader + ?Sized>(
         &self,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     record_view::RecordView,
-    sheet::{Comparison, RowToCompare, Sheet, Verdict},
+    sheet::{Comparison, ComparisonContext, RowToCompare, Verdict},
 };
 use crate::{
     edits::Derivation,
@@ -106,7 +106,7 @@ impl PrivateFields {
     }
 }
 
-impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
+impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
     /// The fields for a row that was compared. `None` if it is public, or neither new nor changed.
     pub fn private_fields(
         &self,

@@ -20,7 +20,7 @@ use minidlt_core::{
 };
 
 /// The context in which the rows of one sheet are compared with their records.
-pub struct Sheet<'a, T> {
+pub struct ComparisonContext<'a, T> {
     /// The source of the records.
     pub table: T,
     pub registry: &'a Registry,
@@ -99,8 +99,8 @@ pub struct Comparison {
     pub read: usize,
     /// The time until which the row's checks hold.
     pub deadline: Timestamp,
-    /// The parties that would have agreed to the record's terms after the edit. [`Sheet::preview`]
-    /// sets this, if the type has moves.
+    /// The parties that would have agreed to the record's terms after the edit.
+    /// [`ComparisonContext::preview`] sets this, if the type has moves.
     pub consent: Option<RecordConsent>,
 }
 
@@ -143,7 +143,7 @@ impl From<Comparison> for RowOutcome {
     }
 }
 
-impl<T> Sheet<'_, T> {
+impl<T> ComparisonContext<'_, T> {
     /// Returns the id of the record that a row names.
     pub fn id_of(&self, row: &RowToCompare) -> Result<RecordId, EditRefusal> {
         let key = key(self.rules(), in_place(&row.content)?)?;

@@ -819,6 +819,30 @@ fn manual_links_lead_to_existing_pages_and_headings() {
 }
 
 #[test]
+fn reading_guide_names_functions_that_its_files_define() {
+    let folder = root().join("node/docs");
+    let page = fs::read_to_string(folder.join("architecture.md")).expect("the page");
+    let guide = page.split("\n## ").find(|part| part.starts_with("Reading guide")).expect("it");
+    let rows: Vec<_> = guide.lines().filter(|line| line.ends_with("` |")).collect();
+    assert!(!rows.is_empty(), "the guide has no table");
+
+    let mut missing = Vec::new();
+    for row in rows {
+        let (_, link) = row.rsplit_once("](").expect("a link");
+        let (file, functions) = link.split_once(") |").expect("a cell with functions");
+        let source = fs::read_to_string(folder.join(file)).expect(file);
+
+        for name in functions.split('`').skip(1).step_by(2) {
+            if !source.contains(&format!("fn {name}(")) && !source.contains(&format!("fn {name}<"))
+            {
+                missing.push(format!("{file}: {name}"));
+            }
+        }
+    }
+    assert!(missing.is_empty(), "{missing:#?}");
+}
+
+#[test]
 fn manual_has_the_pages_that_messages_and_comments_name() {
     let mut missing = Vec::new();
     for (file, text) in texts() {

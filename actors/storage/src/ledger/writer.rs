@@ -32,7 +32,7 @@ pub struct Writer {
     database: Arc<Database>,
     state: Arc<StateCache<Database>>,
     /// How much the last block wrote. The next one will write about as much.
-    written: usize,
+    last_batch_bytes: usize,
     engine: Arc<Engine>,
     compiler: Compiler,
     heads: watch::Sender<Head>,
@@ -71,7 +71,7 @@ impl Writer {
         observer: Arc<dyn Observer>,
     ) -> Self {
         let state = Arc::new(StateCache::new(database.clone()));
-        Self { database, state, written: 0, engine, compiler, heads, registries, observer }
+        Self { database, state, last_batch_bytes: 0, engine, compiler, heads, registries, observer }
     }
 
     /// The registry as of the head.
@@ -85,7 +85,7 @@ impl Writer {
         self.commit_with(block, &synced())
     }
 
-    /// The same, but whether the block is on disk depends on the options.
+    /// Executes and writes a block. The options decide whether it is on disk when this returns.
     pub(super) fn commit_with(
         &mut self,
         block: &DecidedBlock,
@@ -93,60 +93,84 @@ impl Writer {
     ) -> Result<Head, CommitError> {
         self.check_follows(block)?;
         self.check_new(block)?;
-        let head = self.heads.borrow().clone();
-        let transactions = block.transactions.iter().map(|transaction| &***transaction);
-        let before = self.registry();
+
+        let old_head = self.heads.borrow().clone();
+        let old_registry = self.registry();
         let mut stopwatch = Stopwatch::start(&*self.observer);
-        check_against_state(&block.transactions, &self.database, &before)??;
-        let execution =
-            state::execute(&self.state, &before, &head, &block.header, transactions, &self.engine)?;
+
+        check_against_state(&block.transactions, &self.database, &old_registry)??;
+        let transactions = block.transactions.iter().map(|transaction| &***transaction);
+        let execution = state::execute(
+            &self.state,
+            &old_registry,
+            &old_head,
+            &block.header,
+            transactions,
+            &self.engine,
+        )?;
         stopwatch.lap("execute");
-        let failed = execution.outcomes.iter().filter(|outcome| !outcome.is_ok()).count();
-        let mut batch = self.database.batch(self.written + self.written / 4);
-        let certified_version = head.state_version;
-        let NewState {
-            version: state_version,
-            update: StateUpdate { root: state_root, entries },
-            replaced_pages,
-        } = self.put_execution(&mut batch, &head, &execution)?;
+
+        let failures = execution.outcomes.iter().filter(|outcome| !outcome.is_ok()).count();
+        let mut batch = self.database.batch(self.last_batch_bytes + self.last_batch_bytes / 4);
+        let new_state = self.put_execution(&mut batch, &old_head, &execution)?;
         stopwatch.lap("state");
+
         let head = Head {
             height: block.header.height,
             hash: block.hash,
             created: block.header.created,
             results_root: execution.results_root,
-            state_root,
-            state_version,
-            certified_version,
+            state_root: new_state.update.root,
+            state_version: new_state.version,
+            certified_version: old_head.state_version,
             transactions: block.transactions.len(),
         };
-        let registry = carry_on(self.database.lineage.genesis(), &head, execution.registry.clone());
-        let registry = registry.map_err(|reason| CommitError::Recovery(reason.into()))?;
+        // A recovery genesis changes the members after the block at which it continues the chain.
+        let registry = carry_on(self.database.lineage.genesis(), &head, execution.registry.clone())
+            .map_err(|reason| CommitError::Recovery(reason.into()))?;
+
         self.put_block(&mut batch, block, execution);
-        if registry.rules != before.rules {
-            let schema = schema_of(registry.rules);
-            batch.put_cf(handle(&self.database.db, Family::Meta), meta::SCHEMA, seal(&schema));
+        let meta_family = handle(&self.database.db, Family::Meta);
+        if registry.rules != old_registry.rules {
+            batch.put_cf(meta_family, meta::SCHEMA, seal(&schema_of(registry.rules)));
         }
-        batch.put_cf(handle(&self.database.db, Family::Meta), meta::HEAD, seal(&head));
-        self.written = batch.size_in_bytes();
+        batch.put_cf(meta_family, meta::HEAD, seal(&head));
+
+        self.last_batch_bytes = batch.size_in_bytes();
         self.database.write(batch, options).map_err(write_error)?;
-        self.state.written(&entries);
-        entries.iter().for_each(|(table, key, value)| self.database.tags.keep(*table, key, value));
-        self.database.replaced_pages.add(state_version, &replaced_pages);
+        self.update_caches(&new_state);
         stopwatch.lap("write");
-        self.observer.failed(failed);
+
+        self.observer.failed(failures);
+        self.announce(block, &head, &registry);
+        Ok(head)
+    }
+
+    fn update_caches(&self, new_state: &NewState) {
+        let entries = &new_state.update.entries;
+        self.state.written(entries);
+        for (table, key, value) in entries {
+            self.database.tags.keep(*table, key, value);
+        }
+        self.database.replaced_pages.add(new_state.version, &new_state.replaced_pages);
+    }
+
+    /// Shows a written block to readers, and has its new contracts compiled.
+    fn announce(&mut self, block: &DecidedBlock, head: &Head, registry: &Arc<Registry>) {
         // The registry changes before the head, so whoever sees the new head also sees its
         // registry.
-        let is_changed = !Arc::ptr_eq(&registry, &before);
+        let old_registry = self.registry();
+        let is_changed = !Arc::ptr_eq(registry, &old_registry);
         if is_changed {
             self.registries.send_replace(registry.clone());
         }
+
         self.database.recent.add(block.clone());
         self.heads.send_replace(head.clone());
-        if is_changed && registry.contracts != before.contracts {
-            self.compiler.prepare(&*self.database, &registry, state_version);
+
+        if is_changed && registry.contracts != old_registry.contracts {
+            self.compiler.prepare(&*self.database, registry, head.state_version);
         }
-        Ok(head)
     }
 
     /// Writes the data that is only in the log to tables, so that the next start need not read the
@@ -156,7 +180,7 @@ impl Writer {
         self.database.db.flush_cfs_opt(&families, &FlushOptions::default())
     }
 
-    /// Makes the ledger that of the network which continues its chain. It must be opened anew, with
+    /// Makes the ledger that of the network which continues its chain. It must be opened again, with
     /// that genesis.
     pub(crate) fn hand_over(self, network: &Hash) -> Result<(), rocksdb::Error> {
         let mut batch = self.database.batch(0);
@@ -164,11 +188,13 @@ impl Writer {
         self.database.write(batch, &synced())
     }
 
+    /// Refuses a block whose parts do not belong together, or that does not follow the head.
     fn check_follows(&self, block: &DecidedBlock) -> Result<(), CommitError> {
         let computed = block.header.hash(&self.database.lineage.network_at(block.header.height));
         if computed != block.hash {
             return Err(CommitError::Hash { computed, claimed: block.hash });
         }
+
         let certificate = &block.certificate;
         if (certificate.block, certificate.height) != (block.hash, block.header.height) {
             return Err(CommitError::Certificate {
@@ -176,6 +202,7 @@ impl Writer {
                 height: certificate.height,
             });
         }
+
         let leaves: Vec<Hash> =
             block.transactions.iter().map(|transaction| transaction.leaf).collect();
         let computed = merkle::root(&leaves);
@@ -183,6 +210,7 @@ impl Writer {
         if computed != claimed {
             return Err(CommitError::TransactionsRoot { computed, claimed });
         }
+
         let validators = self.registry().validators_at(block.header.height).clone();
         Ok(block.header.check_follows(&self.heads.borrow(), &validators)?)
     }
@@ -199,6 +227,7 @@ impl Writer {
                 height: block.header.height,
             });
         }
+
         let found =
             self.database.db.batched_multi_get_cf(family, ids.iter().map(|id| id.as_bytes()), true);
         for (id, found) in ids.into_iter().zip(found) {
@@ -226,6 +255,7 @@ impl Writer {
         for (family, key, value) in rows {
             batch.put_cf(handle(&self.database.db, family), key, value);
         }
+
         let Some(version) = version else {
             let update = StateUpdate { root: head.state_root, entries: vec![] };
             return Ok(NewState { version: head.state_version, update, replaced_pages: vec![] });
@@ -236,10 +266,12 @@ impl Writer {
         Ok(NewState { version, update, replaced_pages })
     }
 
+    /// Adds the block, its certificate, and the place and result of each transaction.
     fn put_block(&self, batch: &mut WriteBatch, block: &DecidedBlock, execution: Execution) {
         let db = &self.database.db;
         let height = block.header.height;
         let key = height_key(height);
+
         let header = block.header.clone();
         let count = block.transactions.len() as u32;
         batch.put_cf(
@@ -252,6 +284,7 @@ impl Writer {
         }
         batch.put_cf(handle(db, Family::Certificates), key, codec::encode(&block.certificate));
         batch.put_cf(handle(db, Family::Hashes), block.hash.as_bytes(), key);
+
         let places = execution
             .outcomes
             .into_iter()
@@ -303,7 +336,9 @@ pub(super) fn put_state(db: &DB, batch: &mut WriteBatch, update: &StateUpdate) {
     rows.sort_by_key(|(table, key, _)| (table, key));
     for rows in rows.chunk_by(|one, next| one.0 == next.0) {
         let family = handle(db, Family::State(rows[0].0));
-        rows.iter().for_each(|(_, key, value)| batch.put_cf(family, key, value));
+        for (_, key, value) in rows {
+            batch.put_cf(family, key, value);
+        }
     }
 }
 

@@ -11,7 +11,8 @@
 //! continues, and whose processor time that takes.
 //!
 //! Callers make the two checks that read the ledger. Before these stages, they refuse what is
-//! committed already. After them, the gateway alone refuses a [`Transaction::conflict`].
+//! committed already. After them, the gateway alone refuses a [`Transaction::conflict`]. It
+//! admits a fully signed proposal despite a shortfall, and leaves that to execution.
 //!
 //! The cost check and [`check_effect`] are not rules of blocks. They must not be applied to the
 //! transactions that a validator fetches for a proposed block.

@@ -147,7 +147,8 @@ impl<'b, 'a> Progress<'b, 'a> {
             Err(verdict) => return Ok(verdict),
         };
 
-        // This is where a keeper refuses an overdraft, with the code of public books.
+        // A keeper finds an overdraft with the code of public books. It refuses the transaction
+        // later, unless netting covers it.
         let table = BookTable::at(self.books.books, Moment::LATEST);
         let registry = self.books.registry;
         let cover = self.journal.post((transaction.id, &candidate.moved), &table, registry)?;

@@ -1,5 +1,6 @@
 //! Decides whether a balance covers its movements. This is where an overdraft is refused, in public
 //! and in private books: the journal calls [`Cover::check`] for each balance that it changes.
+//! Clients predict the result in their `funding.rs`, to avoid sending what would fail.
 //!
 //! The movements of one transaction are judged together, and so are those of several transactions
 //! that a keeper nets. *Free* means the balance less what is reserved.
@@ -9,7 +10,7 @@
 //! | is frozen | no record lowers its balance or reserves more, except by forced moves | `check_freeze` |
 //! | loses by forced moves | what is free ends at zero or above | `check_forced` |
 //! | pays or reserves | what is free ends no further below zero than its credit limit | `check_overdraft` |
-//! | is already beyond its limit | what is free ends no lower than it began | `check_overdraft` |
+//! | is already beyond its limit, in a book with an authority | what is free ends no lower than it began | `check_overdraft` |
 //! | pays itself | the previous two rules also hold right after that debit | `check_overdraft` |
 //!
 //! Limits and freezes count as they are after these movements, so the order of edits does not
@@ -164,7 +165,7 @@ impl Cover<'_> {
     /// Returns the lowest free amount that a payment may leave.
     fn floor(&self) -> Decimal {
         // Without an authority, only a restatement leaves an account overdrawn. The account can
-        // then only receive.
+        // then pay only if it ends at zero or above.
         if self.book.and_then(Book::authority).is_none() {
             return Decimal::ZERO;
         }

@@ -169,6 +169,8 @@ impl Move {
     }
 
     pub(crate) fn read_fields(&self) -> impl Iterator<Item = Cow<'_, str>> {
+        // Parties consent to these fields, so a step must not change them. A new option that reads
+        // the record belongs here.
         let values =
             self.values().into_iter().flatten().chain(self.each.as_deref()).chain(self.date());
         let of_condition =

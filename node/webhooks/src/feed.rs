@@ -1,4 +1,7 @@
 //! The events of the ledger for one receiver, in order.
+//!
+//! A *fact* is something that a transaction did, such as an edit or a purge. It becomes an event if
+//! a subscription wants it. A *control* is a credit limit or a freeze of an account.
 
 use std::{
     cell::Cell,
@@ -52,16 +55,18 @@ pub struct Feed<'a> {
     receiver: &'a Receiver,
     session: &'a Session,
     positions: &'a Positions,
-    /// The events that are not sent yet, their bytes, and when they must leave.
+    /// The unsent events. `bytes` is their total size, and `due` is when they must be sent.
     batch: Vec<Event>,
     bytes: usize,
     due: Instant,
-    /// How far the receiver has come when it has the batch, as a place and as a time.
+    /// The receiver's position once it has received the batch. `reached` is that position as a
+    /// time.
     cursor: Cursor,
     reached: Timestamp,
-    /// After the last whole block of the cursor.
+    /// The closed days of books, as of the cursor's last complete block.
     closings: Closings,
-    /// Today's rules and formats. Of the rules, only the parts that never change are used.
+    /// The current rules and formats of each record type. Only the parts of the rules that never
+    /// change are used.
     types: BTreeMap<Name, (KeyRules, Formats)>,
     definitions: transfers::Definitions,
     /// The last block before each recovery.
@@ -98,6 +103,7 @@ impl<'a> Feed<'a> {
         }
     }
 
+    /// Follows the chain and sends its events, until an error occurs that is not transient.
     pub async fn run(mut self) -> Result<Infallible, FollowError> {
         let mut follower = Follower::new(self.session.clone(), self.cursor.after)?;
         let reporter = &self.receiver.reporter;
@@ -105,6 +111,7 @@ impl<'a> Feed<'a> {
             if self.batch.is_empty() || Instant::now() >= self.due {
                 self.flush().await;
             }
+
             let next = if self.batch.is_empty() {
                 Ok(follower.next().await)
             } else {
@@ -125,6 +132,7 @@ impl<'a> Feed<'a> {
         }
     }
 
+    /// Handles one step of the follower, such as a new block or the news that it has caught up.
     async fn take(&mut self, step: Step) {
         match step {
             Step::Block(block) => {
@@ -156,6 +164,8 @@ impl<'a> Feed<'a> {
         }
     }
 
+    /// Adds the wanted events of a block to the batch, except for events that the cursor has
+    /// already passed.
     async fn read(&mut self, block: &CheckedBlock) {
         let receiver = self.receiver;
         let session = self.session;
@@ -163,20 +173,25 @@ impl<'a> Feed<'a> {
         let height = block.position.height;
         let hash = block.position.hash;
         let created = block.certified.block.header.created;
+
         if done.is_some_and(|(of, ..)| of != hash) {
             receiver.reporter.warn(format!(
                 "it received events from block {height}, which a recovery has discarded"
             ));
         }
         let done = done.filter(|(of, ..)| *of == hash);
-        // A recovery may use heights again.
+
+        // A recovery may reuse heights, so an event's sequence begins with the number of earlier
+        // recoveries.
         let era = self.recoveries.iter().filter(|last| **last < height).count();
+
         for (((transaction, body), result), position) in
             block.transactions.iter().zip(&block.results).zip(0..)
         {
             if let Operation::Change(_) = body.operation {
                 self.types.clear();
             }
+
             let mut receipt = None;
             let revisions = if result.is_ok() && done.is_none_or(|(_, at, _)| at <= position) {
                 self.private.revisions(transaction, body, created).await
@@ -197,6 +212,7 @@ impl<'a> Feed<'a> {
                 if receiver.skips(&id) {
                     continue;
                 }
+
                 let Some(mut data) = self.data(fact, &body.author.organisation).await else {
                     continue;
                 };
@@ -209,6 +225,7 @@ impl<'a> Feed<'a> {
                         data["keep"] = json!(kept);
                     }
                 }
+
                 if receiver.settings.receipt && receipt.is_none() {
                     receipt = Some(self.receipt(transaction).await);
                 }
@@ -227,6 +244,7 @@ impl<'a> Feed<'a> {
                     .iter_mut()
                     .filter(|text| text.len() > REPEATED_RECEIPT_BYTES)
                     .for_each(String::clear);
+
                 let data = merged([
                     data,
                     self.revision(fact, (*transaction, position, body)).await,
@@ -250,6 +268,7 @@ impl<'a> Feed<'a> {
         if self.batch.is_empty() {
             self.due = Instant::now() + LINGER;
         }
+
         self.bytes += event.text.len();
         self.batch.push(event);
         self.cursor.event = place;
@@ -273,7 +292,8 @@ impl<'a> Feed<'a> {
             .send_modify(|status| (status.height, status.reached) = (height, self.reached));
     }
 
-    /// `None` for an edit of which no subscription wants a transfer or a control.
+    /// Returns the data of a fact's event. Returns `None` for an edit's transfers or controls if no
+    /// subscription wants any of them.
     async fn data(&mut self, fact: Fact<'_>, author: &Name) -> Option<Value> {
         let mut data = fact.data();
         let mut subscriptions = self.receiver.settings.events.iter();
@@ -360,6 +380,8 @@ impl<'a> Feed<'a> {
         &self.types[name]
     }
 
+    /// Fetches a receipt, and retries until a node provides it. The node that provided the last
+    /// receipt is asked first.
     async fn receipt(&self, id: &Hash) -> String {
         let Session { nodes, user, .. } = self.session;
         let fetch = async || {
@@ -387,7 +409,7 @@ impl<'a> Feed<'a> {
     }
 }
 
-/// One object with the members of all that are objects.
+/// Merges the members of the parts into one object. Ignores parts that are not objects.
 fn merged(parts: [Value; 4]) -> Value {
     parts
         .into_iter()

@@ -1,6 +1,9 @@
-//! Announces the proposals that wait for the user's organisation, and how these and its own end.
-//! They are not on the ledger: who is still asked and how one ended is a node's word, and one that
-//! comes and goes while the sender is away is missed. What is proposed, and by whom, is verified.
+//! Announces the proposals that wait for the user's organisation. Also announces how those
+//! proposals, and the organisation's own, end.
+//!
+//! Proposals are not on the ledger. So a node is trusted about who must still sign and how a
+//! proposal ended, and a proposal that arrives and ends while the sender is down is missed. The
+//! content and the author of a proposal are verified.
 
 use std::{
     cell::Cell,
@@ -37,6 +40,8 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// Limit: while a receiver does not take a proposal, it is asked so often whether that still waits.
 const LOOK_AGAIN: Duration = Duration::from_secs(5);
 
+/// Polls the list of proposals indefinitely, and sends the receiver an event when a proposal begins
+/// to wait or has ended.
 pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positions) -> Infallible {
     let own = &session.user.identity.organisation;
     let mut changes = None;
@@ -49,8 +54,9 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
         };
         let (listed, node) = receiver.reporter.insist(Work::Proposals, list).await;
         changes = Some(listed.changes);
-        // Only a node of the user's organisation shows private ones, so another stands in for one
-        // round at a time.
+
+        // Only a node of the user's organisation shows private proposals, so any other node stands
+        // in for only one round at a time.
         let is_own = |node: &NodeClient| {
             node.identity().is_some_and(|node| node.organisation == *session.user.home())
         };
@@ -64,6 +70,7 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
             is_stand_in: back.is_some(),
             authors: BTreeMap::new(),
         };
+
         let ids: BTreeSet<Hash> = listed.proposals.iter().map(|one| one.id).collect();
         let is_watched = |one: &&Proposal| {
             round.wants(ENDED) && (one.author.organisation == *own || waits_for(one, own))
@@ -72,8 +79,9 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
             bookmark.proposals.retain(|id| ids.contains(id));
             bookmark.watched.extend(listed.proposals.iter().filter(is_watched).map(|one| one.id));
         });
+
         let Bookmark { proposals: announced, watched, .. } = positions.of(&receiver.name);
-        // What fails is tried again in the next round, and holds up no other.
+        // A failed announcement is retried in the next round, and does not hold up the others.
         for id in watched.difference(&ids) {
             if let Err(error) = round.tell_end(id).await {
                 receiver
@@ -81,6 +89,7 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
                     .warn(format!("the end of proposal {id} is not announced yet: {error}"));
             }
         }
+
         for Proposal { id, .. } in listed
             .proposals
             .iter()
@@ -90,6 +99,7 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
                 receiver.reporter.warn(format!("proposal {id} is not announced yet: {error}"));
             }
         }
+
         sleep(PAUSE).await;
     }
 }
@@ -101,7 +111,7 @@ struct Round<'a> {
     positions: &'a Positions,
     node: &'a NodeClient,
     is_stand_in: bool,
-    /// As the ledger proves them. Thousands of proposals have few authors.
+    /// A cache of the authors' proven registry entries. Thousands of proposals have few authors.
     authors: BTreeMap<Identity, User>,
 }
 
@@ -116,6 +126,8 @@ impl Round<'_> {
             .await
     }
 
+    /// Verifies a proposal, and announces that it waits. Stops sending if the proposal ends before
+    /// the receiver accepts the event.
     async fn tell_waiting(&mut self, id: &Hash) -> Result<(), ClientError> {
         if !self.wants(PROPOSAL) {
             return Ok(());
@@ -124,6 +136,7 @@ impl Round<'_> {
         let receiver = self.receiver;
         let node = self.node;
         let body = &draft.body;
+
         if !self.authors.contains_key(&body.author) {
             let author = state::entry_from_any(
                 &self.session.nodes,
@@ -142,7 +155,8 @@ impl Round<'_> {
                 node.unexpected("a proposal that has expired, or whose author is not active")
             );
         }
-        // Of a private record, the operation has only the root.
+
+        // The operation has only the root hash of a private record, and none of its content.
         let operation = Readable(&body.operation);
         let data = json!({
             "transaction": id,
@@ -158,12 +172,14 @@ impl Round<'_> {
             None,
             data,
         );
+
         if !receiver.skips(&event.id) {
             tokio::select! {
                 () = receiver.send(slice::from_ref(&event)) => {}
                 () = ended(node, id) => {
                     receiver.reporter.mend(Work::Sending);
-                    // It has not heard of it, and would not take its end either.
+                    // The receiver has not accepted this event, and would not accept one about the
+                    // proposal's end either.
                     self.forget(id);
                 }
             }
@@ -172,12 +188,14 @@ impl Round<'_> {
         Ok(())
     }
 
+    /// Announces how a proposal ended, and stops watching it.
     async fn tell_end(&self, id: &Hash) -> Result<(), ClientError> {
         let found = match self.fetch(id).await {
             Err(error) if error.is(ProblemKind::NotFound) && self.is_stand_in => return Ok(()),
             Err(error) if error.is(ProblemKind::NotFound) => None,
             found => Some(found?),
         };
+
         if let Some(Review { proposal, draft, .. }) = found.filter(|_| self.wants(ENDED)) {
             let Some(ending) = proposal.ended else { return Ok(()) };
             let mut data = json!({
@@ -185,10 +203,11 @@ impl Round<'_> {
                 "author": draft.body.author,
                 "outcome": ending.outcome,
             });
-            // It may tell of the content.
+            // The reason may reveal private content.
             if draft.body.operation.private_records().is_empty() {
                 data["reason"] = ending.reason.into();
             }
+
             let event = Event::new(
                 self.receiver.ledger,
                 format!("{id}_ended"),
@@ -201,6 +220,7 @@ impl Round<'_> {
                 self.receiver.send(slice::from_ref(&event)).await;
             }
         }
+
         self.forget(id);
         Ok(())
     }
@@ -212,7 +232,8 @@ impl Round<'_> {
     }
 }
 
-/// A proposal that a receiver does not take holds up its other events only as long as it waits.
+/// Returns once the proposal is no longer pending. This limits how long a proposal that the
+/// receiver does not accept holds up the receiver's other events.
 async fn ended(node: &NodeClient, id: &Hash) {
     loop {
         sleep(LOOK_AGAIN).await;

@@ -1,5 +1,9 @@
 //! Checks a rule's fields and types, and finds what it reads and costs. An operation is refused
 //! only if no values that the schema allows would fit it.
+//!
+//! Cost is measured in *looks*, the unit of fuel. A node's *passes* are how often it goes over the
+//! records in one evaluation. Its *level* is the depth of the innermost loop whose variable it
+//! uses, or 0.
 
 use std::{collections::BTreeSet, rc::Rc};
 
@@ -18,15 +22,16 @@ const MAX_RULE_PASSES: u64 = 10_000;
 /// A field that names other records.
 pub struct Reference<'a> {
     pub field: &'a str,
-    /// That of the referenced type. It only serves to refuse a rule.
+    /// The shape of the referenced type. It is used only to refuse a rule.
     pub shape: Option<&'a Shape>,
 }
 
+/// The inputs that a rule reads.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Uses {
     /// Top-level fields of `self` and `oldSelf`, and those that hold the references in `refs`.
     pub fields: BTreeSet<String>,
-    /// It uses a record as a whole.
+    /// Whether the rule uses a record as a whole.
     pub all_fields: bool,
     pub old: bool,
     pub now: bool,
@@ -43,12 +48,12 @@ impl Uses {
 struct Type<'a> {
     kinds: Kinds,
     place: Place<'a>,
-    /// Those of a computed list.
+    /// The type of the items, if this is a computed list.
     items: Option<Rc<Self>>,
     max_items: Option<u64>,
-    /// Its items are listed in the rule.
+    /// Whether the items are written out in the rule.
     is_written: bool,
-    /// What it takes to read all its values during one evaluation.
+    /// The passes needed to read all of the expression's values during one evaluation.
     passes: Passes,
 }
 
@@ -88,7 +93,7 @@ impl<'a> Type<'a> {
         Term { node, kinds, place }
     }
 
-    /// One of both, or both joined.
+    /// Returns the type of a value that is either `self` or `other`, or their concatenation.
     fn union(&self, other: &Self, kinds: Kinds) -> Self {
         let max_items =
             self.max_items.zip(other.max_items).map(|(one, other)| one.saturating_add(other));
@@ -136,6 +141,7 @@ pub fn check(source: &str, root: &Node, shape: &Shape, refs: &[Reference]) -> Co
         cost: Cost::default(),
         ambiguities: Finder::default(),
     };
+
     let result = checker.check(root, root)?;
     checker.require(root, &result, BOOL)?;
     Ok(Findings {
@@ -149,8 +155,8 @@ struct Checker<'a> {
     source: &'a str,
     record: Place<'a>,
     refs: &'a [Reference<'a>],
-    /// By level: a loop's variable, and the most items that its passes do not count yet. Level 0 is
-    /// outside all loops.
+    /// For each level, the type of the loop's variable, and an upper bound on the items that the
+    /// variable's passes do not count yet. Level 0 is outside all loops.
     loops: Vec<(Type<'a>, u64)>,
     uses: Uses,
     cost: Cost,
@@ -164,8 +170,10 @@ impl<'a> Checker<'a> {
         if found.kinds & kinds != 0 { Ok(()) } else { refuse(self.source, node.at, reason()) }
     }
 
+    /// Checks a node and its arguments, adds their cost, and returns the node's type.
     fn check(&mut self, node: &Node, parent: &Node) -> Compiled<Type<'a>> {
         self.note_use(node, parent)?;
+
         let mut arguments = Vec::new();
         let mut passes = self.loops[node.level()].0.passes;
         let loops = self.loops.len();
@@ -184,6 +192,7 @@ impl<'a> Checker<'a> {
             } else {
                 found.passes
             });
+
             if is_range {
                 self.require(argument, &found, LIST | MAP)?;
                 let item = if found.kinds == MAP && !found.is_written {
@@ -198,12 +207,14 @@ impl<'a> Checker<'a> {
             arguments.push(found);
         }
         self.loops.truncate(loops);
+
         let result = self.result(node, &arguments)?;
         if result.kinds == 0 {
             let reason = "the schema is too complex to find this type; simplify it, and write $ref \
                           as #/$defs/NAME";
             return refuse(self.source, node.at, reason);
         }
+
         let operands: Vec<_> =
             arguments.iter().zip(&node.arguments).map(|(found, part)| found.term(part)).collect();
         self.ambiguities.visit(Term { node, kinds: result.kinds, place: result.place }, &operands);
@@ -214,6 +225,7 @@ impl<'a> Checker<'a> {
         })
     }
 
+    /// Records which inputs a node reads, and refuses a misplaced `refs` or `now`.
     fn note_use(&mut self, node: &Node, parent: &Node) -> Compiled<()> {
         let key = parent
             .arguments
@@ -228,6 +240,7 @@ impl<'a> Checker<'a> {
         }
         self.uses.old |= matches!(node.op, Op::OldRecord);
         self.uses.now |= matches!(node.op, Op::Now);
+
         let is_alone =
             || parent.arguments.iter().filter(|argument| argument.slope() != 0).count() == 1;
         if node.slope() != 0
@@ -254,6 +267,7 @@ impl<'a> Checker<'a> {
         });
         let own = self.loops[node.level()].0.passes;
         let passes = own.times(items, found.is_written).max(found.passes);
+
         let remedy = format_args!(
             "give one of the lists a maxItems of at most {MAX_RULE_PASSES} in this type's schema"
         );
@@ -267,6 +281,7 @@ impl<'a> Checker<'a> {
         }
     }
 
+    /// Adds the cost of one node to the cost of the rule.
     fn charge(&mut self, node: &Node, arguments: &[Type], result: &Type, passes: Passes) {
         let decoding = |kinds: Kinds| match kinds {
             MAP.. => MEMBER_LOOKS + 1,
@@ -280,7 +295,8 @@ impl<'a> Checker<'a> {
                 .filter(|one| one.0.literal().is_none())
                 .map(|one| one.1)
         };
-        // For each unit of the records' size.
+
+        // `reading` is charged for each unit of the records' size.
         let reading = match &node.op {
             Op::Call(Index | Has) if node.arguments[1].text().is_some() => 1,
             Op::Call(Compare(_)) if arguments[0].kinds & arguments[1].kinds >= LIST => {
@@ -295,7 +311,8 @@ impl<'a> Checker<'a> {
             Op::Record | Op::OldRecord => (result.kinds & MAP == 0).into(),
             _ => 0,
         };
-        // Literals and kept results are paid where they are used.
+
+        // Literals and cached results are charged to the node that uses them.
         let used = |one: &Node| match (&one.op, &node.op) {
             (Op::Literal(_), Op::Call(Index | Has)) => 1,
             (Op::Literal(_), _) => 1 + one.span.len() as u64 / 2,
@@ -307,6 +324,7 @@ impl<'a> Checker<'a> {
         self.cost.add(reading + kept + if node.level() > 0 { price } else { 0 }, passes);
     }
 
+    /// Returns the type of a node's result, given the types of its arguments.
     fn result(&mut self, node: &Node, arguments: &[Type<'a>]) -> Compiled<Type<'a>> {
         let require =
             |index: usize, kinds| self.require(&node.arguments[index], &arguments[index], kinds);
@@ -322,6 +340,7 @@ impl<'a> Checker<'a> {
                 )
             }
         };
+
         Ok(match (&node.op, arguments) {
             (Op::Literal(value), _) if value.kinds() != LIST => Type::of(value.kinds()),
             (Op::Literal(_) | Op::List, _) => written(LIST, 1),
@@ -349,6 +368,8 @@ impl<'a> Checker<'a> {
         })
     }
 
+    /// Returns the type of a function's result. Refuses the call if the arguments do not fit, which
+    /// an empty set of kinds (0) indicates.
     fn call(
         &mut self,
         node: &Node,
@@ -396,6 +417,7 @@ impl<'a> Checker<'a> {
         }
     }
 
+    /// Returns the type of the member or item that `node` selects from `owner`.
     fn member(&mut self, node: &Node, owner: &Type<'a>) -> Compiled<Type<'a>> {
         let closed = owner
             .place
@@ -420,6 +442,7 @@ impl<'a> Checker<'a> {
         }
     }
 
+    /// Returns the type of `refs.NAME`, and records that the rule reads this reference.
     fn referenced(&mut self, node: &Node, name: &str) -> Compiled<Type<'a>> {
         let Some(reference) = self.refs.iter().find(|reference| reference.field == name) else {
             return refuse(
@@ -428,9 +451,11 @@ impl<'a> Checker<'a> {
                 unknown("reference", name, self.refs.iter().map(|one| one.field)),
             );
         };
+
         self.ambiguities.has_untyped_refs |= reference.shape.is_none();
         self.uses.refs.insert(name.into());
         self.uses.fields.extend([name].into_iter().chain(name.split('.').next()).map(String::from));
+
         let record =
             Type { kinds: MAP, ..Type::at(reference.shape.map(Place::root).unwrap_or_default()) };
         let field = Type::at(self.record.member(name));

@@ -1,4 +1,5 @@
-//! Evaluates a rule on fuel. Recursion is safe: the parser limits the height of the tree.
+//! Evaluates a rule, within a budget of fuel. Recursion is safe: the parser limits the height of
+//! the tree.
 
 use std::{ops::RangeInclusive, rc::Rc};
 
@@ -29,7 +30,7 @@ pub enum Referenced<'a> {
 pub struct Input<'a> {
     pub record: Record<'a>,
     pub old: Option<Json<'a>>,
-    /// By field, without the absent ones.
+    /// The referenced records, by the field that names them. Absent references are omitted.
     pub refs: &'a [(&'a str, Referenced<'a>)],
     pub now: Timestamp,
 }
@@ -40,7 +41,8 @@ pub struct Binding<'a> {
     pub value: Value<'a>,
     /// The list and the position in it. `None` for a key of a map.
     pub origin: Option<(&'a Node, usize)>,
-    /// The fuel that was left at its start, which tells it from all other items.
+    /// The fuel that was left when the loop reached this item. It distinguishes the item from all
+    /// others.
     stamp: u64,
 }
 
@@ -53,6 +55,10 @@ pub struct Cause<'a> {
 
 type Evaluated<'a, T = Value<'a>> = Result<T, Rc<Cause<'a>>>;
 
+/// Evaluates a rule. Also returns a range of times around `now` in which the result is the same.
+///
+/// A rule that is false is evaluated a second time, to find the test that decided. Only the first
+/// evaluation is charged to `fuel`.
 pub fn evaluate<'a>(
     root: &'a Node,
     input: &'a Input<'a>,
@@ -69,6 +75,7 @@ pub fn evaluate<'a>(
         }
         other => other.map(drop),
     };
+
     *fuel = first.fuel.0;
     let [from, until] = first.stable.map(|millis| Timestamp::from_millis(millis as u64));
     (result, from..=until)
@@ -86,7 +93,8 @@ struct Evaluator<'a> {
     input: &'a Input<'a>,
     fuel: Fuel,
     bindings: Vec<Binding<'a>>,
-    /// By [`Node::slot`], each with the stamp of the item for which it was computed.
+    /// The cached results, indexed by [`Node::slot`]. Each has the stamp of the item for which it
+    /// was computed.
     kept: Vec<Option<(u64, Evaluated<'a>)>>,
     /// The first and last millisecond in which all comparisons so far have the same results.
     stable: [i128; 2],
@@ -136,12 +144,15 @@ impl<'a> Evaluator<'a> {
         if let Some(slot) = node.slot { self.recall(node, slot) } else { self.compute(node) }
     }
 
+    /// Returns a node's cached result. Computes it first if none is cached for the current item of
+    /// the loop on which the node depends.
     fn recall(&mut self, node: &'a Node, slot: usize) -> Evaluated<'a> {
         let stamp = self.bindings[..node.level()].last().map_or(0, |binding| binding.stamp);
         self.kept.resize(self.kept.len().max(slot + 1), None);
         if let Some((_, result)) = self.kept[slot].as_ref().filter(|kept| kept.0 == stamp) {
             return self.fuel.spend(1).map_err(|kind| self.error(kind, node)).and(result.clone());
         }
+
         // Decoded, a list or an object can be indexed without reading it again.
         let result = self
             .compute(node)
@@ -149,8 +160,10 @@ impl<'a> Evaluator<'a> {
         self.kept[slot].insert((stamp, result)).1.clone()
     }
 
+    /// Charges for a node and evaluates it, without consulting its cached result.
     fn compute(&mut self, node: &'a Node) -> Evaluated<'a> {
         self.fuel.spend(node.price()).map_err(|kind| self.error(kind, node))?;
+
         let arguments = &node.arguments;
         let record = self.input.record;
         let result = match &node.op {
@@ -186,7 +199,8 @@ impl<'a> Evaluator<'a> {
         result.valid().map_err(|kind| self.error(kind, node))
     }
 
-    /// A record may be one long text, which is read each time.
+    /// Returns a whole record as a value. A record that is not an object is charged by size,
+    /// because it may be one long text, which is read each time.
     fn root(&mut self, record: Record<'a>) -> Value<'a> {
         let cursor = record.content.cursor();
         let place = Place::root(record.shape);
@@ -198,7 +212,8 @@ impl<'a> Evaluator<'a> {
             .map_or_else(Value::Invalid, |()| Value::read(cursor, || place))
     }
 
-    /// As in CEL, a decisive result wins over errors, in whichever order they come.
+    /// Runs up to `count` tests, until one returns `decisive`. As in CEL, a decisive result wins
+    /// over errors, in whichever order they come. Only a `Cost` error ends the tests at once.
     fn decide(
         &mut self,
         decisive: bool,
@@ -217,10 +232,12 @@ impl<'a> Evaluator<'a> {
         result
     }
 
+    /// Evaluates a loop: `all`, `exists`, `exists_one`, `filter` or `map`.
     fn repeat(&mut self, kind: Loop, arguments: &'a [Node]) -> Evaluated<'a> {
         let list = self.value(&arguments[0])?;
         let loops = self.bindings.len();
         let items = list.items(&mut self.fuel).map_err(|kind| self.error(kind, &arguments[0]))?;
+
         let (condition, mapped) =
             arguments[1..].split_at(arguments.len() - 1 - usize::from(kind == Loop::Map));
         let enter = |this: &mut Self, index: usize| {
@@ -230,6 +247,7 @@ impl<'a> Evaluator<'a> {
             this.bindings.push(Binding { value: items[index].clone(), origin, stamp: this.fuel.0 });
             condition.first().map_or(Ok(true), |condition| this.test(condition))
         };
+
         let result = if matches!(kind, Loop::All | Loop::Exists) {
             self.decide(kind == Loop::Exists, items.len(), enter)
         } else {
@@ -252,7 +270,9 @@ impl<'a> Evaluator<'a> {
                 }
             })
         };
+
         self.bindings.truncate(loops);
+        // The last test explains the result only if a single item decided it.
         if !matches!(
             (kind, &result),
             (Loop::All, Ok(Value::Bool(false))) | (Loop::Exists, Ok(Value::Bool(true)))
@@ -262,6 +282,8 @@ impl<'a> Evaluator<'a> {
         result
     }
 
+    /// Evaluates the operands of a function or pattern match, and applies it. An error is
+    /// attributed to the operand that caused it, if that is known.
     fn call(&mut self, node: &'a Node) -> Evaluated<'a> {
         // Results are borrowed where they are: moving them takes longer than most operations.
         let left = self.value(&node.arguments[0]);
@@ -271,6 +293,7 @@ impl<'a> Evaluator<'a> {
             Some(argument) => &self.value(argument)?,
             None => &Value::Null,
         };
+
         let operands = || node.arguments.iter().zip([left, right]);
         let result = self.apply(node, left, right).map_err(|kind| {
             match (kind, operands().find(|operand| matches!(operand.1, Value::Null))) {
@@ -279,6 +302,7 @@ impl<'a> Evaluator<'a> {
                 _ => self.error(kind, node),
             }
         })?;
+
         if let (true, Value::Bool(holds)) = (self.explains, &result) {
             let shown = match node.op {
                 Op::Call(Function::Not) => return Ok(result),
@@ -291,6 +315,7 @@ impl<'a> Evaluator<'a> {
         Ok(result)
     }
 
+    /// Applies a node's function or pattern to its evaluated operands.
     fn apply(&mut self, node: &Node, left: &Value<'a>, right: &Value<'a>) -> Computed<Value<'a>> {
         match (&node.op, left) {
             (Op::Call(function), _) if matches!(node.arguments[0].op, Op::Refs) => {
@@ -337,8 +362,11 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// Ends the stable range where a comparison changes its result. Its differences grow with `now`
-    /// at this slope.
+    /// Ends the stable range where a comparison changes its result.
+    ///
+    /// `less`, `equal` and `greater` are the comparison's result for each ordering. `least` and
+    /// `most` bound the left side minus the right side, a difference that grows with `now` at the
+    /// rate `slope`.
     fn narrow(
         &mut self,
         [less, equal, greater]: [bool; 3],
@@ -351,6 +379,7 @@ impl<'a> Evaluator<'a> {
             1 => [(less, -most), (greater, 1 - least)],
             _ => [(greater, least), (less, 1 + most)],
         };
+
         let now = i128::from(self.input.now.millis());
         for (_, nanos) in changes.into_iter().filter(|change| change.0 != equal) {
             match now + (nanos + MILLISECOND - 1).div_euclid(MILLISECOND) {

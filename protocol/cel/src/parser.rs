@@ -52,6 +52,7 @@ pub fn parse(source: &str, patterns: &mut PatternCompiler) -> Compiled<Node> {
             format!("the rule is longer than {MAX_RULE_BYTES} bytes; split it"),
         );
     }
+
     let mut parser = Parser {
         lexer: Lexer { source, at: 0, end: 0 },
         patterns,
@@ -64,7 +65,8 @@ pub fn parse(source: &str, patterns: &mut PatternCompiler) -> Compiled<Node> {
     if parser.lexer.rest().is_empty() { Ok(root) } else { parser.lexer.expected("an operator") }
 }
 
-/// For a tree that is inspected, and never evaluated. Patterns are costly to compile.
+/// Parses a rule without compiling its patterns, which is costly. The tree may be inspected, but
+/// must not be evaluated.
 pub fn parse_without_patterns(source: &str) -> Compiled<Node> {
     parse(source, &mut |_| Ok(Box::new(NoPattern)))
 }
@@ -103,6 +105,7 @@ impl Parser<'_, '_> {
         if height > MAX_RULE_DEPTH {
             return refuse(self.lexer.source, at, TOO_DEEP);
         }
+
         let own = if let Op::Variable(level) = op { 1 << level } else { 0 };
         let inner = self.names.len() + 1;
         let variables =
@@ -117,6 +120,9 @@ impl Parser<'_, '_> {
             variables,
             slot: None,
         };
+
+        // An argument that stays the same while an enclosing loop advances gets a slot, in which
+        // the evaluator caches its result.
         for (index, argument) in arguments.iter_mut().enumerate() {
             let level =
                 if matches!(node.op, Op::Loop(_)) && index > 0 { inner } else { node.level() };
@@ -144,6 +150,7 @@ impl Parser<'_, '_> {
             }
             _ => return Ok(None),
         };
+
         let folded = function.apply(value, &Value::Null, &mut Fuel(u64::MAX));
         folded
             .map(Some)
@@ -168,12 +175,14 @@ impl Parser<'_, '_> {
         if !self.lexer.eat("?") {
             return Ok(condition);
         }
+
         let yes = self.binary(0)?;
         let () = self.lexer.expect(":")?;
         let no = self.deeper(Self::expression)?;
         self.node(Op::Conditional, vec![condition, yes, no], start, at)
     }
 
+    /// Parses a chain of binary operators whose precedence is `least` or higher.
     fn binary(&mut self, least: u8) -> Compiled<Node> {
         let start = self.lexer.at;
         let mut left = self.deeper(Self::unary)?;
@@ -187,6 +196,8 @@ impl Parser<'_, '_> {
         Ok(left)
     }
 
+    /// Parses an operand with its prefix operators, and the indexes, fields and method calls that
+    /// follow it.
     fn unary(&mut self) -> Compiled<Node> {
         let start = self.lexer.at;
         if let Some((_, function)) =
@@ -195,6 +206,7 @@ impl Parser<'_, '_> {
             let operand = self.deeper(Self::unary)?;
             return self.node(Op::Call(function), vec![operand], start, start);
         }
+
         let mut node = self.primary()?;
         loop {
             let (at, key) = if self.lexer.eat("[") {
@@ -259,7 +271,8 @@ impl Parser<'_, '_> {
         Ok(nodes)
     }
 
-    /// `a.f(b)` and `f(a, b)` are the same, except for loops.
+    /// Parses a call after its opening parenthesis. For a method call, `arguments` already holds
+    /// the receiver: `a.f(b)` and `f(a, b)` are the same, except for loops.
     fn call(
         &mut self,
         name: &str,
@@ -272,6 +285,7 @@ impl Parser<'_, '_> {
         let kind = LOOPS.iter().find(|known| known.0 == name).map(|known| known.1);
         let misused = |usage: &str| refuse(source, at, format!("expected {usage}"));
         let loop_usage = || misused(&format!("LIST.{name}(NAME, EXPRESSION)"));
+
         match kind {
             Some(_) if arguments.is_empty() => return loop_usage(),
             Some(_) if loops == MAX_RULE_LOOPS => return refuse(source, at, TOO_DEEP),
@@ -282,6 +296,7 @@ impl Parser<'_, '_> {
         }
         arguments.extend(self.sequence(")")?);
         self.names.truncate(loops);
+
         let op = match (kind, name, &mut arguments[..]) {
             (Some(kind), _, [_, _]) | (Some(kind @ Loop::Map), _, [_, _, _]) => Op::Loop(kind),
             (Some(_), ..) => return loop_usage(),
@@ -309,6 +324,9 @@ impl Parser<'_, '_> {
                 }
             },
         };
+
+        // Short forms are expanded: `min(a, b)` means `min([a, b])`, and rounding defaults to 0
+        // decimal places.
         match (&op, arguments.len()) {
             (Op::Call(Extreme(_)), 2..) => {
                 arguments = vec![self.node(Op::List, arguments, start, at)?]

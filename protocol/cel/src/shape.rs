@@ -1,4 +1,7 @@
 //! What a schema says about the type of each field. Schemas can be recursive, so this is a graph.
+//!
+//! A *place* is a position in a record, and its *parts* are the subschemas that apply there. The
+//! work is measured in *looks*, the unit of fuel.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +26,7 @@ const LOOKS_PER_PART: u64 = 16;
 /// from the API's description.
 pub const PYDANTIC_DECIMAL: &str = "^(?!^[-+.]*$)[+-]?0*";
 
-/// The default is that of a schema that allows everything.
+/// The types of a schema's fields. The default shape describes a schema that allows everything.
 #[derive(Debug, Default)]
 pub struct Shape {
     fields: Vec<Field>,
@@ -31,16 +34,17 @@ pub struct Shape {
     cost: u64,
 }
 
-/// One place in a record. Its numbers are positions in [`Shape::fields`].
+/// One place in a record. `members`, `other_members` and `items` hold indexes into
+/// [`Shape::fields`].
 #[derive(Debug, Clone, Default)]
 pub struct Field {
-    /// Empty if the schema could not be followed.
+    /// The types that the value may have. Empty if the schema could not be followed.
     pub kinds: Kinds,
-    /// What text stands for: `NUMBER`, `TIME`, or nothing.
+    /// The type that text in this field is parsed as: `NUMBER`, `TIME`, or 0 for plain text.
     pub format: Kinds,
-    /// Whether that time is a whole day.
+    /// Whether the field has the format `date`, and so means a whole day.
     pub is_date: bool,
-    /// Whether the schema has the type `string` for it, whatever that stands for.
+    /// Whether the schema gives the field the type `string`, regardless of its format.
     pub is_string: bool,
     pub max_items: Option<u64>,
     pub members: BTreeMap<String, usize>,
@@ -81,6 +85,7 @@ impl Shape {
             known: BTreeMap::new(),
             cost: 0,
         };
+
         let mut fields = Vec::new();
         while let Some(parts) = builder.places.get_mut(fields.len()).map(std::mem::take) {
             fields.push(
@@ -104,8 +109,8 @@ impl Shape {
         end.field().is_some()
     }
 
-    /// The shape of the field at this path, or of its items if it is a list, in which text stands
-    /// for nothing else.
+    /// Returns the shape of the field at this path, or of its items if it is a list. In the result,
+    /// formatted text such as a decimal or a date is plain text.
     pub fn unformatted_at(&self, mut path: impl Iterator<Item = impl AsRef<str>>) -> Self {
         let member = |owner: usize, name: &str| self.fields.get(owner)?.members.get(name).copied();
         let Some(end) = path.try_fold(self.root, |owner, name| member(owner, name.as_ref())) else {
@@ -113,6 +118,7 @@ impl Shape {
         };
         let list = self.fields.get(end).filter(|field| field.kinds & MAP == 0);
         let Some(root) = list.map_or(Some(end), |list| list.items) else { return Self::default() };
+
         let mut fields = self.fields.clone();
         for field in fields.iter_mut().filter(|field| field.format != 0) {
             *field = Field { kinds: TEXT, ..Field::default() };
@@ -129,7 +135,8 @@ impl Shape {
 struct Builder<'a> {
     root: &'a Value,
     places: Vec<Parts<'a>>,
-    /// Only looked up, so the order of addresses has no effect.
+    /// The index in `places` of each list of parts. The map is never iterated, so the order of the
+    /// addresses has no effect.
     known: BTreeMap<Vec<(*const Value, bool)>, usize>,
     cost: u64,
 }
@@ -177,9 +184,11 @@ impl<'a> Builder<'a> {
                 continue;
             }
             parts.push((part, always));
+
             if let Some(reference) = part["$ref"].as_str() {
                 open.push((self.resolve(reference)?, always));
             }
+
             let [all, any, one, values] =
                 ["allOf", "anyOf", "oneOf", "enum"].map(|keyword| list(&part[keyword]));
             let dependent = members(&part["dependentSchemas"]).map(|(_, part)| part);
@@ -189,6 +198,7 @@ impl<'a> Builder<'a> {
                 all.len() + any.len() + one.len() + conditional.len(),
                 values.len() + list(&part["type"]).len(),
             )?;
+
             open.extend(
                 all.iter()
                     .map(|part| (part, always))
@@ -203,6 +213,8 @@ impl<'a> Builder<'a> {
         Some(parts)
     }
 
+    /// Combines the parts of one place into a field, and queues the places of its members and
+    /// items. Returns `None` if the cost limit is exceeded.
     fn field(&mut self, parts: &Parts<'a>) -> Option<Field> {
         let mut named = BTreeMap::<&str, Parts>::new();
         let mut others = Vec::new();
@@ -217,6 +229,7 @@ impl<'a> Builder<'a> {
                 self.spend(1, name.len())?;
                 named.entry(name).or_default().extend(member.map(|member| (member, always)));
             }
+
             let before = others.len() + items.len();
             let rest = ["additionalProperties", "unevaluatedProperties"]
                 .into_iter()
@@ -228,6 +241,7 @@ impl<'a> Builder<'a> {
                     .map(|member| (member, is_only))
                     .chain(patterned),
             );
+
             let tuple = list(part.get("prefixItems").unwrap_or(&part["items"]));
             items.extend(
                 tuple
@@ -237,6 +251,7 @@ impl<'a> Builder<'a> {
             );
             self.spend(others.len() + items.len() - before, 0)?;
         }
+
         let (kinds, format) = kinds_and_format(parts);
         let bound = |part: &Value| part["maxItems"].as_u64().or(part["maxProperties"].as_u64());
         let max_items =
@@ -245,6 +260,7 @@ impl<'a> Builder<'a> {
             [others, items].map(|parts| (!parts.is_empty()).then(|| self.place(parts)));
         let members =
             named.into_iter().map(|(name, parts)| (name.into(), self.place(parts))).collect();
+
         let is_date = parts.iter().any(|(part, _)| part["format"] == "date");
         let mut types =
             parts.iter().flat_map(|(part, _)| list(&part["type"]).iter().chain(part.get("type")));
@@ -253,7 +269,8 @@ impl<'a> Builder<'a> {
     }
 }
 
-/// The parts that always apply decide. If they say nothing, any of the others may.
+/// Returns the types that a place may have, and the type that its text is parsed as. The parts that
+/// always apply decide the types. If they name none, a type from any other part is possible.
 fn kinds_and_format(parts: &Parts) -> (Kinds, Kinds) {
     let mut all = ANY;
     let mut some = 0;
@@ -272,6 +289,7 @@ fn kinds_and_format(parts: &Parts) -> (Kinds, Kinds) {
             }
             _ => 0,
         };
+
         let names =
             list(&part["type"]).iter().chain(part.get("type")).map(|name| match name.as_str() {
                 Some("boolean") => BOOL,
@@ -289,12 +307,14 @@ fn kinds_and_format(parts: &Parts) -> (Kinds, Kinds) {
             _ => LIST | MAP,
         });
         let kinds = names.chain(values).fold(0, |all, one| all | one);
+
         all &= if always && kinds != 0 { kinds } else { ANY };
         some |= kinds;
         format |= own;
         is_formatted |= always && own != 0;
         has_plain_text |= kinds & TEXT != 0 && own == 0;
     }
+
     let kinds = [all, some].into_iter().find(|kinds| ![0, ANY].contains(kinds)).unwrap_or(ANY);
     let replaced = if is_formatted || (format != 0 && !has_plain_text) { TEXT } else { 0 };
     (kinds & !replaced | format, format)

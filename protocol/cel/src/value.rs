@@ -47,7 +47,7 @@ pub enum Value<'a> {
     Time(i128),
     Duration(i128),
     List(Arc<[Self]>),
-    /// In the order of the keys.
+    /// The entries, sorted by key.
     Map(Arc<[(Self, Self)]>),
     StoredList(Cursor<'a>, Place<'a>),
     StoredMap(Cursor<'a>, Place<'a>),
@@ -79,7 +79,8 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// The place is looked up only if it matters.
+    /// Reads the value at the cursor, and parses text as a time or a number if the schema gives it
+    /// such a format. `place` is called only for text, lists and objects.
     pub fn read(cursor: Cursor<'a>, place: impl FnOnce() -> Place<'a>) -> Self {
         let float = |float: f64| float.try_into().map_or(Self::Invalid(Overflow), Self::Number);
         match cursor.item() {
@@ -96,6 +97,7 @@ impl<'a> Value<'a> {
                 let Some(field) = place().field().filter(|field| field.format != 0) else {
                     return plain;
                 };
+
                 let number = || Ok(Self::Number(Decimal::from_amount(text)?));
                 let parsed =
                     if field.format & TIME != 0 { Self::timestamp(text) } else { Err(WrongType) };
@@ -113,6 +115,7 @@ impl<'a> Value<'a> {
             .iter()
             .try_for_each(|entry| fuel.read(entry.0.key().unwrap_or_default().2.len(), 1))?;
         entries.sort_by(|one, other| one.0.key().cmp(&other.0.key()));
+
         let are_keys = entries.iter().all(|entry| entry.0.key().is_some());
         let are_distinct = entries.windows(2).all(|pair| pair[0].0.key() != pair[1].0.key());
         if are_keys && are_distinct { Ok(Self::Map(entries.into())) } else { Err(WrongType) }
@@ -155,6 +158,7 @@ impl<'a> Value<'a> {
         else {
             return Ok(self.clone());
         };
+
         let bytes = cursor.rest().len();
         let length = cursor.step().0;
         let mut next = |place| (Self::read(cursor, || place), cursor.skip()).0;
@@ -172,7 +176,7 @@ impl<'a> Value<'a> {
         fuel.read(bytes - cursor.rest().len(), 1).map(|()| decoded)
     }
 
-    /// The items of a list, or the keys of a map. Pays a look for each.
+    /// Returns the items of a list, or the keys of a map. Spends one unit of fuel for each.
     pub fn items(&self, fuel: &mut Fuel) -> Computed<Arc<[Self]>> {
         let items = match self.decoded(fuel)? {
             Self::List(items) => items,
@@ -182,6 +186,7 @@ impl<'a> Value<'a> {
         fuel.spend(items.len() as u64).map(|()| items)
     }
 
+    /// Looks up a member of an object or an item of a list. Returns `None` if it is absent.
     pub fn get(&self, key: &Self, fuel: &mut Fuel) -> Computed<Option<Self>> {
         match (self, key) {
             (&Self::StoredMap(mut cursor, place), Self::Text(name)) => {
@@ -216,8 +221,8 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// The least and the greatest difference of two times or durations. A date is each instant of
-    /// its day.
+    /// Returns the least and the greatest difference of two times or durations. There is a range
+    /// because a date stands for every instant of its day.
     #[inline]
     pub fn differences(&self, other: &Self) -> Option<(i128, i128)> {
         let span = |value: &Self| match *value {
@@ -244,6 +249,8 @@ impl<'a> Value<'a> {
         }
     }
 
+    /// Whether two values are equal. Lists and objects are compared recursively, and `depth` is the
+    /// nesting so far.
     pub fn equals(&self, other: &Self, depth: usize, fuel: &mut Fuel) -> Computed<bool> {
         match (self, other) {
             (Self::Null, any) | (any, Self::Null) => return Ok(matches!(any, Self::Null)),
@@ -253,6 +260,8 @@ impl<'a> Value<'a> {
             _ if depth > 2 * MAX_DEPTH => return Err(Cost),
             _ => {}
         }
+
+        // Stored values with identical bytes are equal, and need no decoding.
         if let Some((mut left, right)) = self.cursor().zip(other.cursor()) {
             let bytes = left.skip();
             fuel.read(bytes.len(), 1)?;
@@ -260,6 +269,7 @@ impl<'a> Value<'a> {
                 return Ok(true);
             }
         }
+
         let decoded = (self.decoded(fuel)?, other.decoded(fuel)?);
         let differ = |(left, right): (&Self, &Self)| {
             Some(fuel.spend(1).and_then(|()| left.equals(right, depth + 1, fuel)))

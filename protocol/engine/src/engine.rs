@@ -81,7 +81,7 @@ pub enum Effort {
 pub struct CompiledModule {
     bytes: u64,
     pages: u64,
-    /// The hash of the compiler's exact version and of what it got.
+    /// The hash of the compiler's exact version and of the code that it was given.
     code: Hash,
     start: Result<Start, ModuleRefused>,
 }
@@ -184,13 +184,14 @@ impl Engine {
         Self { effort, ..Self::default() }
     }
 
-    /// Uses what was compiled before.
+    /// Makes the engine look for a module's native code in `before`, and compile the module only if
+    /// none is found.
     pub fn with(self, before: impl CompiledBefore + 'static) -> Self {
         Self { before: Some(Box::new(before)), ..self }
     }
 
-    /// Whether this node can run contracts. Checked before there are any, because a node that
-    /// cannot run them cannot follow the chain.
+    /// Checks that this node can run contracts. The check is made before any contract exists,
+    /// because a node that cannot run them cannot follow the chain.
     pub fn check_node(&self) -> Result<(), StateError> {
         let tried = self.machine()?.translate(SMALLEST)?;
         tried.map(drop).map_err(|refused| StateError(format!("the engine of contracts: {refused}")))
@@ -215,6 +216,7 @@ impl Engine {
         if let Some(compiled) = lock(&machine.kept).find(hash, Need::Call) {
             return Ok(compiled);
         }
+
         let module = read()?.ok_or_else(|| StateError(format!("module {hash} is missing")))?;
         self.compile(*hash, &module, Need::Call)
     }
@@ -241,6 +243,7 @@ impl Engine {
         if let Some(compiled) = lock(&machine.kept).find(&hash, need) {
             return Ok(compiled);
         }
+
         let compiled = Arc::new(machine.compile(module, self.before.as_deref())?);
         lock(&machine.kept).put(hash, compiled.memory(), compiled.clone(), need);
         Ok(compiled)
@@ -263,6 +266,7 @@ impl Engine {
         let Some(entry) = start.functions.get(&function) else {
             return stopped(Stop::NoFunction(function), 0, overlay);
         };
+
         let host = Host {
             context,
             prefix: overlay::prefix(&contract),
@@ -279,13 +283,15 @@ impl Engine {
         let mut store = Store::new(&self.machine()?.engine, host);
         store.limiter(|host| host);
         store.set_fuel(fuel - cost).map_err(broken)?;
+
         let stopped = call_in(&mut store, start, entry)?;
         let used = match stopped {
-            // All fuel counts as used. If the native stack ended after all, the exact place would
+            // All fuel counts as used. If the native stack did overflow, the exact place would
             // differ between machines.
             Some(Stop::TooDeep { .. }) => fuel,
             _ => fuel - store.get_fuel().map_err(broken)?,
         };
+
         let Host { overlay, events, output, .. } = store.into_data();
         let outcome = match stopped {
             None => Ok(CallOutput { result: output.unwrap_or_default(), events, fuel: used }),
@@ -314,6 +320,7 @@ fn call_in(
         Ok(instance) => instance,
         Err(error) => return why(error, false).map(Some),
     };
+
     let memory =
         start.memory.as_ref().and_then(|memory| instance.get_module_export(&mut *store, memory));
     store.data_mut().memory = memory.and_then(Extern::into_memory);
@@ -321,14 +328,15 @@ fn call_in(
     let function =
         function.ok_or_else(|| StateError("the engine of contracts: a function is gone".into()))?;
     let function: TypedFunc<(), ()> = function.typed(&*store).map_err(broken)?;
+
     let Err(error) = function.call(&mut *store, ()) else { return Ok(None) };
     let depth =
         instance.get_global(&mut *store, DEPTH).and_then(|depth| depth.get(&mut *store).i32());
     why(error, depth.is_none_or(|depth| depth as u32 > MAX_DEPTH_BYTES)).map(Some)
 }
 
-/// The reason why a call was stopped. Only what the module or the host interface caused is a
-/// result; everything else is an error of this node.
+/// Returns the reason why a call was stopped. Only a stop that the module or the host interface
+/// caused is a result of the call; anything else is an error of this node.
 fn why(error: wasmtime::Error, is_too_deep: bool) -> Result<Stop, StateError> {
     match (error.downcast_ref::<Stop>(), error.downcast_ref::<Trap>()) {
         (Some(Stop::Unreadable(error)), _) => Err(error.clone()),
@@ -344,8 +352,8 @@ fn why(error: wasmtime::Error, is_too_deep: bool) -> Result<Stop, StateError> {
 fn words(trap: Trap) -> Stop {
     match trap {
         Trap::OutOfFuel => Stop::OutOfFuel,
-        // Does not happen, as `depth` explains. If it did, the counter would have stopped the same
-        // call.
+        // This cannot happen, as the module `depth` explains. If it did, the depth counter would
+        // have stopped the same call.
         Trap::StackOverflow => Stop::TooDeep { by_count: false },
         Trap::MemoryOutOfBounds => Stop::Trap("access outside of its memory"),
         Trap::TableOutOfBounds => Stop::Trap("access outside of its table"),
@@ -364,12 +372,16 @@ impl Machine {
         let engine = wasmtime::Engine::new(&config(effort))?;
         let mut linker = Linker::new(&engine);
         host::link(&mut linker)?;
+
         let mut build = DefaultHasher::new();
         engine.precompile_compatibility_hash().hash(&mut build);
         let build = build.finish().to_be_bytes();
         Ok(Self { engine, build, linker, kept: Mutex::default(), turn: Mutex::default() })
     }
 
+    /// Validates a module, adds the depth counter, and compiles it unless `before` has its native
+    /// code. A refused module is returned as `Ok`, with the reason inside; `Err` is an error of
+    /// this node.
     fn compile(
         &self,
         module: &[u8],
@@ -386,9 +398,10 @@ impl Machine {
             Ok(code) => code,
             Err(error) => return Ok(refused(not_compiled(&error))),
         };
-        // The engine itself takes native code of all versions with the same first number. But a
-        // later one may have corrected what the compiler makes, and then no node may go on with the
-        // old code.
+
+        // The hash covers the compiler's exact version. Wasmtime accepts native code from any
+        // release with the same major version, but a later release may fix a compiler bug, and then
+        // no node may keep using the old code.
         let hash = Hash::from_bytes(
             Sha256::new().chain_update(self.build).chain_update(&code).finalize().into(),
         );
@@ -396,6 +409,7 @@ impl Machine {
             Some(native) => Ok(native),
             None => self.translate(&code)?,
         };
+
         let start = match native.map(|native| self.linker.instantiate_pre(&native)) {
             Ok(Ok(instance)) => Ok(Start::of(instance, accepted.functions)?),
             Ok(Err(error)) if error.is::<OutOfMemory>() => return Err(broken(error)),
@@ -411,6 +425,7 @@ impl Machine {
             Ok(native) => return Ok(Ok(native)),
             Err(error) => error,
         };
+
         // The reason may be a lack of memory for the native code. The compiler alone does not need
         // this memory, so it tells whether the module is the cause.
         match self.engine.precompile_module(code) {
@@ -441,8 +456,8 @@ fn config(effort: Effort) -> Config {
     config
 }
 
-/// Memory and tables are reused for later calls. Mapping them again, with a page fault for each
-/// page, would take longer than most calls.
+/// Configures the pool that reuses memory and tables for later calls. Mapping them again, with a
+/// page fault for each page, would take longer than most calls.
 fn places() -> PoolingAllocationConfig {
     let mut places = PoolingAllocationConfig::new();
     places.total_core_instances(MAX_CALLS).total_memories(MAX_CALLS).total_tables(MAX_CALLS);
@@ -454,7 +469,7 @@ fn places() -> PoolingAllocationConfig {
         .max_unused_warm_slots(0)
         .linear_memory_keep_resident(KEPT_BYTES)
         .table_keep_resident(KEPT_BYTES);
-    // Otherwise, only the pages that the kernel reports as written would be cleared, and a page
+    // With the scan, only the pages that the kernel reports as written would be cleared, and a page
     // that is swapped out at that moment would be missed.
     places.pagemap_scan(Enabled::No);
     places
@@ -471,6 +486,7 @@ fn costs() -> OperatorCost {
     {
         *cost = CALL_OF_THE_ENGINE;
     }
+
     let slow = [
         &mut costs.I32DivS,
         &mut costs.I32DivU,
@@ -486,12 +502,14 @@ fn costs() -> OperatorCost {
         &mut costs.F64Sqrt,
     ];
     slow.into_iter().for_each(|cost| *cost = SLOW);
+
     costs.variable = by_size();
     costs
 }
 
-/// What instructions cost for each byte, page or element. All are given, because later versions of
-/// the engine have other defaults. Contracts may not use those on tables and arrays.
+/// The fuel that instructions cost for each byte, page or element. Every cost is set explicitly,
+/// because later versions of wasmtime have other defaults. Contracts may not use the instructions
+/// on tables and arrays.
 fn by_size() -> VariableOperatorCost {
     VariableOperatorCost {
         memory_copy_per_byte: 1,

@@ -4,6 +4,9 @@
 //! Every pointer and length is checked before it is used. Fuel is charged before the work if the
 //! cost is known by then. So a call that runs out of fuel has done at most one piece of work too
 //! much.
+//!
+//! A call reads and writes through an *overlay*: the stored state, together with the writes of
+//! earlier transactions in the block and of the call itself.
 
 use std::sync::Arc;
 
@@ -129,6 +132,7 @@ pub fn link(linker: &mut Linker<Host>) -> HostResult<()> {
         charge(&mut call, FUEL_PER_HOST_CALL)?;
         Ok(call.data().context.time.millis())
     })?;
+
     linker.func_wrap(INTERFACE, "output", output)?;
     linker.func_wrap(INTERFACE, "get", get)?;
     linker.func_wrap(INTERFACE, "put", put)?;
@@ -170,7 +174,8 @@ fn span<'a>(call: &'a mut Call<'_>, ptr: u32, len: u32) -> HostResult<&'a mut [u
         .ok_or_else(|| stop(Stop::OutOfBounds))
 }
 
-/// Bytes that the module passes to the host, at most `most`.
+/// Borrows bytes that the module passes to the host. Fails if there are more than `most`; `what`
+/// names them in the error.
 fn part<'a>(
     call: &'a mut Call<'_>,
     ptr: u32,
@@ -210,7 +215,8 @@ fn give(call: &mut Call<'_>, bytes: &[u8], ptr: u32, cap: u32) -> HostResult<i32
     Ok(i32::try_from(bytes.len()).unwrap_or(i32::MAX))
 }
 
-/// The key in the ledger's state.
+/// Reads a key from the module's memory, and adds the contract's prefix to form the key in the
+/// ledger's state.
 fn key(call: &mut Call<'_>, ptr: u32, len: u32) -> HostResult<Vec<u8>> {
     let prefix = &call.data().prefix;
     let mut whole = Vec::with_capacity(prefix.len() + MAX_KEY_BYTES.min(len as usize));
@@ -265,6 +271,7 @@ fn write(mut call: Call<'_>, key: Vec<u8>, value: Option<Vec<u8>>) -> HostResult
     may_write(&call)?;
     let size = key.len() + value.as_ref().map_or(0, Vec::len);
     charge(&mut call, size as u64 * FUEL_PER_KEPT_BYTE)?;
+
     let host = call.data_mut();
     host.written += size;
     if host.written > MAX_WRITTEN_BYTES {
@@ -277,6 +284,8 @@ fn write(mut call: Call<'_>, key: Vec<u8>, value: Option<Vec<u8>>) -> HostResult
     Ok(())
 }
 
+/// Gives the module a page of the contract's entries in a range of keys, after a header of two
+/// 4-byte numbers.
 #[expect(clippy::too_many_arguments, reason = "the interface has these")]
 fn range(
     mut call: Call<'_>,
@@ -292,18 +301,22 @@ fn range(
     let from = take(&mut call, from, from_len, MAX_KEY_BYTES + 1, "a bound of a range")?;
     let to = take(&mut call, to, to_len, MAX_KEY_BYTES + 1, "a bound of a range")?;
     let Some(bytes) = span(&mut call, ptr, cap)?.len().checked_sub(8) else { return Ok(NONE) };
+
     let room = PageLimits { entries: limit, bytes, fuel: call.get_fuel()? };
     let host = call.data();
     let page = host.overlay.range(&host.prefix, &from, &to, &room).map_err(unreadable)?;
     charge(&mut call, page.fuel)?;
+
     let answer = [&page.count.to_le_bytes()[..], &page.next.to_le_bytes(), &page.bytes].concat();
     span(&mut call, ptr, answer.len() as u32)?.copy_from_slice(&answer);
     Ok(answer.len() as i32)
 }
 
+/// Gives the module the records of a committed transaction, as JSON. The last result is cached.
 fn record(mut call: Call<'_>, id: u32, ptr: u32, cap: u32) -> HostResult<i32> {
     let id = span(&mut call, id, 32)?.first_chunk().copied().map(Hash::from_bytes);
     let id = id.ok_or_else(|| stop(Stop::OutOfBounds))?;
+
     if call.data().record.as_ref().is_none_or(|(known, _)| *known != id) {
         charge(&mut call, FUEL_PER_RECORD)?;
         let host = call.data_mut();
@@ -311,6 +324,7 @@ fn record(mut call: Call<'_>, id: u32, ptr: u32, cap: u32) -> HostResult<i32> {
         if host.record_looks > MAX_RECORD_LOOKS {
             return Err(stop(Stop::TooMany { what: "looks at records", limit: MAX_RECORD_LOOKS }));
         }
+
         let committed = host.overlay.reader.committed(&id).map_err(unreadable)?;
         let text = match committed.filter(|found| found.height <= host.context.head.height) {
             Some(found) => {
@@ -324,10 +338,12 @@ fn record(mut call: Call<'_>, id: u32, ptr: u32, cap: u32) -> HostResult<i32> {
         };
         call.data_mut().record = Some((id, text.map(Arc::from)));
     }
+
     let found = call.data().record.as_ref().and_then(|(_, text)| text.clone());
     give_found(&mut call, found, ptr, cap)
 }
 
+/// Gives the module the record with this type, key and owner, as JSON. The last result is cached.
 #[expect(clippy::too_many_arguments, reason = "the interface has these")]
 fn keyed_record(
     mut call: Call<'_>,
@@ -348,6 +364,7 @@ fn keyed_record(
     let Some(id) = keyed::id(&record_type, key, &owner) else {
         return give_found(&mut call, None, ptr, cap);
     };
+
     if call.data().keyed_record.as_ref().is_none_or(|(known, _)| *known != id) {
         charge(&mut call, FUEL_PER_KEYED_RECORD)?;
         let Host { overlay, context, .. } = call.data();
@@ -359,10 +376,12 @@ fn keyed_record(
         let text = found.as_ref().map(keyed::text).transpose().map_err(unreadable)?;
         call.data_mut().keyed_record = Some((id, text.map(Arc::from)));
     }
+
     let found = call.data().keyed_record.as_ref().and_then(|(_, text)| text.clone());
     give_found(&mut call, found, ptr, cap)
 }
 
+/// Gives the module an account's balance in one asset, as JSON.
 #[expect(clippy::too_many_arguments, reason = "the interface has these")]
 fn balance(
     mut call: Call<'_>,
@@ -381,6 +400,7 @@ fn balance(
     let account = part(account, account_len, MAX_RECORD_KEY_BYTES, "an account")?;
     let asset = part(asset, asset_len, 2 * MAX_RECORD_KEY_BYTES, "an asset")?;
     let Ok(book) = book.parse::<Name>() else { return give_found(&mut call, None, ptr, cap) };
+
     let Host { overlay, context, .. } = call.data();
     let found =
         overlay.balance(&BalanceId { book, account, asset }, context.head).map_err(unreadable)?;
@@ -403,8 +423,8 @@ fn give_found(call: &mut Call<'_>, found: Option<Arc<str>>, ptr: u32, cap: u32) 
 }
 
 /// The records of a transaction, as a contract reads them. The fields are in alphabetical order, as
-/// in all JSON that contracts get. The contents are written where they lie: decoded, they can take
-/// 300 times their bytes.
+/// in all JSON that contracts get. The contents are serialised directly from their encoded form,
+/// because decoding them can take 300 times as much memory.
 #[derive(Serialize)]
 struct Readable {
     author: String,
@@ -424,6 +444,7 @@ fn readable(id: &Hash, found: &CommittedTransaction) -> Result<Option<String>, S
     if id_of(&body.network, &signed.body) != *id {
         return Err(broken(&"another one stands in its place"));
     }
+
     let Operation::Record { record_type, contents, .. } = body.operation else { return Ok(None) };
     let readable = Readable {
         author: body.author.to_string(),
@@ -446,6 +467,7 @@ fn emit(mut call: Call<'_>, name: u32, name_len: u32, data: u32, data_len: u32) 
         "an event's data",
     )?;
     charge(&mut call, (name.as_str().len() + data.len()) as u64 * FUEL_PER_KEPT_BYTE)?;
+
     let events = &mut call.data_mut().events;
     events.push(Event { name, data });
     if events.len() > MAX_EVENTS {

@@ -1,5 +1,8 @@
 //! The genesis, block 0: the first members, and the rules they agreed on. The digest of its
 //! encoding is the id of the network.
+//!
+//! A *recovery genesis* continues another network, its *predecessor*, with other validators. An
+//! *orderer* is a validator.
 
 mod lineage;
 mod predecessor;
@@ -139,13 +142,14 @@ impl Genesis {
         digest(Domain::Genesis, &Hash::ZERO, &[&encoded])
     }
 
-    /// The registry with which the network begins. If it continues a chain, that has the record
-    /// types and contracts. Empty for a recovery genesis whose state cannot be decoded; its check
-    /// refuses such a genesis.
+    /// Returns the registry with which the network begins. If the genesis continues a chain, the
+    /// record types and contracts are in that chain instead. The registry is empty for a recovery
+    /// genesis whose state cannot be decoded; the check of a genesis refuses that case.
     pub fn registry(&self) -> Registry {
         if let Some(predecessor) = self.restarted() {
             return predecessor.registry().unwrap_or_else(|_| Registry::new(self.consensus, []));
         }
+
         let organisations = self.organisations.iter().cloned().map(Entry::Organisation);
         let nodes = self.nodes.iter().cloned().map(Entry::Node);
         let users = self.users.iter().cloned().map(Entry::User);
@@ -157,6 +161,7 @@ impl Genesis {
         let types = types
             .filter_map(|(name, one)| Some(Entry::RecordType(name.clone(), one.compile().ok()?)));
         let books = self.books.iter().map(|(name, book)| Entry::Book(name.clone(), book.clone()));
+
         let entries =
             organisations.chain(nodes).chain(users).chain(policies).chain(types).chain(books);
         let mut registry = Registry::new(self.consensus, entries);
@@ -164,16 +169,20 @@ impl Genesis {
         registry
     }
 
-    /// Checks the lists of members. A recovery genesis repeats them from the state, with former
-    /// ones, whose address or name another one may have by now. The rules of governance have
-    /// checked these.
+    /// Checks the lists of members.
+    ///
+    /// A recovery genesis is exempt. It copies the lists from the state, where the rules of
+    /// governance have checked them. They include former members, whose address or name another
+    /// member may have by now.
     pub fn check_members(&self) -> Result<(), GenesisError> {
         if self.predecessor.is_some() {
             return Ok(());
         }
+
         size("organisations", self.organisations.len(), MAX_MEMBERS)?;
         size("nodes", self.nodes.len(), MAX_MEMBERS)?;
         size("users", self.users.len(), MAX_MEMBERS)?;
+
         unique("organisations", self.organisations.iter().map(|org| org.name.to_string()))?;
         let nodes = || self.nodes.iter().map(|node| node.identity().to_string());
         let users = || self.users.iter().map(|user| user.identity().to_string());
@@ -181,6 +190,7 @@ impl Genesis {
         unique("users", users())?;
         // Endorsers are looked up by identity alone.
         unique("nodes and users", nodes().chain(users()))?;
+
         self.check_references()?;
         self.check_kinds()?;
         self.check_roles()?;
@@ -194,8 +204,9 @@ impl Genesis {
         changes: &[ValidatorSetChange],
         last: Height,
     ) -> Result<ValidatorHistory, ValidatorHistoryError> {
-        // Not the whole registry: reading record types takes the engine for schemas, which is twice
-        // the size of all else in the clients' verifier.
+        // Only the nodes are loaded. The whole registry includes record types, which need the
+        // schema engine, and that engine is twice the size of everything else in the clients'
+        // verifier.
         let nodes = self.restarted().map_or_else(|| self.nodes.clone(), Predecessor::nodes);
         let known = Registry::new(self.consensus, nodes.into_iter().map(Entry::Node));
         validator_history::follow(&self.id(), &known, changes, last)
@@ -207,10 +218,12 @@ impl Genesis {
         self.check_policies(&registry)?;
         self.check_books(&registry)?;
         self.check_record_types(&registry)?;
+
         let admin = |name: &&Name| registry.holders(name, Role::Admin.into()) > 0;
         if let Some(name) = registry.active_organisations().find(|name| !admin(name)) {
             return Err(GenesisError::NoAdmin(name.clone()));
         }
+
         match registry.orderers().as_slice().len() {
             0 => return Err(GenesisError::NoOrderer),
             count if count > MAX_VALIDATORS => {
@@ -222,6 +235,7 @@ impl Genesis {
             }
             _ => {}
         }
+
         let Timeouts { propose_ms, vote_ms, delta_ms } = self.timeouts;
         for (key, value, least) in
             [("propose_ms", propose_ms, 10), ("vote_ms", vote_ms, 10), ("delta_ms", delta_ms, 1)]
@@ -230,6 +244,7 @@ impl Genesis {
                 return Err(GenesisError::Timeout { key, value, least });
             }
         }
+
         match codec::encode(self).len() {
             size if size > MAX_GENESIS_BYTES => Err(GenesisError::Oversized { size }),
             _ => Ok(()),
@@ -243,6 +258,7 @@ impl Genesis {
             let limit = MAX_POLICIES;
             return Err(GenesisError::TooMany { list, count, limit });
         }
+
         // A recovery genesis takes over the policies as they are, and nobody could repair them any
         // more.
         let may_lack = |name: &str| {
@@ -258,6 +274,8 @@ impl Genesis {
         )
     }
 
+    /// Checks that the organisations and gateways that members name are listed, and that no user
+    /// has too many gateways.
     fn check_references(&self) -> Result<(), GenesisError> {
         let organisations: BTreeSet<&Name> =
             self.organisations.iter().map(|org| &org.name).collect();
@@ -265,6 +283,7 @@ impl Genesis {
         let missing = |list, name: String, what, missing: String| {
             Err(GenesisError::Missing { list, name, what, missing })
         };
+
         for node in &self.nodes {
             if !organisations.contains(&node.organisation) {
                 return missing(
@@ -275,6 +294,7 @@ impl Genesis {
                 );
             }
         }
+
         for user in &self.users {
             if !organisations.contains(&user.organisation) {
                 return missing(
@@ -284,6 +304,7 @@ impl Genesis {
                     user.organisation.to_string(),
                 );
             }
+
             let list = "gateways of a user";
             let count = user.gateways.len();
             let limit = MAX_GATEWAYS;
@@ -308,6 +329,7 @@ impl Genesis {
         if self.rules > RulesVersion::LATEST {
             return Err(GenesisError::Rules(UnfitRules::Unknown(self.rules)));
         }
+
         let keys =
             |node: &Node| [Some(node.public_key), node.former_key.map(|former| former.public_key)];
         let kinds = |node: &Node| {
@@ -319,6 +341,7 @@ impl Genesis {
             .flat_map(|node| kinds(node).into_iter().map(|kind| ("nodes", node.identity(), kind)));
         let users =
             self.users.iter().map(|user| ("users", user.identity(), user.public_key.kind()));
+
         match nodes.chain(users).find(|(_, _, kind)| kind.since() > self.rules) {
             Some((list, name, kind)) => {
                 Err(GenesisError::KeyKind { list, name: name.to_string(), kind })
@@ -327,7 +350,7 @@ impl Genesis {
         }
     }
 
-    /// Checks the roles of the network's own, and that the rules allow them.
+    /// Checks the custom roles that the network defines, and that the rules version allows them.
     fn check_roles(&self) -> Result<(), GenesisError> {
         for user in self.users.iter().filter(|user| user.own_roles() > 0) {
             if self.rules < OWN_ROLES_SINCE {
@@ -338,6 +361,7 @@ impl Genesis {
             }
             size("roles of the network's own for one user", user.own_roles(), MAX_OWN_ROLES)?;
         }
+
         match self.policies.iter().find(|(_, policy)| policy.since() > self.rules) {
             Some((name, _)) => {
                 Err(GenesisError::OwnRoles { list: "policies", name: name.to_string() })
@@ -362,6 +386,7 @@ impl Genesis {
                 .filter(|n| !n.address.is_empty())
                 .map(|n| (n.address.clone(), n.identity().to_string())),
         )?;
+
         let users =
             || self.users.iter().map(|u| (u.public_key.to_string(), u.identity().to_string()));
         distinct("users", "public_key", users())?;

@@ -1,4 +1,4 @@
-//! `minidlt archive`: saves the chain in a directory, and keeps that up.
+//! `minidlt archive`: saves the chain in a directory, and keeps that archive up to date.
 
 use std::{io::Write as _, net::SocketAddr, path::PathBuf, time::Duration};
 
@@ -78,6 +78,7 @@ impl ArchiveCommand {
             let session = self.connect.session(&self.node)?;
             let own = session.user.identity.organisation.clone();
             let recipient = self.private.as_deref().map(Recipient::load).transpose()?;
+
             let mut run = Run::open(&self.directory, session.clone(), self.every)?;
             if self.without_lost {
                 run.without_lost_documents();
@@ -85,8 +86,9 @@ impl ArchiveCommand {
             if let Some(recipient) = recipient {
                 run = run.with_private(session, recipient, self.without_lost)?;
             }
+
             let ended = interrupts.until_interrupted(self.keep_up(&mut run, &own)).await;
-            // What was checked is kept, however it ended.
+            // The verified blocks are saved even after an error or an interruption.
             let saved = run.save();
             match ended {
                 Ok(ended) => ended.and(saved.map_err(Failure::from)),
@@ -98,6 +100,8 @@ impl ArchiveCommand {
         })
     }
 
+    /// Brings the archive up to date, and publishes its metrics. With `--follow`, continues
+    /// indefinitely and retries after transient errors.
     async fn keep_up(&self, run: &mut Run, own: &Name) -> Result<(), Failure> {
         let mut told = run.saved();
         let shown = watch::Sender::new((metrics(run, own), None));
@@ -106,23 +110,27 @@ impl ArchiveCommand {
             let (metrics, trouble) = seen.borrow().clone();
             Report { metrics, trouble }
         })?;
+
         let mut progress = PacedMeter::new("blocks");
         let mut trouble = None;
         loop {
             match run.advance(&mut progress).await {
                 Err(error) if self.follow && error.may_pass() => {
+                    // An error that repeats is reported only once.
                     if trouble.replace(error.to_string()) != trouble {
                         say::warn(format_args!("{error}; trying again"));
                     }
                 }
                 advanced => advanced?,
             }
+
             let saved = run.saved();
             let is_incomplete = saved.complete_at == told.complete_at;
             shown.send_replace((metrics(run, own), trouble.clone().filter(|_| is_incomplete)));
             if is_incomplete {
                 continue;
             }
+
             if let Some(path) = &self.metrics_file {
                 write_file(path, metrics(run, own))?;
             }
@@ -136,6 +144,7 @@ impl ArchiveCommand {
                     self.directory.display()
                 )?;
             }
+
             if !self.follow {
                 return Ok(());
             }
@@ -155,6 +164,7 @@ fn metrics(run: &Run, own: &Name) -> String {
             [(format!("{{organisation=\"{own}\"}}"), count as u64)],
         )
     });
+
     let seconds = saved.complete_at.map_or(0, |time| time.millis() / 1_000);
     gauge("archive_height", "The last block in the archive.", saved.height.get())
         + &gauge(

@@ -1,6 +1,9 @@
 //! `minidlt recover`: makes a recovery genesis, offline, for a network that can no longer decide
 //! blocks. It is made from a copy of the chain and signed by members. Then it replaces the genesis
 //! file. In the program, it is called the *successor* of that genesis.
+//!
+//! A *restart* is an older form of recovery genesis. It contains the state and begins a new chain,
+//! instead of continuing the old one.
 
 use std::{
     cmp::Ordering,
@@ -192,6 +195,7 @@ impl Create {
         if self.out.exists() {
             return Err(RecoverError::Exists(self.out).into());
         }
+
         let genesis = load_genesis(&self.genesis)?;
         let from = || self.from.clone();
         verify(&self.from, &genesis)?;
@@ -199,6 +203,7 @@ impl Create {
             .map_err(|error| copy(&self.from, error.into()))?;
         let end = reader.end().map_err(|error| RecoverError::Read { path: from(), error })?;
         let end = end.ok_or_else(|| RecoverError::NoBlock(from()))?;
+
         let without: BTreeSet<Identity> = self.without.into_iter().collect();
         let successor = make_recovery_genesis(&genesis, end, without, clock::now())
             .map_err(RecoverError::from)?;
@@ -212,13 +217,17 @@ impl Sign {
         let successor = load_unsigned_genesis(&self.file)?;
         let no_successor = || RecoverError::NoSuccessor(self.file.clone());
         let predecessor = successor.predecessor.as_deref().ok_or_else(no_successor)?;
-        // A restart's time begins here. What is signed earlier would be too old for its blocks.
+
+        // A restart's block times begin at `created`. If that is in the future, transactions signed
+        // before then would be too old for its blocks.
         let created = successor.created;
         let now = clock::now();
-        // It cannot begin before the last block, whose time is ahead if all clocks were.
+        // The successor cannot begin before the last block, whose time is in the future if all
+        // clocks were ahead.
         if created > now.max(predecessor.last.header.created).plus_millis(CLOCK_WINDOW_MILLIS) {
             return Err(RecoverError::Ahead { path: self.file, created, now }.into());
         }
+
         let user = user::load(&self.user.directory()?)?;
         user.warnings.iter().for_each(say::warn);
         let found = user.network;
@@ -226,6 +235,7 @@ impl Sign {
         if found != expected {
             return Err(RecoverError::OtherNetwork { user: user.identity, found, expected }.into());
         }
+
         self.compare(&successor, predecessor)?;
         let signed = self.add_signature(&successor.id(), &user)?;
         show(&self.file, &signed)
@@ -239,22 +249,27 @@ impl Sign {
         if successor.id() != *compared {
             return Err(RecoverError::Replaced(self.file.clone()).into());
         }
+
         if let Some(statement) = successor.consent_statement() {
             let signature = signing_key(user)?.try_sign(&statement).map_err(Failure::failed)?;
             successor.add_consent(Consent { user: user.identity.clone(), signature });
         }
         let taken = genesis::check_unsigned(&successor);
         taken.map_err(|error| RecoverError::Refused { user: user.identity.clone(), error })?;
+
         write(&self.file, &successor)?;
         Ok(successor)
     }
 
-    /// Checks that the chain ended there, and led to what the file says.
+    /// Checks that the signer's copy of the chain ends with the last block that the successor
+    /// names, and leads to the members that it lists. A shorter copy cannot be compared, and only
+    /// causes a warning.
     fn compare(&self, successor: &Genesis, predecessor: &Predecessor) -> Result<(), Failure> {
         let path = || self.from.clone();
         let summary = verify(&self.from, &predecessor.genesis)?;
         let head = summary.head;
         let last = &predecessor.last;
+
         if let Some(fork) =
             self.from.parent().map(|data| data.join(FORK_FILE)).filter(|fork| fork.exists())
         {
@@ -264,6 +279,7 @@ impl Sign {
                 fork.display()
             ));
         }
+
         match head.height.cmp(&last.header.height) {
             Ordering::Greater => Err(RecoverError::Longer {
                 path: path(),
@@ -300,8 +316,8 @@ impl Sign {
     }
 }
 
-/// Locks the directory of a file that several may sign at the same time. Each needs it only for a
-/// moment.
+/// Locks the directory of a file that several users may sign at the same time. Waits for the lock,
+/// because each signer holds it only for a moment.
 fn take_turn(file: &Path) -> Result<File, RecoverError> {
     let busy = |error| RecoverError::Busy { path: file.to_owned(), error };
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty());
@@ -318,13 +334,14 @@ fn take_turn(file: &Path) -> Result<File, RecoverError> {
 }
 
 /// Executes the last block again on the state that a restart carries, which has no records. Warns
-/// of each call whose result changes by this.
+/// of each call whose result differs from the original one.
 fn tell_changed(from: &Path, reader: &Reader, predecessor: &Predecessor) -> Result<(), Failure> {
     let anew = genesis::outcomes(predecessor).map_err(RecoverError::from)?;
     let ids: Vec<Hash> = anew.iter().map(|(id, _)| *id).collect();
     let before = reader
         .outcomes(&ids)
         .map_err(|error| RecoverError::Read { path: from.to_owned(), error })?;
+
     let differ = |anew: &ExecutionResult, before: &ExecutionResult| {
         anew != before && (anew.is_ok() || before.is_ok())
     };
@@ -332,8 +349,8 @@ fn tell_changed(from: &Path, reader: &Reader, predecessor: &Predecessor) -> Resu
         anew.iter().zip(&before).filter(|((_, anew), before)| differ(anew, before))
     {
         let advice = if anew.is_ok() {
-            // Perhaps it only used other fuel: contracts pay for removed keys, which are not
-            // carried over.
+            // The call may only have used a different amount of fuel: contracts pay for removed
+            // keys, which are not carried over.
             "tell its author to check its effect there, and not to submit it again"
         } else {
             "records of the old chain are not available there; tell its author to submit it again"
@@ -356,6 +373,7 @@ fn verify(from: &Path, genesis: &Genesis) -> Result<Summary, Failure> {
     check::run(Options::default().scratch, work, |error| copy(from, error).into())
 }
 
+/// Converts an error from opening or verifying the copy of the chain at `path`.
 fn copy(path: &Path, error: VerifyError) -> RecoverError {
     let path = path.to_owned();
     match error {
@@ -378,16 +396,18 @@ fn write(path: &Path, successor: &Genesis) -> Result<(), Failure> {
     Ok(write_file(path, &text)?)
 }
 
+/// Prints a summary of the successor, and whether it has enough signatures.
 fn show(path: &Path, successor: &Genesis) -> Result<(), Failure> {
     let Some(predecessor) = &successor.predecessor else { return Ok(()) };
     let origin = predecessor.origin();
+
     let mut out = say::out();
     writeln!(out, "successor  {}", successor.id())?;
     writeln!(out, "of         {} after block {}, {}", origin.network, origin.height, origin.block)?;
     writeln!(out, "created    {}", rfc3339(successor.created))?;
     writeln!(out, "without    {}", list(&predecessor.without))?;
     let validators = successor.registry().orderers();
-    // Release 0.1.0 calls validators so, and scripts read it.
+    // Release 0.1.0 calls validators "voters", and scripts read this label.
     writeln!(
         out,
         "voters     {}",
@@ -398,6 +418,7 @@ fn show(path: &Path, successor: &Genesis) -> Result<(), Failure> {
         "signed by  {}",
         list(predecessor.signatures.iter().map(|consent| &consent.user))
     )?;
+
     match genesis::check(successor) {
         Ok(()) => writeln!(out, "{} may take the place of the genesis file", path.display())?,
         Err(error) => writeln!(out, "not enough yet: {error}")?,

@@ -1,4 +1,7 @@
 //! `minidlt restore`: makes a node's ledger from a copy, offline.
+//!
+//! The copy may be from before a *recovery*, in which a new genesis continued the chain. A
+//! *restart* is an older form of recovery, whose genesis contains the state and begins a new chain.
 
 use std::{
     io::Write,
@@ -61,18 +64,22 @@ pub struct Restore {
 struct InUse(OpenError);
 
 impl Restore {
+    /// Restores from an archive or a ledger. A ledger is tried as one from before a recovery, then
+    /// as one from before a restart, and last as one of the current network.
     pub fn run(self) -> Result<(), Failure> {
         let settings = minidlt_config::load(
             &self.node,
             Flags { genesis: self.genesis.clone(), ..Flags::default() },
         )?;
         settings.warnings.iter().for_each(say::warn);
+
         if Archive::is_at(&self.from) {
             return self.restore_archive(&settings);
         }
         if self.private_key.is_some() {
             return Err(Failure::usage(NoArchive));
         }
+
         let Settings { data_dir, genesis, identity, .. } = &settings;
         let scratch = || Options::default().scratch;
         let take_over =
@@ -80,18 +87,21 @@ impl Restore {
         if let Some(succession) = check::run(scratch(), take_over, failure)? {
             return go_on(&settings, &self.node, &succession);
         }
+
         let keep = |options: &Options<'_>| {
             keep_predecessor(data_dir, genesis, identity, &self.from, options)
         };
         if let Some(former) = check::run(scratch(), keep, failure)? {
             return begin(&settings, &self.node, &former);
         }
+
         let restore =
             |options: &Options<'_>| restore_with(data_dir, genesis, identity, &self.from, options);
         self.report(&settings, check::run(scratch(), restore, failure)?)
     }
 
-    /// A damaged file of private records is found before anything is written.
+    /// Restores the ledger, the documents and the private records from an archive. A damaged file
+    /// of private records is detected before anything is written.
     fn restore_archive(&self, settings: &Settings) -> Result<(), Failure> {
         let source = Source::open(&self.from)?;
         let own = &settings.identity.organisation;
@@ -103,6 +113,7 @@ impl Restore {
                  restore them",
             );
         }
+
         let has_documents = source.0.has_documents();
         let kept =
             if key.is_some() || has_documents { kept_registry(settings, &source.0)? } else { None };
@@ -110,20 +121,24 @@ impl Restore {
             PrivateBackup::open(&self.from, &source.0, key, own, kept.as_deref(), self.skip_damaged)
         };
         let records = key.as_ref().map(open).transpose()?;
+
         if kept.is_none() {
             self.report(settings, source.restore(settings, failure)?)?;
         }
+
         let ledger = || open_ledger(settings).map_err(Failure::failed);
         let documents =
             if has_documents { documents::restore(&source.0, settings, ledger()?) } else { Ok(()) };
         records.map_or(Ok(()), |records| records.restore(settings, &ledger()?)).and(documents)
     }
 
+    /// Prints the result of a restoration, any warnings, and how to start the node.
     fn report(&self, settings: &Settings, restoration: Restoration) -> Result<(), Failure> {
         let Restoration { summary, forgot_votes } = restoration;
         let me = &settings.identity;
         let head = summary.head.height;
         let node = typed(&self.node);
+
         if settings.genesis.at(Height::GENESIS).restarted().is_some()
             && !settings.data_dir.join(PREDECESSORS).exists()
         {
@@ -147,6 +162,7 @@ impl Restore {
                  node.key.former: it is the only one that peers accept"
             ));
         }
+
         writeln!(out, "restored {me}: {summary}")?;
         writeln!(out, "where other nodes have the chain, it votes once it knows from where on:")?;
         writeln!(out, "  minidlt start {node}")?;
@@ -156,8 +172,8 @@ impl Restore {
     }
 }
 
-/// The registry of the node's ledger, if it keeps that. A shorter ledger would not know of the last
-/// purges.
+/// Returns the registry of the node's existing ledger, if the node keeps that ledger. A ledger that
+/// is shorter than the archive does not qualify, because it would lack the latest purges.
 fn kept_registry(settings: &Settings, archive: &Archive) -> Result<Option<Arc<Registry>>, Failure> {
     match open_ledger(settings) {
         Ok(ledger) => Ok((ledger.head().height >= archive.height()).then(|| ledger.registry())),
@@ -226,6 +242,7 @@ fn tell_start(
     if let Some(fork) = fork {
         say::note(format!("the proof that the previous network forked is now {}", fork.display()));
     }
+
     let mut out = say::out();
     let node = typed(node);
     writeln!(out, "and begins with its successor, {}:", settings.network)?;

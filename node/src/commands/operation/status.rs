@@ -54,6 +54,7 @@ impl StatusCommand {
                 {
                     writeln!(say::out(), "rules      {UNBOUND_TERMS}")?;
                 }
+
                 for book in status.books.iter().filter(|book| book.behind > 0) {
                     // The status must be shown even if the node cannot tell more.
                     let gaps = node.book_gaps(&book.name).await.unwrap_or_default();
@@ -67,6 +68,7 @@ impl StatusCommand {
     }
 }
 
+/// Formats the status as labelled lines. A label in capitals marks a problem.
 fn report(status: &Status) -> String {
     let Status {
         node,
@@ -91,6 +93,7 @@ fn report(status: &Status) -> String {
         uptime_s,
         version,
     } = status;
+
     let mut lines = vec![
         format!("node       {node}, version {version}, up {}", uptime(*uptime_s)),
         format!("network    {} ({})", network.name, network.id),
@@ -103,6 +106,7 @@ fn report(status: &Status) -> String {
     if let Some(Origin { network, height, block }) = predecessor {
         lines.push(format!("carries on {network} from block {height}, {block}"));
     }
+
     lines.extend(agreement(consensus));
     if let Some(reason) = &voting.reason {
         lines.push(format!("voting     {}: {reason}", word(voting.state)));
@@ -116,6 +120,7 @@ fn report(status: &Status) -> String {
         ));
     }
     lines.push(rules_line(rules));
+
     let Certificates { own, ca, former_ca, next, renewal } = certificates;
     let organisation = &node.organisation;
     lines.extend(own.map(|own| format!("expires    its certificate {}", when(own))));
@@ -134,6 +139,7 @@ fn report(status: &Status) -> String {
         None => format!("renewal    automatic, at {}", rfc3339(*due)),
         Some(error) => format!("RENEWAL    {error}; next attempt at {}", rfc3339(*due)),
     }));
+
     if indexes.state == IndexState::BeingMade {
         lines.push(index("all", indexes.height, indexes.state));
     }
@@ -144,18 +150,22 @@ fn report(status: &Status) -> String {
             .map(|IndexedField { field, height, state }| index(field, *height, *state)),
     );
     lines.extend(indexes.failed.iter().map(|reason| format!("INDEX      {reason}")));
+
     if *private_lacking > 0 {
         let lacking = counted(*private_lacking, "private record");
         lines.push(format!("private    not here yet: {lacking}; other holders are asked"));
     }
     lines.extend(books.iter().flat_map(|it| book(it, mempool.undecided.get(&it.keeper).copied())));
+
     lines.extend(peers.iter().map(peer));
     lines.extend(evidence.iter().map(lie));
+
     lines.push(String::new());
     lines.iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n")
 }
 
-/// `undecided` is how many transactions wait for its keeper, in any of that one's books.
+/// Returns the lines about a private book. `undecided` is the number of transactions that wait for
+/// the book's keeper, counted over all of that keeper's books.
 fn book(book: &PrivateBook, undecided: Option<usize>) -> impl Iterator<Item = String> {
     let PrivateBook { name, keeper, keeper_connected, behind, difference, .. } = book;
     let mut line = format!("book       {name}, keeper {keeper}");
@@ -172,13 +182,15 @@ fn book(book: &PrivateBook, undecided: Option<usize>) -> impl Iterator<Item = St
     )
 }
 
-/// Tells which rules are in force, and what keeps the newest version from being so.
+/// Describes which rules version is in force, and what prevents the newest version from taking
+/// effect.
 fn rules_line(
     RulesStatus { version, known, agreed, waits_for, left_behind }: &RulesStatus,
 ) -> String {
     if known <= version {
         return format!("rules      version {version}");
     }
+
     let agreed =
         agreed.iter().filter(|agreed| agreed.version == *known).map(|agreed| agreed.from).min();
     let consent = match agreed {
@@ -186,6 +198,7 @@ fn rules_line(
         Some(from) => format!("agreed on from height {from}"),
         None => format!("to agree on: minidlt rules adopt {known}"),
     };
+
     let some = |what: &str, who: &[Identity]| {
         if who.is_empty() { String::new() } else { format!("; {what} {}", names(who)) }
     };
@@ -228,6 +241,7 @@ fn index(of: &str, height: Height, state: IndexState) -> String {
     format!("index      {of}, up to block {height}{making}")
 }
 
+/// Describes a peer and the connection to it in one line.
 fn peer(peer: &Peer) -> String {
     let Peer {
         identity,
@@ -240,6 +254,7 @@ fn peer(peer: &Peer) -> String {
         version,
         route,
     } = peer;
+
     let address =
         if address.is_empty() { "(only dials out)".into() } else { format!("at {address}") };
     let route = route.map_or("", |route| match route {
@@ -260,6 +275,7 @@ fn peer(peer: &Peer) -> String {
         .filter(|ahead| ahead.unsigned_abs() > TOLERATED_MILLIS)
         .map(clock)
         .unwrap_or_default();
+
     format!(
         "peer       {identity} {address}: {state}, height \
          {height}{version}{certificate}{clock}{route}{error}"
@@ -271,6 +287,7 @@ fn clock(ahead_ms: i64) -> String {
     format!(", ITS CLOCK IS {} s {side} THIS NODE'S", ahead_ms.unsigned_abs() / 1_000)
 }
 
+/// Describes the evidence that a validator signed two conflicting messages.
 fn lie(RecordedEvidence { voter, record }: &RecordedEvidence) -> String {
     let EvidenceRecord { height, round, kind, transaction } = record;
     format!(

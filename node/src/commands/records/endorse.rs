@@ -1,4 +1,7 @@
 //! `minidlt endorse`: adds a signature to a transaction in a file.
+//!
+//! The signer is told of a book's *authority*: an organisation that can freeze the book's accounts
+//! and force moves.
 
 use std::{
     io::{self, Write as _},
@@ -69,19 +72,23 @@ pub struct Endorse {
 }
 
 impl Endorse {
+    /// Shows the transaction and adds the user's signature or, with `--message`, exports the bytes
+    /// to sign.
     pub fn run(self) -> Result<(), Failure> {
         let user = user::load(&self.user.directory()?)?;
         user.warnings.iter().for_each(say::warn);
         let mut draft = read_draft(&self.file, &user.network)?;
         let bad = |reason| bad_draft(&self.file, reason);
-        // What a token made may be wrong, and a key may have been replaced since. The right
-        // signature takes its place.
+
+        // An earlier signature from a token may be wrong, or the user's key may have been replaced
+        // since. That signature is removed, so that the right one can take its place.
         let is_by_token = self.message.is_some() || self.signature.is_some();
         if is_by_token || !is_signed_by(&draft, &user.identity, &user.signing_key()?.0.public_key())
         {
             unsign(&mut draft, &user.identity);
         }
         check_endorser(&draft, &user.identity).map_err(bad)?;
+
         if let Some(out) = &self.message {
             self.present(&draft, &user).map_err(unseen)?;
             write_file(out, draft.statement().message())?;
@@ -93,6 +100,7 @@ impl Endorse {
             )?;
             return Ok(());
         }
+
         let signature = match &self.signature {
             Some(given) => {
                 let given = signature(given)?;
@@ -102,8 +110,10 @@ impl Endorse {
             None => signing_key(&user)?.try_sign(&draft.statement()).map_err(Failure::failed)?,
         };
         endorse(&mut draft, &user.identity, signature).map_err(bad)?;
+
         self.present(&draft, &user).map_err(unseen)?;
         write_draft(&draft, &self.file, to_device)?;
+
         let signed = if draft.body.author == user.identity { "signed" } else { "endorsed" };
         let count = draft.signed.endorsements.len();
         writeln!(
@@ -115,12 +125,15 @@ impl Endorse {
         Ok(())
     }
 
+    /// Shows the transaction to the signer, with more about its effects if a node is reachable.
     fn present(&self, draft: &Draft, user: &UserSettings) -> io::Result<()> {
         let open = || -> Result<_, ClientError> {
             Session::open(&self.user.directory()?, None, &[], say::notices())
         };
         let connect = async || -> Result<_, ClientError> { open()?.own_node().await };
+
         let mut keys = Keys::of_genesis(&user.genesis);
+        // Only records of a type that moves balances have a `consent`.
         let is_kept =
             draft.body.operation.private_records().iter().any(|record| record.consent.is_some());
         if is_kept || draft.body.operation.edits().iter().any(|edit| edit.consent.is_some()) {
@@ -129,9 +142,11 @@ impl Endorse {
                 Err(_) => note_first_authorities(draft, user, &keys),
             }
         }
+
         let moves = is_kept
             .then(|| block_on(async { Some(connect().await.ok()?.private_moves(draft).await) }));
         show((draft, &moves.flatten().unwrap_or_default()), &user.identity.organisation, &keys)?;
+
         // A machine with a token may reach no node.
         if matches!(
             &draft.body.operation,
@@ -144,6 +159,7 @@ impl Endorse {
                 comparison::show(&node, &draft.body.operation).await
             })?;
         }
+
         block_on(impact::show(&draft.body.operation, open));
         block_on(amendments::describe(draft, connect))
             .iter()
@@ -162,6 +178,7 @@ impl Endorse {
             let lowered = Signature::normalise(key.kind(), signature.as_bytes());
             lowered.is_ok_and(|lowered| key.verify(&draft.statement(), &lowered).is_ok())
         };
+
         let in_file = user.signing_key().ok().map(|(key, _)| key.public_key());
         let in_genesis = user.genesis.users.iter().find(|one| one.identity() == user.identity);
         let key = match (&self.key, in_file.or(in_genesis.map(|one| one.public_key))) {
@@ -180,6 +197,7 @@ impl Endorse {
                 }
             },
         };
+
         if holds_for(key) {
             Ok(())
         } else {
@@ -197,7 +215,8 @@ impl Endorse {
     }
 }
 
-/// Also tells of the authorities of the books that the transaction moves.
+/// Fetches the current record types from a node. Also prints a notice about the authorities of the
+/// books that the transaction moves.
 async fn current_types(draft: &Draft, session: Session) -> Result<Keys, ClientError> {
     let (node, _) = session.first_alive().await?;
     let types = node.type_catalog().await?;
@@ -206,7 +225,8 @@ async fn current_types(draft: &Draft, session: Session) -> Result<Keys, ClientEr
     Ok(Keys::of_catalog(types))
 }
 
-/// Offline, only those of the genesis are known.
+/// Prints a notice about the authorities of the books that the transaction moves, according to the
+/// genesis. Offline, no later authorities are known.
 fn note_first_authorities(draft: &Draft, user: &UserSettings, keys: &Keys) {
     let books = &user.genesis.at(Height::GENESIS).books;
     let of_book =
@@ -229,8 +249,8 @@ struct WrongSignature {
 #[error("nothing is signed, because the transaction could not be shown: {0}")]
 struct Unseen(io::Error);
 
-/// This is a failure also if the reader left, as `head` does: otherwise it would look as if it was
-/// signed.
+/// Returns the failure for a transaction that could not be shown. Even a closed pipe, as after
+/// `head`, is a failure: otherwise the transaction would appear to be signed.
 pub fn unseen(reason: io::Error) -> Failure {
     Failure::failed(Unseen(reason))
 }
@@ -246,6 +266,7 @@ pub fn show(
     if let Some(record) = draft.record() {
         writeln!(out, "private record: {record:#}")?;
     }
+
     let edits = draft
         .body
         .operation
@@ -256,6 +277,7 @@ pub fn show(
         .chain(Audiences::of(&draft.body.operation).lines())
         .try_for_each(|line| writeln!(say::out(), "{line}"))?;
     payments((draft, moves), signer, keys).iter().try_for_each(|line| writeln!(out, "{line}"))?;
+
     writeln!(out, "author   {}", draft.body.author)?;
     writeln!(out, "expires  {}", rfc3339(draft.body.expires))?;
     advice(&draft.body.operation).map_or(Ok(()), |advice| writeln!(out, "{advice}"))

@@ -128,13 +128,16 @@ impl Transactions {
         }
         self.until.iter().for_each(|until| until.note_start_of_day("--until"));
         self.out.iter().filter_map(|out| self.format.misfit(out)).for_each(say::warn);
+
         block_on(async {
-            // While nobody reads what is printed, a caught signal would not be heard.
+            // Signals are caught only for an export. Printing stalls while nobody reads the output,
+            // and a caught signal would then go unhandled.
             if self.out.is_none() {
                 return self.find().await;
             }
+
             let mut interrupts = Interrupts::listen()?;
-            // A file that is not complete is removed when this is dropped.
+            // An interruption drops the future, which removes the incomplete file.
             let found = interrupts.until_interrupted(self.find()).await;
             found.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
         })
@@ -157,6 +160,7 @@ impl Transactions {
         }
     }
 
+    /// Fetches the matching transactions page by page, and prints or exports them.
     async fn find(self) -> Result<(), Failure> {
         self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
         let session = self.connect.session()?;
@@ -171,6 +175,7 @@ impl Transactions {
                 node.url()
             ));
         }
+
         let schema = match self
             .record_type
             .as_ref()
@@ -185,6 +190,7 @@ impl Transactions {
             }
             None => None,
         };
+
         let limit = self.limit.unwrap_or(if file.is_some() { usize::MAX } else { DEFAULT_LIMIT });
         let mut query = self.query();
         let mut left = limit;
@@ -195,7 +201,9 @@ impl Transactions {
             query.limit = Some(left.min(PAGE_TRANSACTIONS));
             let found = node.find_with_gaps(&query).await?;
             let page = found.answer;
-            // Nodes before 0.5.0 name no gaps.
+
+            // Gaps are private records that the node lacks. Nodes before 0.5.0 do not name them, so
+            // they are counted from the page.
             if found.gaps.records.is_empty() {
                 report.add(Gaps::unnamed(not_here(&page)))?;
             }
@@ -207,6 +215,7 @@ impl Transactions {
                 );
                 return Err(Failure::failed(ClientError::Usage(what)));
             }
+
             // If a node fails, another one answers, and may have fewer blocks.
             if page.to < reached && !self.newest {
                 let to = page.to;
@@ -216,6 +225,7 @@ impl Transactions {
                 return Err(Failure::failed(ClientError::Usage(what)));
             }
             reached = page.to;
+
             left = left.saturating_sub(page.transactions.len());
             match &mut file {
                 Some(file) => {
@@ -230,6 +240,7 @@ impl Transactions {
                     page.to
                 ));
             }
+
             match page.next {
                 Some(next) if left > 0 => query.after = Some(next),
                 Some(_) if self.limit.is_none() => {
@@ -245,6 +256,7 @@ impl Transactions {
                 _ => break,
             }
         }
+
         report.finish();
         if let (Some(file), Some(out)) = (file, &self.out) {
             writeln!(say::out(), "{} in {}", counted(file.finish()?, "record"), out.display())?;
@@ -264,7 +276,8 @@ impl Transactions {
         Ok(())
     }
 
-    /// Which names in the question nobody has: then a typing error is likely.
+    /// Returns a remark for each name in the filters that the ledger does not know, because such a
+    /// name is probably mistyped.
     async fn strangers(&self, node: &NodeClient) -> String {
         let named = [
             self.record_type.clone().map(|name| ("type", vec![EntryKey::RecordType(name)])),
@@ -276,6 +289,7 @@ impl Transactions {
                 .clone()
                 .map(|who| ("member", vec![EntryKey::User(who.clone()), EntryKey::Node(who)])),
         ];
+
         let mut strangers = String::new();
         for (what, keys) in named.into_iter().flatten() {
             let mut is_known = false;
@@ -291,8 +305,8 @@ impl Transactions {
     }
 }
 
-/// Private records that the node is still getting. Without conditions, they are on the page, but
-/// without their content.
+/// Counts the private records that the node is still fetching. In a search without conditions, they
+/// are on the page, but without their content.
 fn not_here(page: &FoundTransactions<Value>) -> usize {
     let transactions = page.transactions.iter().map(|found| &found["transaction"]);
     let records =
@@ -301,9 +315,9 @@ fn not_here(page: &FoundTransactions<Value>) -> usize {
         + records.filter(|one| one.get("content").is_some_and(Value::is_null)).count()
 }
 
-/// A transaction as a line: its place, time, author and operation. Of its records, the line has
-/// those that were searched for or, without a search, their number. A private record is shown if
-/// the node shows it to this user.
+/// Formats a transaction as one line, with its position, time, author and operation. The line shows
+/// the records that match the search or, without a search, the number of records. A private record
+/// is shown if the node shows it to this user.
 fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, ClientError> {
     let unexpected =
         |what: &str| ClientError::Unexpected { url: url.to_string(), what: format!("no {what}") };
@@ -328,6 +342,7 @@ fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, Cl
             Some((name, operation)) => (name.as_str(), operation),
             None => return Err(unexpected("operation")),
         };
+
     let contents = match transaction.get("content").filter(|content| !content.is_null()) {
         Some(private) => slice::from_ref(private),
         None => operation["contents"].as_array().map(Vec::as_slice).unwrap_or_default(),
@@ -348,6 +363,7 @@ fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, Cl
         }
         None => shown.join(" "),
     };
+
     let failed = if matches!(result, ExecutionResult::Failed { .. }) { "  failed" } else { "" };
     let time = rfc3339(*created);
     let agreed = agreed(transaction, operation);
@@ -356,7 +372,8 @@ fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, Cl
     )))
 }
 
-/// A keeper's decision. The transactions that it names follow it in its block.
+/// Describes a decision by the keeper of private books. The transactions that it accepts or refuses
+/// follow it in the same block.
 fn decided(decision: &Value) -> String {
     let [all, refused] =
         ["transactions", "refused"].map(|list| decision[list].as_array().map_or(0, Vec::len));
@@ -389,8 +406,7 @@ fn private_rows(transaction: &Value, matches: &[usize]) -> Vec<String> {
     .collect()
 }
 
-/// The type of a record, and who signed it besides the author: what tells it from one that looks
-/// alike.
+/// Describes a record's type and endorsers, which distinguish it from a record that looks alike.
 fn agreed(transaction: &Value, operation: &Value) -> String {
     let of_type = operation["type"].as_str().map(|name| format!("  type {name}"));
     let endorsers = transaction["endorsements"].as_array().into_iter().flatten();

@@ -18,6 +18,8 @@
 //! So memory is limited by the number of rounds entered (and a few ahead) times the number of
 //! validators, whatever others send. Equivocation is reported as evidence, once for each validator
 //! and kind.
+//!
+//! A *polka* is a quorum of prevotes for one block in one round.
 
 use super::{
     api::{BodyEntry, Output, PROPOSALS_PER_ROUND, ROUNDS_AHEAD, Refusal, Signer},
@@ -67,11 +69,14 @@ impl Core {
         if self.witness(&vote) {
             return Err(Refusal::Contradiction(vote.voter));
         }
+
         self.learn(&vote);
         self.feed(EngineInput::Vote(convert::vote_in(&vote)), signer);
         Ok(())
     }
 
+    /// Admits or refuses a proposal. A second, different proposal in a round is reported as
+    /// equivocation, even if it is admitted.
     fn on_proposal(
         &mut self,
         proposal: SignedProposal,
@@ -85,10 +90,12 @@ impl Core {
         {
             return Err(Refusal::NotEntitled(proposal.proposer));
         }
+
         let known = self.proposals.get(&round).map_or(&[][..], Vec::as_slice);
         if known.iter().any(|one| one.proposal == proposal.proposal) {
             return Err(Refusal::Repeat);
         }
+
         let polka =
             self.state.polka_certificate(convert::round_in(round), &Adapter(block)).is_some();
         let full = known.len() >= PROPOSALS_PER_ROUND && !polka;
@@ -99,6 +106,7 @@ impl Core {
         if contradiction {
             return Err(Refusal::Contradiction(proposal.proposer));
         }
+
         self.take_proposal(proposal, signer);
         Ok(())
     }
@@ -115,6 +123,7 @@ impl Core {
             signature: one.signature,
         });
         votes.for_each(|vote| self.look_at(&vote));
+
         if self
             .state
             .polka_certificate(convert::round_in(certificate.round), &Adapter(certificate.block))
@@ -122,6 +131,7 @@ impl Core {
         {
             return Err(Refusal::Repeat);
         }
+
         self.feed(EngineInput::PolkaCertificate(convert::polka_in(&certificate)), signer);
         Ok(())
     }
@@ -139,6 +149,7 @@ impl Core {
         if past {
             return Err(Refusal::Repeat);
         }
+
         self.feed(
             EngineInput::RoundCertificate(convert::round_certificate_in(&certificate)),
             signer,
@@ -158,6 +169,7 @@ impl Core {
         {
             return Err(Refusal::NotAsked(round));
         }
+
         self.effects.wants_block = None;
         self.bodies.insert(block, true);
         let value = LocallyProposedValue::new(
@@ -169,13 +181,15 @@ impl Core {
         Ok(())
     }
 
+    /// Admits the verdict on a proposed block's body. A verdict may change from invalid to valid,
+    /// but never back.
     pub(super) fn on_body(
         &mut self,
         block: Hash,
         valid: bool,
         signer: &mut dyn Signer,
     ) -> Result<(), Refusal> {
-        // The latest round first: it is most likely the current one.
+        // The search begins with the latest round, which is most likely the current one.
         let proposed = self
             .proposals
             .iter()
@@ -185,6 +199,7 @@ impl Core {
             return Err(Refusal::NotProposed(block));
         };
         let round = *round;
+
         match self.bodies.get(&block) {
             Some(known) if *known || !valid => Err(Refusal::Repeat),
             _ => {
@@ -208,12 +223,14 @@ impl Core {
         if timer.kind == TimerKind::Precommit && timer.round >= LAST_ROUND {
             return Err(Refusal::LastRound(timer.round));
         }
+
         let is_for_proposal = timer.kind == TimerKind::Propose && timer.round == self.round();
         if let Some(proposer) =
             self.awaited_proposer().filter(|one| is_for_proposal && !self.absent.contains(one))
         {
             self.effects.emit(Output::Missed(proposer.clone()));
         }
+
         self.feed(EngineInput::TimeoutElapsed(convert::timeout_in(timer)), signer);
         if timer.kind == TimerKind::Rebroadcast {
             self.propose_late_or_again(signer);
@@ -247,6 +264,7 @@ impl Core {
         if known.iter().all(|one| one.proposal != proposal.proposal) {
             known.push(proposal.clone());
         }
+
         if proposal.proposer == self.effects.me {
             let waiting = self.effects.unsigned_proposal.take();
             self.effects.unsigned_proposal =
@@ -260,6 +278,7 @@ impl Core {
     pub(super) fn take_body(&mut self, body: &BodyEntry, signer: &mut dyn Signer) {
         let valid = self.bodies.entry(body.block).or_insert(body.valid);
         *valid |= body.valid;
+
         let round = convert::round_in(body.round);
         let value = ProposedValue {
             height: Adapter(body.height),
@@ -272,10 +291,12 @@ impl Core {
         self.feed(EngineInput::ProposedValue(value, ValueOrigin::Consensus), signer);
     }
 
-    /// Records an own vote in the guard, also if it comes back from other nodes.
+    /// Records a vote of this node in the guard against double signing, even if the vote came back
+    /// from another node.
     pub(super) fn learn(&mut self, vote: &SignedVote) {
         if vote.voter == self.effects.me {
-            // An error cannot be repaired here, as in `note_proposal`.
+            // An error means that this node has already contradicted itself, which cannot be
+            // repaired here.
             let _ = self.effects.guard.vote(&vote.vote);
         }
     }

@@ -2,6 +2,8 @@
 //!
 //! Input passes admission before it reaches the library. The [`EffectHandler`] converts the effects
 //! of the library to outputs.
+//!
+//! A *polka* is a quorum of prevotes for one block in one round.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,15 +60,17 @@ impl Core {
                 found: entry.height(),
             });
         }
+
         core.effects.replaying = !log.is_empty();
         if core.effects.replaying {
-            // An empty index, because own votes in the log are counted like all others. See the
-            // module `effects`.
+            // The index is left empty, because this node's votes in the log are counted like all
+            // others. See the module `effects`.
             core.state.index_wal_entries(std::iter::empty());
         }
+
         let height = Adapter(core.effects.height);
         let validator_set = core.validator_set.clone();
-        // No target time. With one, the library would read the clock.
+        // No target time is given, because the library would then read the clock.
         core.feed(
             EngineInput::StartHeight(
                 height,
@@ -77,12 +81,14 @@ impl Core {
             ),
             signer,
         );
+
         core.replay(log, signer);
         if core.effects.replaying {
             core.state.reset_entries_index();
             core.effects.replaying = false;
             core.take_up(signer);
         }
+
         core.keep_moving();
         let outputs = core.take_outputs();
         Ok((core, outputs))
@@ -108,6 +114,7 @@ impl Core {
         if let Err(refusal) = taken {
             self.effects.emit(Output::Refused(refusal));
         }
+
         self.end_needless_timeouts(signer);
         self.keep_moving();
         self.take_outputs()
@@ -135,6 +142,7 @@ impl Core {
         }
     }
 
+    /// Checks the settings, and creates a core whose height has not started yet.
     fn new(settings: Settings) -> Result<Self, StartError> {
         let Settings { me, validators, height, timeouts } = settings;
         let count = validators.as_slice().len();
@@ -144,6 +152,7 @@ impl Core {
         if validators.get(&me).is_none() {
             return Err(StartError::NotAValidator(me));
         }
+
         let mode = validators.mode();
         let quorum = validators.quorum();
         let validator_set = EngineValidatorSet::new(validators)
@@ -157,6 +166,7 @@ impl Core {
         // The library's queue for later heights stays empty, because admission refuses other
         // heights.
         let state = State::new(Engine, Adapter(height), validator_set.clone(), params, 1, 1);
+
         let effects = EffectHandler {
             me,
             height,
@@ -201,6 +211,7 @@ impl Core {
         if let Err(error) = done {
             self.effects.fault(Fault::Library(error.to_string()));
         }
+
         // Own proposals do not pass admission, so they are recorded here.
         std::mem::take(&mut self.effects.made)
             .iter()
@@ -226,8 +237,8 @@ impl Core {
     ///
     /// These are the validators that have not prevoted for the block or, once a quorum has, have
     /// not precommitted. If this node accepted the block, nil votes of others count as missing. If
-    /// it voted nil itself, only validators without a vote do. If it has neither voted nor seen a
-    /// proposal, the answer is the proposer.
+    /// this node voted nil, only validators without a vote count as missing. If it has neither
+    /// voted nor seen a proposal, the answer is the proposer.
     pub fn missing(&self, round: Round) -> Vec<Identity> {
         let validators = self.validator_set.validators().as_slice();
         let prevotes = self.votes(round, Phase::Prevote);
@@ -237,6 +248,7 @@ impl Core {
                 self.validator_set.proposer(self.effects.height, convert::round_in(round)).clone(),
             ];
         }
+
         let accepted = mine.is_some_and(Option::is_some);
         let without = |votes: &BTreeMap<Identity, Option<Hash>>| -> Vec<Identity> {
             let accepts = |voter: &&Identity| {
@@ -278,7 +290,8 @@ impl Core {
     }
 
     fn take_outputs(&mut self) -> Vec<Output> {
-        // Also after a replay: if there still is a vote log, the block was not stored yet.
+        // The decision is reported after a replay too: if there still is a vote log, the block has
+        // not been stored yet.
         self.effects.outputs.extend(self.effects.decision.take().map(Output::Decided));
         std::mem::take(&mut self.effects.outputs)
     }

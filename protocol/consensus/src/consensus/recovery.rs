@@ -2,6 +2,8 @@
 //!
 //! The core does the same in both cases: it repeats its messages of the current round, and asks
 //! again for what is missing. Repeating the same message is safe.
+//!
+//! A *polka* is a quorum of prevotes for one block in one round.
 
 use std::collections::BTreeMap;
 
@@ -58,15 +60,18 @@ impl Core {
         if ours && vote.vote.round == self.round() {
             self.said(vote);
         }
+
         self.learn(vote);
         self.feed(EngineInput::Vote(convert::vote_in(vote)), signer);
-        // If the log does not contain what led to this round, the vote itself leads there. So only
-        // now is it the last vote of the current round, which must be repeated.
+
+        // If the log lacks the messages that led to the vote's round, feeding the vote enters that
+        // round. Only then is it the last vote of the current round, which must be repeated.
         if ours && vote.vote.round == self.round() {
             self.said(vote);
         }
     }
 
+    /// Records a vote as this node's last signed vote of its phase.
     fn said(&mut self, vote: &SignedVote) {
         self.effects.unsigned.remove(&vote.vote.phase);
         self.state.set_last_vote(convert::vote_in(vote));
@@ -82,9 +87,11 @@ impl Core {
         if self.effects.decided {
             return;
         }
+
         let round = self.round();
         self.effects.timers.retain(|timer| timer.round == round);
         self.reset_timeouts();
+
         self.say_all_again(signer);
         if let Some(round) =
             self.effects.wants_block.filter(|_| self.state.driver.step_is_propose())
@@ -112,6 +119,8 @@ impl Core {
         timeouts.into_iter().for_each(|timer| self.effects.schedule(timer));
     }
 
+    /// Repeats the certificate that led to this round, and this node's votes and proposal. Also
+    /// retries the messages that the signer refused.
     fn say_all_again(&mut self, signer: &mut dyn Signer) {
         let round = self.round();
         let entered = self
@@ -123,6 +132,7 @@ impl Core {
         {
             self.effects.emit(Output::Broadcast(ConsensusMessage::Round(certificate)));
         }
+
         let said = [&self.state.last_signed_prevote, &self.state.last_signed_precommit];
         said.into_iter().flatten().for_each(|vote| self.effects.publish_vote(vote));
         self.propose_late_or_again(signer);
@@ -168,7 +178,7 @@ impl Core {
         }
     }
 
-    /// Sends the own proposal of this round again, with its polka and its body.
+    /// Sends this node's proposal for the current round again, with its polka and its body.
     fn say_proposal_again(&mut self) {
         let round = self.round();
         let me = &self.effects.me;
@@ -180,6 +190,7 @@ impl Core {
         let Some(signed) = ours.filter(|_| !self.effects.decided) else {
             return;
         };
+
         let Proposal { polka_round, block, .. } = signed.proposal;
         let polka = polka_round.and_then(|polka_round| {
             self.state
@@ -198,7 +209,8 @@ impl Core {
         if self.effects.decided {
             return;
         }
-        // The previous round too, because other nodes may have decided its block.
+
+        // The previous round is included, because other nodes may have decided its block.
         let before = Round::new(current.get().saturating_sub(1));
         for one in self.proposals.range(before..=current).flat_map(|(_, all)| all) {
             let Proposal { round, block, .. } = one.proposal;

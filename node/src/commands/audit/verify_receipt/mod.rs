@@ -1,5 +1,8 @@
 //! `minidlt verify-receipt`: checks receipts, statements and other proofs offline, with only the
 //! genesis file.
+//!
+//! A *statement* proves the records of a period, the history of one record, or the movements of a
+//! balance. A *disclosure* is a receipt together with chosen fields of a private record.
 
 mod documents;
 mod finding;
@@ -106,9 +109,12 @@ struct Unreadable {
 }
 
 impl VerifyReceipt {
+    /// Verifies each file and prints its verdict. Then checks that the periods of the statements
+    /// fit together, and that each `--document` is in a proof.
     pub fn run(self) -> Result<(), Failure> {
         let genesis = load_genesis(&self.genesis)?;
         let mut documents = Documents::read(&self.document)?;
+
         let mut periods = Vec::new();
         let mut found = Bad { all: self.files.len() + self.document.len(), ..Bad::default() };
         let mut printed = Ok(());
@@ -122,6 +128,7 @@ impl VerifyReceipt {
             }
         };
         let ok = |proven: String| writeln!(say::lines(), "ok: {proven}");
+
         for given in &self.files {
             let contained = match printable::contained_proof(given, &genesis) {
                 Ok(contained) => contained,
@@ -130,12 +137,15 @@ impl VerifyReceipt {
                     continue;
                 }
             };
+
             let file = contained.as_ref().map_or(given.as_path(), |proof| proof.path());
             if !is_statement(file) {
                 tell(verify_with(file, &genesis, self.show, &mut documents).map(ok));
                 continue;
             }
-            // A statement names its documents before it is known to be good.
+
+            // A statement names its documents before it is known to be valid, so the matches are
+            // collected in a copy until then.
             let mut compared = documents.clone();
             match statements::verify(file, &genesis, &mut compared) {
                 Err(flaw) => tell(Err(flaw)),
@@ -149,12 +159,15 @@ impl VerifyReceipt {
                 }
             }
         }
+
         for seam in statements::seams(periods) {
             seam.map_or_else(say::warn, |fit| tell(Ok(ok(one_line(&fit)))));
         }
+
         documents
             .verdicts()
             .for_each(|verdict| tell(verdict.map(|said| ok(one_line(&said))).map_err(Flaw::Bad)));
+
         // A bad proof is reported even if the lines cannot be printed.
         found.verdict()?;
         printed.map_err(Failure::from)
@@ -185,13 +198,14 @@ const MAX_BYTES: usize = if MAX_DISCLOSURE_BYTES > MAX_STATE_PROOF_BYTES {
     MAX_STATE_PROOF_BYTES
 };
 
-/// What a good file proves, in one line and, if `show`, in more below it; or what is wrong with the
-/// file.
+/// Verifies a proof file, and describes what it proves in one line. With `show`, details follow on
+/// further lines.
 pub fn verify(file: &Path, genesis: &Genesis, show: bool) -> Result<String, Flaw> {
     verify_with(file, genesis, show, &mut Documents::default())
 }
 
-/// The same, and compares the documents of a good file.
+/// Verifies a proof file and describes what it proves. The documents that a valid proof names are
+/// compared with `documents`.
 fn verify_with(
     file: &Path,
     genesis: &Genesis,
@@ -204,7 +218,9 @@ fn verify_with(
         }
         unreadable => unreadable,
     })?;
-    // These quotation marks would be escaped in the strings of another proof.
+
+    // The format is recognised by the name of a field. A string within another proof cannot match,
+    // because its quotation marks would be escaped.
     let proven = if ProposalProof::is_one(&text) {
         proposal(&text, genesis, show)
     } else if text.starts_with("{\n  \"minidlt_finding\":") {
@@ -238,6 +254,7 @@ fn described(result: &ExecutionResult) -> String {
     }
 }
 
+/// Verifies a receipt, and describes its transaction and the attached documents.
 fn receipt(
     text: &str,
     genesis: &Genesis,
@@ -246,6 +263,7 @@ fn receipt(
 ) -> Result<String, String> {
     let receipt = Receipt::from_text(text).map_err(|error| error.to_string())?;
     let transaction = receipt.verify(genesis).map_err(|error| error.to_string())?;
+
     let mut said = says(&receipt, &transaction, genesis);
     for one in transaction.documents().into_iter().flat_map(|content| content.attachments) {
         said.push_str(&format!("; {}", document(&one.name, one.bytes, &one.sha256)));
@@ -253,6 +271,7 @@ fn receipt(
             documents.compare(&one, transaction.id);
         }
     }
+
     if let Ok(Draft { body: Body { operation: Operation::Decide(decision), .. }, .. }) =
         Draft::of(transaction.bytes.clone(), &receipt.network)
     {
@@ -266,12 +285,14 @@ fn receipt(
             None => format!("; it is a keeper's decision on {all}, of which it refuses {refused}"),
         });
     }
+
     let single = transaction.private_records().first().filter(|_| !transaction.is_batch());
     said.extend(revision_caveat(&receipt, &transaction, single));
     if show { Ok(said + &agreed(&receipt, transaction, genesis)?) } else { Ok(said) }
 }
 
-/// Whoever is shown one revision must not take it for the latest.
+/// Returns a caveat for the receipt of a revision, so that the reader does not take that revision
+/// for the latest. `about` is the private record that the proof concerns, if any.
 fn revision_caveat(
     receipt: &Receipt,
     transaction: &Transaction,
@@ -294,7 +315,7 @@ fn revision_caveat(
     Some(format!("; this does not show whether {what} still current: minidlt record proof does"))
 }
 
-/// What a receipt says, and the disclosed fields of its private record.
+/// Verifies a disclosure, and describes its receipt and the disclosed fields.
 fn disclosure(
     text: &str,
     genesis: &Genesis,
@@ -303,6 +324,7 @@ fn disclosure(
 ) -> Result<String, String> {
     let disclosure = Disclosure::from_text(text).map_err(|error| error.to_string())?;
     let transaction = disclosure.verify(genesis).map_err(|error| error.to_string())?;
+
     let mut said = says(&disclosure.receipt, &transaction, genesis);
     let private = disclosure.record(&transaction).map_err(|error| error.to_string())?;
     said.extend(
@@ -311,16 +333,19 @@ fn disclosure(
             .zip(private.record_type.as_ref())
             .map(|(id, of)| format!(", private {of} {id}")),
     );
+
     for field @ DisclosedField { name, value, attachment, .. } in &disclosure.fields {
         if let Some(one) = field.attached().filter(|_| disclosure.receipt.result.is_ok()) {
             documents.compare(&one, transaction.id);
         }
         let value = value.to_json().map_err(|error| error.to_string())?;
-        // A field can look like the size and the hash of a file.
+        // Attachments are labelled, because an ordinary field can look like the size and the hash
+        // of a file.
         let attachment = if *attachment { "attachment " } else { "" };
         said.push_str(&one_line(&format!(", {attachment}{}: {value}", Value::from(name.as_str()))));
     }
-    // The holders check the whole record. One alone could show everybody another value.
+
+    // The holders check the whole record. A sole holder could show each reader a different value.
     if let [alone] = private.holders.as_slice() {
         said.push_str(&format!("; nobody but {alone} checked this"));
     }
@@ -328,10 +353,11 @@ fn disclosure(
     if show { Ok(said + &agreed(&disclosure.receipt, transaction, genesis)?) } else { Ok(said) }
 }
 
-/// Who has signed a proposal, and what was said about it. What became of it is no part of the
-/// proof.
+/// Verifies the proof of a proposal, and lists its signers and notes. The proof does not cover the
+/// proposal's outcome.
 fn proposal(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
     let ProvenProposal { draft, signers, notes } = ProposalProof::verify(text, genesis)?;
+
     let signers = signers.iter().map(ToString::to_string);
     let of = network(genesis, &draft.body.network);
     let signers =
@@ -341,6 +367,7 @@ fn proposal(text: &str, genesis: &Genesis, show: bool) -> Result<String, String>
     lines.extend(show.then(|| {
         does(&body.operation, draft.contents(), &body.author, &Keys::of_genesis(genesis))
     }));
+
     for (note, height) in &notes {
         let key = height.map_or("the genesis".into(), |height| format!("block {height}"));
         lines.push(format!(
@@ -349,6 +376,7 @@ fn proposal(text: &str, genesis: &Genesis, show: bool) -> Result<String, String>
             said(note, &Default::default())
         ));
     }
+
     lines.push(
         "this does not show that a key was not replaced before it signed: minidlt user history does"
             .into(),
@@ -368,6 +396,7 @@ fn agreed(
         draft.signed.endorsements.iter().map(|one| one.endorser.to_string()).collect();
     let endorsers =
         if endorsers.is_empty() { "nobody else".to_owned() } else { endorsers.join(", ") };
+
     let network = receipt.network;
     let mut operation = one_line(&draft.operation().to_string());
     let edits = draft.body.operation.edits();
@@ -375,6 +404,7 @@ fn agreed(
     let author = &draft.body.author.organisation;
     operation
         .extend(edits.iter().map(|edit| format!("\n    {}", one_line(&keys.tell(edit, author)))));
+
     Ok(format!(
         "\n    network {network}\n    {operation}\n    signed by {}, endorsed by {endorsers}",
         draft.body.author
@@ -402,11 +432,12 @@ fn network(genesis: &Genesis, id: &Hash) -> String {
     }
 }
 
-/// What a state proof says. The time is that of the next block, whose header has the root of the
-/// state: until then the state was the same.
+/// Verifies a state proof, and describes the proven entry. The time shown is the next block's,
+/// whose header has the root of the state: the state did not change until then.
 fn state_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, String> {
     let proof = StateProof::from_text(text).map_err(|error| error.to_string())?;
     let height = proof.verify(genesis).map_err(|error| error.to_string())?;
+
     let key = &proof.proven.key;
     let stands = match &proof.proven.value {
         Some(value) => {
@@ -425,6 +456,7 @@ fn state_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, Stri
         }
         None => format!("there is no {key}"),
     };
+
     let time = rfc3339(proof.header.header.created);
     let more = if show { format!("\n    network {}", proof.network) } else { String::new() };
     Ok(format!(
@@ -433,7 +465,8 @@ fn state_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, Stri
     ))
 }
 
-/// What a record proof says. The time is that of the next block: until then it stayed so.
+/// Verifies a record proof, and describes the current revision or the record's absence. The time
+/// shown is the next block's: the record did not change until then.
 fn record_proof(
     text: &str,
     genesis: &Genesis,
@@ -443,6 +476,7 @@ fn record_proof(
     let proof = RecordProof::from_text(text).map_err(|error| error.to_string())?;
     let ProvenRecord { height, until, ids, revision, private } =
         proof.verify(genesis).map_err(|error| error.to_string())?;
+
     let when =
         format!("block {height} of {} at {}", network(genesis, &proof.network), rfc3339(until));
     let mut more = if show { format!("\n    network {}", proof.network) } else { String::new() };
@@ -482,6 +516,7 @@ fn record_proof(
             format!("at {when}, there is no {} {} {whose}", proof.record_type, proof.key)
         }
     };
+
     more.extend(private.map(|private| format!("\n    {}", private.caveat())));
     Ok(one_line(&said) + &more)
 }

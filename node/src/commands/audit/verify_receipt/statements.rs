@@ -23,11 +23,12 @@ pub fn verify(file: &Path, genesis: &Genesis, documents: &mut Documents) -> Resu
     Ok(statements::verify(file, genesis, compare)?)
 }
 
-/// Prints a line for each record of a statement that is known to be good. It may be too large to be
-/// kept from the check.
+/// Prints a line for each record of a verified statement. The file is read and verified again,
+/// because its records may be too many to keep in memory from the first pass.
 pub fn show(file: &Path, genesis: &Genesis, summary: &Summary) -> Result<io::Result<()>, Flaw> {
     let mut out = say::out();
     let mut printed = writeln!(out, "    network {}", summary.network);
+
     let balance =
         if let Subject::Balance(balance) = &summary.subject { Some(&**balance) } else { None };
     let again = statements::verify_lines(file, genesis, |line| {
@@ -40,10 +41,12 @@ pub fn show(file: &Path, genesis: &Genesis, summary: &Summary) -> Result<io::Res
             };
         }
     });
+
     let changed = || Flaw::Bad(format!("{}: it has changed while it was read", file.display()));
     again.is_ok_and(|again| again == *summary).then_some(printed).ok_or_else(changed)
 }
 
+/// Describes one movement of an account, with the totals after it.
 fn movement_line(
     AccountMovement { movement, created, after, .. }: &AccountMovement,
     summary: Option<&BalanceSummary>,
@@ -62,6 +65,7 @@ fn movement_line(
     let time = rfc3339(*created);
     let owner = owner.as_ref().map(|owner| format!("@{owner}")).unwrap_or_default();
     let other = counterparty.as_ref().map(|other| format!(", with {other}")).unwrap_or_default();
+
     let mut change = format!("{amount:+} = {}", after.balance);
     match summary.and_then(BalanceSummary::control) {
         Some(Control::Limit) => change.insert_str(0, "credit limit "),
@@ -71,11 +75,13 @@ fn movement_line(
     }
     change.extend(movement.date.map(|date| format!(", value date {date}")));
     change.extend(movement.forced.then_some(", forced"));
+
     format!(
         "{time}  {change}  {record_type} {key}{owner}, revision {revision}{other}  {transaction}"
     )
 }
 
+/// Returns a line for each record and each document of a statement's entry.
 fn lines(
     Entry { transaction, created, author, records, documents, private, .. }: &Entry,
 ) -> impl Iterator<Item = String> {
@@ -97,13 +103,15 @@ fn lines(
         let which = which.unwrap_or_default();
         format!("{time}  {author} {action}{which}{privacy}  {}  {transaction}", json!(content))
     };
+
     records
         .iter()
         .map(record)
         .chain(documents.iter().map(|one| document(&one.name, one.bytes, &one.sha256)))
 }
 
-/// For each two periods of one tally that follow each other: that they fit, or how they do not.
+/// Compares consecutive periods of the same record type and organisation. Returns a message for
+/// each pair: `Ok` if the periods fit, `Err` if they overlap or records are missing between them.
 pub fn seams(mut all: Vec<(PathBuf, Summary)>) -> Vec<Result<String, String>> {
     all.sort_by_key(|(_, summary)| match &summary.subject {
         Subject::Period { organisation, since, until, .. } => {
@@ -111,6 +119,7 @@ pub fn seams(mut all: Vec<(PathBuf, Summary)>) -> Vec<Result<String, String>> {
         }
         Subject::Record { .. } | Subject::Balance(_) => None,
     });
+
     let seam = |pair: &[(PathBuf, Summary)]| {
         let [(one, earlier), (other, later)] = pair else { return None };
         let one = one.display();

@@ -161,6 +161,7 @@ impl Demo {
         if self.what == Some(What::Stop) {
             return self.stop();
         }
+
         // Reading a pipe may take long, so it happens before signals are caught: Ctrl-C must still
         // end it.
         let input = self.input().inspect_err(|error| {
@@ -219,6 +220,7 @@ impl Demo {
         if let Some(folder) = self.folder() {
             folder.hand_out(&self.site()?)?;
         }
+
         let mut cluster = Cluster::start(self.site()?, &self.wish())?;
         // The error is reported before the nodes are stopped.
         self.show(&mut cluster, input, &mut interrupts).await.map_err(Failure::tell_now)
@@ -237,6 +239,7 @@ impl Demo {
             }
             return Ok(());
         }
+
         let RequestedNetwork { nodes, consensus, base_port } = self.wish();
         let base_port = base_port.unwrap_or(DEFAULT_BASE_PORT);
         let network = match self.folder() {
@@ -247,6 +250,7 @@ impl Demo {
                 base_port,
             })?,
         };
+
         check_free_for(&network)?;
         warn_of_leftovers(&self.dir);
         match lay_out_new(network, &self.dir, interrupts).await {
@@ -258,7 +262,8 @@ impl Demo {
         Ok(())
     }
 
-    /// Everything that happens while the nodes run.
+    /// Waits until the nodes are ready, prints their addresses, and submits the records or runs the
+    /// application's commands. Then detaches, or watches the nodes until interrupted.
     async fn show(
         &self,
         cluster: &mut Cluster,
@@ -267,12 +272,14 @@ impl Demo {
     ) -> Result<(), Failure> {
         interrupts.until_interrupted(cluster.ready()).await??;
         note(format_args!("{} nodes are ready", cluster.places.len()));
+
         let users = Users::of(&cluster.site)?;
         let printed = self.print_places(cluster, &users);
-        // Detached nodes run on, even if nobody reads where they are.
+        // Detached nodes keep running, even if their addresses cannot be printed.
         if !self.detach {
             printed?;
         }
+
         let shortfall = match (input, self.folder()) {
             (Some(input), _) => self.submit(&cluster.site, input, interrupts).await?,
             (None, Some(folder)) if !self.no_data => interrupts
@@ -289,6 +296,7 @@ impl Demo {
             writeln!(say::out(), "left running; stop with: {}", cluster.site.stop_command())?;
             return shortfall.map_or(Ok(()), Err);
         }
+
         if let Some(failure) = &shortfall {
             let code = failure.code();
             let what = if self.run_by.is_some() {
@@ -298,6 +306,7 @@ impl Demo {
             };
             note(format_args!("{what} (exit code {code}); the nodes are still running"));
         }
+
         writeln!(say::out(), "running; Ctrl-C stops all nodes")?;
         Err(match interrupts.until_interrupted(cluster.watch()).await {
             Ok(error) => error.into(),
@@ -307,7 +316,7 @@ impl Demo {
         })
     }
 
-    /// Prints where each node is, and how to ask one.
+    /// Prints the URL and log file of each node, and sample commands that query a node's status.
     fn print_places(&self, cluster: &Cluster, users: &Users) -> io::Result<()> {
         let site = &cluster.site;
         let mut out = say::out();
@@ -316,6 +325,7 @@ impl Demo {
             let log = log_of(&place.directory);
             writeln!(out, "{name}  {}  log {}", place.url(), log.display())?;
         }
+
         let Some(first) = cluster.places.first() else { return Ok(()) };
         let admin = users.admin.as_ref();
         let submitter = users.submitter.as_ref();
@@ -332,7 +342,7 @@ impl Demo {
     }
 
     /// Submits the records, and proves one that was committed. A failure is reported and returned
-    /// as `Some`, because the nodes run on.
+    /// as `Some`, because the nodes keep running.
     async fn submit(
         &self,
         site: &Site,
@@ -388,6 +398,7 @@ async fn commit(
 ) -> Result<Option<Hash>, Failure> {
     let session = submitter(site)?;
     let (_, status) = interrupts.until_interrupted(session.first_alive()).await??;
+
     let signer = Signer::new(&session.user, LIFETIME_MILLIS)?;
     let source = Source {
         records,
@@ -401,12 +412,14 @@ async fn commit(
         documents: vec![],
         file,
     };
+
     let options = Options { wait: true, blocks: true, keep_ids: IDS_KEPT, attachments: &[] };
     let nodes = session.nodes;
     let mut progress = Meter::new("records");
     let outcome =
         submit_all(nodes, status.height, source.start(), options, interrupts.next(), &mut progress)
             .await;
+
     let id = outcome.ids.first().copied();
     // If nobody reads the output, the next write fails, too.
     let _unread = print(&outcome);
@@ -421,6 +434,7 @@ async fn prove(site: &Site, id: &Hash) -> Result<(), Failure> {
     let (node, _) = session.first_alive().await?;
     let text =
         fetch(&node, id, &session.user.genesis, Expectation::Committed, RECEIPT_PATIENCE).await?;
+
     let [receipt, genesis] = [RECEIPT_FILE, GENESIS_FILE].map(|file| site.directory.join(file));
     write_file(&receipt, &text)?;
     let proven = verify(&receipt, &load_genesis(&genesis)?, false).map_err(Failure::failed)?;

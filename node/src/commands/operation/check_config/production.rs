@@ -55,12 +55,14 @@ fn finding(is_found: bool, what: impl Into<String>, remedy: impl Into<String>) -
 }
 
 impl Production {
+    /// Prints each finding with its remedy, and fails if there is any.
     pub fn run(&self, node: &Settings) -> Result<(), Failure> {
         let ledger = local_ledger::open(node);
         let registry = ledger
             .as_ref()
             .map_or_else(|| node.genesis.registry().into(), |ledger| ledger.registry());
         let nearby = nearby(node);
+
         let mut found = Vec::new();
         found.extend(members(node, &registry));
         found.extend(nearby.iter().filter_map(|directory| foreign_key(directory, &registry)));
@@ -75,6 +77,7 @@ impl Production {
         }));
         found.extend(self.single_copy(node, &registry));
         found.extend(settings(node));
+
         let printed = found.iter().try_for_each(|(what, remedy)| {
             writeln!(say::out(), "finding: {what}")
                 .and_then(|()| writeln!(say::out(), "  remedy: {remedy}"))
@@ -88,6 +91,8 @@ impl Production {
         }
     }
 
+    /// Returns when the validators' certificates expire, according to the files on this machine
+    /// and, with `--as`, a running node.
     fn expiries(
         &self,
         node: &Settings,
@@ -105,6 +110,7 @@ impl Production {
             ))
         };
         let mut all: BTreeMap<_, _> = chains.chain([node.tls.chain()]).filter_map(expiry).collect();
+
         if let Some(user) = &self.user {
             let (_, status) = block_on(async {
                 Session::open(user, None, &[], say::notices())?.first_answering().await
@@ -116,6 +122,7 @@ impl Production {
                 .chain([(status.node, status.certificates.own)]);
             all.extend(known.filter_map(|(node, validity)| Some((node, validity?.expires))));
         }
+
         let validators = registry.orderers();
         all.retain(|node, _| validators.get(node).is_some());
         if all.len() < validators.as_slice().len() {
@@ -124,10 +131,13 @@ impl Production {
                  run",
             );
         }
-        // It says nothing about a certificate that is replaced long before.
+
+        // The expiry dates do not matter if certificates are renewed automatically long before.
         Ok(if node.renew_command.is_some() { BTreeMap::new() } else { all })
     }
 
+    /// Returns a finding if this node may hold the only safe copy of its organisation's private
+    /// records.
     fn single_copy(&self, node: &Settings, registry: &Registry) -> Option<Finding> {
         let own = &node.identity.organisation;
         let has_private_types =
@@ -136,8 +146,10 @@ impl Production {
             has_private_types || Vault::was_used(&node.data_dir, &node.wrapping).unwrap_or(false);
         let has_archive =
             self.archive.iter().any(|archive| PrivateReader::exists(archive, own).unwrap_or(false));
-        // Without that setting, an archive gets neither secrets nor the records of hosted members.
+        // Without `private.archive_to`, an archive gets neither the records of hosted members nor
+        // the secrets that hide the keys of private records.
         let is_archived = has_archive && node.private.archive_to.is_some();
+
         finding(
             may_hold && registry.active_nodes_of(own) == 1 && !is_archived,
             format!("private records of {own} have a single safe copy, on this node"),
@@ -145,6 +157,8 @@ impl Production {
         )
     }
 
+    /// Returns the reason why `--archive` does not name a recent archive of this network, if any.
+    /// Without a ledger, the archive's age is not checked.
     fn archive_fault(&self, node: &Settings, ledger: Option<&Reader>) -> Option<String> {
         let Some(directory) = &self.archive else { return Some("none was named".into()) };
         let next = match Archive::open(directory)
@@ -153,6 +167,7 @@ impl Production {
             Ok(height) => height.next(),
             Err(error) => return Some(error.to_string()),
         };
+
         let created = match ledger?.certified_header(next) {
             Ok(missing) => missing?.header.created,
             Err(error) => return Some(error.to_string()),
@@ -163,6 +178,7 @@ impl Production {
     }
 }
 
+/// Returns the findings about admins, validators and the rules version.
 fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding> {
     let own = &node.identity.organisation;
     let validators = registry.orderers();
@@ -172,6 +188,7 @@ fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding
         validators.as_slice().iter().filter(|one| one.identity.organisation == **name).count()
     };
     let largest = registry.active_organisations().max_by_key(runs).unwrap_or(own);
+
     [
         finding(
             registry.holders(own, Role::Admin.into()) == 1,
@@ -204,6 +221,7 @@ fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding
     .flatten()
 }
 
+/// Returns the findings about the node's key files and settings.
 fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
     let files = [
         node.key_files.current().into(),
@@ -220,6 +238,7 @@ fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
         .collect::<Vec<_>>()
         .join(" ");
     let is_applied = Vault::check_wrapping(&node.data_dir, &node.wrapping).unwrap_or(false);
+
     [
         finding(
             !plain.is_empty(),
@@ -252,7 +271,8 @@ fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
     .flatten()
 }
 
-/// The directories where `init` and `join` leave keys, and those in and beside the node's.
+/// Returns the directories to search for keys and certificates: where `init` and `join` leave keys,
+/// and the directories in and beside the node's own.
 fn nearby(node: &Settings) -> Vec<PathBuf> {
     let network = node.genesis_path.with_file_name(".");
     let parents =
@@ -271,7 +291,8 @@ fn nearby(node: &Settings) -> Vec<PathBuf> {
     all
 }
 
-/// A key that gives whoever takes over the machine more than the node.
+/// Returns a finding if the directory holds a CA's or an admin's key. With such a key, an intruder
+/// on this machine would control more than the node.
 fn foreign_key(directory: &Path, registry: &Registry) -> Option<Finding> {
     let [ca, signing] = ["ca.key", "user.key"].map(|name| directory.join(name));
     let is_admin = || {
@@ -292,6 +313,8 @@ fn foreign_key(directory: &Path, registry: &Registry) -> Option<Finding> {
     })
 }
 
+/// Returns a finding if several validators' certificates expire at about the same time, and the
+/// rest would be no quorum.
 fn expiring_together(
     expiries: &BTreeMap<Identity, Timestamp>,
     registry: &Registry,

@@ -120,7 +120,7 @@ impl From<RenewError> for Failure {
     }
 }
 
-/// The node or user whose certificate it is.
+/// The node or user whose certificate is renewed.
 struct Member {
     path: PathBuf,
     files: TlsFiles,
@@ -132,8 +132,9 @@ struct Member {
 }
 
 impl Renew {
+    /// Answers or writes a signing request, or installs a new certificate, as the flags specify.
     pub fn run(self) -> Result<(), Failure> {
-        // The name is the operator's, because a request could name anybody.
+        // The name comes from the operator's `--for`, because a request could name anybody.
         if let Some((user, ca)) = self.user.as_ref().zip(self.ca.as_ref()) {
             return Ok(say::lines().write_all(&answer(
                 &self.path,
@@ -143,6 +144,7 @@ impl Renew {
                 self.days,
             )?)?);
         }
+
         let member = Member::of(&self.path)?;
         let certificate = match (self.ca, self.csr, self.issued) {
             (Some(ca), _, _) => member.renew(&ca, self.days)?,
@@ -151,6 +153,7 @@ impl Renew {
             // clap refuses this.
             (None, None, None) => return Ok(()),
         };
+
         member.say_warnings(&self.path);
         let path = member.files.certificate.display();
         let until = certificate.not_after();
@@ -164,6 +167,7 @@ impl Renew {
                 "the node takes it up within {seconds} seconds, if it runs, and at once on SIGHUP"
             )?;
         }
+
         if !member.is_first {
             let kind = if member.is_node { "node" } else { "user" };
             let who = &member.files.identity;
@@ -177,6 +181,8 @@ impl Renew {
     }
 }
 
+/// Issues a certificate to `user` for the key in the signing request at `path`, and returns it in
+/// PEM.
 fn answer(
     path: &Path,
     user: &Identity,
@@ -192,6 +198,7 @@ fn answer(
         .ok()
         .and_then(signed_key)
         .ok_or_else(|| RenewError::BadRequest(path.into()))?;
+
     Ok(read_ca(ca, &user.organisation)?
         .0
         .answer(user.name.as_str(), hosts, &key, days)?
@@ -213,6 +220,7 @@ pub fn read_ca(
         }
         key => key.map_err(RenewError::Key)?,
     };
+
     let not_a_ca = |path: &Path, what| RenewError::NotACa { path: path.to_owned(), what };
     let chain = Chain::from_pem(&pem)
         .ok_or_else(|| not_a_ca(&certificate_path, "holds no certificate in PEM"))?;
@@ -222,6 +230,7 @@ pub fn read_ca(
     if !certificate.public_key()?.public_eq(&key) {
         return Err(not_a_ca(&key_path, "is not the key of the ca.crt beside it"));
     }
+
     let pem = String::from_utf8_lossy(&certificate.to_pem()?).into_owned();
     Ok((
         certificates::Authority::of(organisation.clone(), certificate, key)
@@ -234,6 +243,7 @@ impl Member {
     fn of(path: &Path) -> Result<Self, Failure> {
         let is_node = !path.join(USER_FILE).exists();
         let files = if is_node { minidlt_config::tls_files(path)? } else { user::tls_files(path)? };
+
         // A new user has no certificate yet. A temporary one stands in for it, because the new one
         // needs only the user's own name.
         let is_first = !is_node && !files.certificate.exists();
@@ -246,13 +256,16 @@ impl Member {
             Chain::from_pem(&read(&files.certificate)?)
                 .ok_or_else(|| RenewError::NoCertificate(files.certificate.clone()))?
         };
+
         let genesis = if is_node { authority_of(path) } else { user::authority_of(path) }.ok();
         Ok(Self { path: path.into(), files, is_node, is_first, old, genesis })
     }
 
+    /// Issues a certificate with the CA in the directory `ca`, and installs it.
     fn renew(&self, ca: &Path, days: u16) -> Result<X509, RenewError> {
         let turn = self.files.turn()?;
         let issued = self.issue(ca, days)?;
+
         let in_genesis = |one: &Chain| {
             self.genesis.as_ref().is_some_and(|genesis| genesis.issuer(one).is_some())
         };
@@ -271,13 +284,15 @@ impl Member {
                  organisation change-ca"
             ));
         }
+
         self.install(&turn, &issued)
     }
 
     fn install(&self, turn: &Turn, issued: &Credential) -> Result<X509, RenewError> {
         self.files.replace(turn, &issued.chain, issued.key())?;
         let p12 = self.files.directory.join(P12_FILE);
-        // Its password is public, so it would undo a passphrase.
+        // The password of the PKCS#12 file is public, so the file would expose a key that has a
+        // passphrase.
         if (self.is_first || p12.exists())
             && self.files.passphrase().map_err(RenewError::Key)?.is_none()
         {
@@ -319,11 +334,13 @@ impl Member {
         })
     }
 
+    /// Writes a signing request for a new key, and stores the key until the certificate is issued.
     fn request(&self, to: &Path) -> Result<(), RenewError> {
         let turn = self.files.turn()?;
         let (request, key) = certificates::request(&self.old.leaf)?;
         let write_error = |error| ReplaceError::Io { path: to.to_owned(), error };
         fs::write(to, request.to_pem()?).map_err(write_error)?;
+
         // This replaces the key of an earlier request, whose certificate is then refused. So it
         // comes last.
         self.files.replace_private(
@@ -331,6 +348,7 @@ impl Member {
             &self.next_key(),
             pkcs8::encode(&key, self.files.passphrase().map_err(RenewError::Key)?.as_ref())?,
         )?;
+
         let user = &self.files.identity;
         let own = &self.files.identity.organisation;
         let issuer =
@@ -357,11 +375,13 @@ impl Member {
         if !key.exists() {
             return Err(RenewError::NoRequest(key));
         }
+
         let files = TlsFiles { certificate: path.clone(), key: key.clone(), ..self.files.clone() };
         let mut bytes = files.bytes()?;
         bytes.certificate = delivery::to_pem(&bytes.certificate);
         thread::sleep(delivery::time_until_valid(&bytes.certificate));
         let new = files.parse(&bytes)?;
+
         let lost =
             self.check(&new).map_err(|unfit| RenewError::Unfit { path: path.clone(), unfit })?;
         if !lost.is_empty() {
@@ -371,6 +391,7 @@ impl Member {
                 "{path} does not name {lost}, as the old certificate did: clients refuse it there"
             ));
         }
+
         let certificate = self.install(&turn, &Credential::elsewhere(new.chain(), new.key))?;
         fs::remove_file(&key).map_err(|error| ReplaceError::Io { path: key, error })?;
         Ok(certificate)
@@ -389,8 +410,8 @@ impl Member {
         }
     }
 
-    /// The chain must lead to a CA that the member knows. The ledger may have a newer one, so a
-    /// root in `file` will do, too, and so will the issuer of the old chain.
+    /// Checks that the new chain leads to a CA that the member knows. The ledger may have a newer
+    /// CA, so a root in `file` is also accepted, as is the issuer of the old chain.
     fn check_complete(&self, new: &Chain, file: &Path) -> Result<(), Unfit> {
         let Some(genesis) = &self.genesis else { return Ok(()) };
         let check = |cas: &Authority| {
@@ -407,9 +428,11 @@ impl Member {
             )
         };
         if let Some(checked) = check(genesis).or_else(by_ledger) {
-            // Otherwise, only its uses can be wrong, and those have a message of their own.
+            // Without intermediate CAs, only the certificate's uses can be wrong, and their check
+            // has its own message.
             return if new.intermediates.is_empty() { Ok(()) } else { Ok(checked.map(drop)?) };
         }
+
         let issuer = |chain: &Chain| {
             format!("{:?}", chain.intermediates.last().unwrap_or(&chain.leaf).issuer_name())
         };

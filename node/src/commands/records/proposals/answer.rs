@@ -124,7 +124,8 @@ struct Several {
 }
 
 impl Several {
-    /// Does something with the chosen proposals. A single one fails with its own error.
+    /// Applies `act` to each chosen proposal. If the command line names only one, the command fails
+    /// with that proposal's own error.
     async fn each(
         &self,
         node: &NodeClient,
@@ -162,29 +163,36 @@ async fn sign_one(id: &Hash, session: &Session, node: &NodeClient) -> Result<(),
     present(&review, session, node).await?.map_err(unseen)?;
     check_asked(&review.proposal, &user.identity)?;
     warn_if_cut_off(&review.draft.body.operation, node).await;
+
     let proposal = review.sign(node, &user.identity, &signing_key(user)?).await?;
     writeln!(say::out(), "signed by {}; it waits for {}", user.identity, missing(&proposal))?;
     if proposal.complete { follow(node, &review.draft).await } else { Ok(()) }
 }
 
+/// Signs each chosen proposal. Then waits until the proposals that now have all signatures are
+/// committed.
 async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> Result<(), Failure> {
     let user = &*session.user;
     let keys = Keys::of_node(node).await;
     let complete = RefCell::new(Vec::new());
     let key = signing_key(user)?;
     let authorities = AuthorityNotices::default();
+
     let sign = async |choice: &Choice| -> Result<Option<String>, Failure> {
         let review = choice.fetch(node, &user.network).await?;
         if review.proposal.endorsers.contains(&user.identity) {
             return Ok(Some("signed before".into()));
         }
+
         check_asked(&review.proposal, &user.identity)?;
         choice.check(&review, &user.identity.organisation, &keys)?;
         node.note_authorities(keys.catalog().books_of(&review.draft.body.operation), &authorities)
             .await?;
         impact::show(&review.draft.body.operation, || Ok(session.clone())).await;
+
         let proposal = patiently(async || review.sign(node, &user.identity, &key).await).await?;
         complete.borrow_mut().extend(proposal.complete.then(|| Choice::of(choice.id)));
+
         let unread = choice
             .text
             .is_none()
@@ -196,11 +204,14 @@ async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> R
         )))
     };
     let signed = each(choices, "signed", sign).await?;
+
     let complete = complete.take();
     if complete.is_empty() {
         return signed.conclude();
     }
-    // If the author's nodes are away, that is waited for once, and not for each.
+
+    // The proposals share one deadline, which each outcome extends. So if the author's nodes are
+    // down, the timeout passes once, and not once for each proposal.
     let deadline = Cell::new(Instant::now() + PATIENCE);
     let commit = async |Choice { id, .. }: &Choice| -> Result<Option<String>, Failure> {
         let outcome = decided(node, id, deadline.get()).await?;
@@ -223,6 +234,7 @@ impl Decline {
         let user = &*session.user;
         let key = signing_key(user)?;
         let keys = Keys::of_node(&node).await;
+
         let decline = async |choice: &Choice| -> Result<String, Failure> {
             let review = choice.fetch(&node, &user.network).await?;
             let mut notes = review.proposal.notes.iter().map(|signed| &signed.note);
@@ -231,6 +243,7 @@ impl Decline {
             }
             check_asked(&review.proposal, &user.identity)?;
             choice.check(&review, &user.identity.organisation, &keys)?;
+
             let proposal =
                 add_note(&node, (user, &key), &choice.id, (NoteKind::Decline, &self.reason, None))
                     .await?;
@@ -242,6 +255,7 @@ impl Decline {
                 ),
             })
         };
+
         self.several.each(&node, "declined", decline).await
     }
 }
@@ -256,6 +270,7 @@ impl Remark {
             )),
             error => error,
         })?;
+
         let (node, _) = session.first_to_sign_for().await?;
         let user = &*session.user;
         let id = find(&self.id, &node).await?;
@@ -270,6 +285,7 @@ impl Withdraw {
         let session = self.several.connect.session()?;
         let (node, _) = session.first_alive().await?;
         let user = &*session.user;
+
         let draft = match (&self.file, &self.out, &self.several.ids[..]) {
             (None, None, _) => return self.each(&session, &node).await,
             (Some(file), ..) => read_draft(file, &user.network)?,
@@ -283,20 +299,25 @@ impl Withdraw {
                 .into());
             }
         };
+
         let operation = Operation::Withdraw(withdrawal_of(&draft, &user.identity).into());
         Delivery::to(self.out).carry_out(session, &node, operation).await
     }
 
+    /// Withdraws each chosen proposal: on the ledger if the rules version allows it, otherwise only
+    /// at the nodes.
     async fn each(&self, session: &Session, node: &NodeClient) -> Result<(), Failure> {
         let keys = Keys::of_node(node).await;
         let binds = session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE;
         if !binds {
             say::warn(NOT_BINDING);
         }
+
         let act = async |choice: &Choice| -> Result<String, Failure> {
             if binds || self.several.from.is_some() {
                 let review = choice.fetch(node, &session.user.network).await?;
-                // Its private content is gone then, so its line cannot be checked.
+                // The private content of a withdrawn proposal is gone, so its line in the `--from`
+                // file cannot be checked.
                 let has_ended = review
                     .proposal
                     .ended
@@ -305,7 +326,9 @@ impl Withdraw {
                 if !has_ended {
                     choice.check(&review, &session.user.identity.organisation, &keys)?;
                 }
-                // Also if it has ended: an older client may have withdrawn it at the nodes only.
+
+                // The withdrawal is submitted even if the proposal has ended: an older client may
+                // have withdrawn it only at the nodes.
                 if binds {
                     let withdrawal = withdrawal_of(&review.draft, &session.user.identity);
                     let signer = withdrawal.user.clone();
@@ -318,11 +341,13 @@ impl Withdraw {
                     return Ok("withdrawn before".into());
                 }
             }
+
             if !binds {
                 node.withdraw_proposal(&choice.id).await?;
             }
             Ok("withdrawn".into())
         };
+
         self.several.each(node, "withdrawn", act).await
     }
 }

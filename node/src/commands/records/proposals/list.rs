@@ -1,4 +1,6 @@
 //! `minidlt proposals list`.
+//!
+//! A *break* is a proposed row that differs from what the other party reported.
 
 use std::{
     collections::BTreeMap,
@@ -81,11 +83,14 @@ pub struct List {
 }
 
 impl List {
+    /// Prints the proposals, or writes them to `--out`. With `--follow`, continues to print each
+    /// proposal that arrives, changes or ends.
     pub async fn run(self) -> Result<(), Failure> {
         let session = self.connect.session()?;
         let node = session.clone().into_node().await?;
         let folder =
             if self.ended { Some(Folder::Ended) } else { self.mine.then_some(Folder::AsksYou) };
+
         let mut known = None;
         let mut before = BTreeMap::new();
         let mut private = BTreeMap::new();
@@ -100,6 +105,7 @@ impl List {
                 report.add(found.gaps)?;
                 report.finish();
             }
+
             let WaitingProposals { changes, proposals, .. } = found.answer;
             let keys = if self.breaks {
                 Keys::of_catalog(node.type_catalog().await?)
@@ -112,9 +118,11 @@ impl List {
             }
             let private_of = |one: &Proposal| private.get(&one.id).map_or(&[][..], Vec::as_slice);
             proposals.retain(|one| !self.breaks || !breaks(one, private_of(one), &keys).is_empty());
+
             if let Some(path) = &self.out {
                 return write_review(&proposals, path, (&node, &session), &keys).await;
             }
+
             let names = node.display_names().await?;
             let mut out = say::lines();
             let mut now = BTreeMap::new();
@@ -125,6 +133,8 @@ impl List {
                 }
                 now.insert(proposal.id, entry);
             }
+
+            // The proposals that remain in `before` have left the list since the last pass.
             for gone in before.keys() {
                 match node.proposal_or_ended(gone).await {
                     Ok(whole) if whole.proposal.ended.is_some() => {
@@ -134,6 +144,7 @@ impl List {
                     _ => {}
                 }
             }
+
             if !self.follow {
                 match (self.ended, self.mine) {
                     _ if !proposals.is_empty() => {}
@@ -144,13 +155,15 @@ impl List {
                 }
                 return Ok(());
             }
+
             known = Some(changes);
             before = now;
             sleep(PAUSE).await;
         }
     }
 
-    /// Those that the flags ask for. A node before release 0.3 has no folders.
+    /// Returns the proposals that match the flags. `--mine` and `--ended` are applied here too,
+    /// because a node before release 0.3 does not filter by folder.
     async fn chosen(
         &self,
         mut proposals: Vec<Proposal>,
@@ -158,6 +171,8 @@ impl List {
     ) -> Result<Vec<Proposal>, ClientError> {
         proposals.retain(|one| (one.asks_you || !self.mine) && one.ended.is_some() == self.ended);
         proposals.retain(|one| self.author.as_ref().is_none_or(|author| *author == one.author));
+
+        // The list omits large operations and contents, so they are fetched if a filter needs them.
         let needs_operation = self.breaks || self.record_type.is_some();
         let lacks_content = |one: &Proposal| {
             let is_private =
@@ -174,6 +189,7 @@ impl List {
             large.content = content;
             large.contents = contents;
         }
+
         let Some(name) = &self.record_type else { return Ok(proposals) };
         proposals.retain(|one| match one.operation.as_ref().map(Operation::deserialize) {
             Some(Ok(Operation::Record { record_type, .. })) => record_type.as_ref() == Some(name),
@@ -203,8 +219,9 @@ pub async fn asking(node: &NodeClient) -> Result<Vec<String>, ClientError> {
         .collect())
 }
 
-/// A list is a node's word, and leaves much out. What people sign by is read from the signed bytes
-/// of each.
+/// Writes the `--out` file, with a line for each proposal. Users sign on the basis of this file, so
+/// each line is derived from the proposal's signed bytes: a node's list is unverified, and omits
+/// much.
 async fn write_review(
     proposals: &[Proposal],
     path: &Path,
@@ -216,6 +233,7 @@ async fn write_review(
         async move { choice.fetch(node, &session.user.network).await }
     };
     let mut reviews = stream::iter(proposals).map(fetch).buffered(UNDER_WAY);
+
     let mut progress = Meter::new("proposals");
     let mut lines = Vec::new();
     let mut books = Vec::new();
@@ -229,6 +247,7 @@ async fn write_review(
         progress.update(lines.len() as u64, proposals.len() as u64, "read");
     }
     progress.finish();
+
     node.note_authorities(books, &AuthorityNotices::default()).await?;
     write_private(path, lines.concat(), to_device)?;
     let count = counted(lines.len(), "proposal");
@@ -243,7 +262,8 @@ fn operation_of(proposal: &Proposal) -> Option<Operation> {
     Operation::deserialize(proposal.operation.as_ref()?).ok()
 }
 
-/// The private amendments of the waiting proposals. Those that are `known` are not compared again.
+/// Returns the private amendments of each pending proposal, found by comparing it with its records.
+/// Amendments that are already in `known` are reused.
 async fn amendments(
     proposals: &[Proposal],
     mut known: BTreeMap<Hash, Vec<Edit>>,
@@ -265,6 +285,7 @@ async fn amendments(
             edits => edits.map(|edits| (one.id, edits)),
         }
     };
+
     let waiting =
         proposals.iter().filter(|one| one.ended.is_none()).map(|one| (one, known.remove(&one.id)));
     stream::iter(waiting).map(&compare).buffered(UNDER_WAY).try_collect().await
@@ -295,10 +316,11 @@ fn entry(proposal: &Proposal, private: &[Edit], keys: &Keys, names: &DisplayName
         Some((Ok(operation), _)) => {
             does(&operation, proposal.content.iter().chain(&proposal.contents), author, keys)
         }
-        // Of what contracts are changed by, a list has only a summary.
+        // For an operation that changes a contract, the list has only a summary.
         Some((Err(_), summary)) => one_line(&summary.to_string()),
         None => "a large operation: show it".into(),
     };
+
     let when = proposal
         .ended
         .as_ref()
@@ -313,10 +335,12 @@ fn entry(proposal: &Proposal, private: &[Edit], keys: &Keys, names: &DisplayName
                 .map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end])),
         );
     }
+
     lines.extend(breaks(proposal, private, keys));
     lines.extend(proposal.replaces.map(|former| format!("replaces {former}")));
     let notes = proposal.notes.iter().map(|signed| &signed.note);
     lines.extend(notes.filter(|note| note.kind != NoteKind::Replace).map(|note| said(note, names)));
+
     let state = match (&proposal.ended, &proposal.refusal) {
         (Some(ending), _) => ending.reason.clone(),
         (_, Some(refusal)) => format!("it would be refused: {}", refusal.detail),

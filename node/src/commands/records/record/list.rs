@@ -96,22 +96,24 @@ pub struct List {
 struct Pages {
     node: NodeClient,
     record_type: Name,
-    /// The last one is next.
+    /// The remaining queries, as a stack: the last one is sent next.
     queries: Vec<RecordsQuery>,
     left: usize,
     report: GapReport,
-    /// A table cannot mark a revision as superseded, so it leaves those out.
+    /// Whether the output is a table. A table cannot mark a revision as superseded, so it omits
+    /// superseded revisions.
     is_table: bool,
     superseded: usize,
 }
 
 impl Pages {
-    /// The next records. None only at the end.
+    /// Returns the next page of records, which is empty only at the end.
     async fn next(&mut self) -> Result<Vec<Record>, Failure> {
         while let Some(query) = self.queries.pop().filter(|_| self.left > 0) {
             let query = RecordsQuery { limit: Some(self.left.min(PAGE_RECORDS)), ..query };
             let page = self.node.records_with_gaps(&self.record_type, &query).await?;
             self.report.add(page.gaps)?;
+
             let RecordPage { mut records, next, private_omitted, .. } = page.answer;
             self.superseded += records
                 .extract_if(.., |record| self.is_table && record.superseded_by.is_some())
@@ -119,6 +121,7 @@ impl Pages {
             if private_omitted == Some(true) && query.after.is_none() {
                 say::note("private records left out, if any; to include them, add --private");
             }
+
             records.truncate(self.left);
             self.left = self.left.saturating_sub(records.len());
             self.queries.extend(next.is_some().then_some(RecordsQuery { after: next, ..query }));
@@ -141,7 +144,8 @@ impl Pages {
     }
 }
 
-/// Why a condition will probably not find what is meant. `known` are the fields of the schema.
+/// Returns a warning if a condition will probably not find what the user means. `known` lists the
+/// fields of the schema.
 pub fn doubt(condition: &str, known: &[String]) -> Option<String> {
     let field = condition.split(':').next()?;
     let value = condition.rsplit(':').next()?;
@@ -161,6 +165,7 @@ pub fn doubt(condition: &str, known: &[String]) -> Option<String> {
 }
 
 impl List {
+    /// Builds the queries from the flags, and prints or exports the matching records.
     pub fn run(self) -> Result<(), Failure> {
         self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
         block_on(async {
@@ -175,10 +180,12 @@ impl List {
                 time,
                 ..Default::default()
             };
+
             let mut session = self.connect.session()?;
             let record_type = self.record_type.clone();
             let query = RecordsQuery { holders: self.privacy.query(&session).holders, ..query };
             let node = self.privacy.node(&mut session, &[&record_type]).await?;
+
             let format = self.format.or_else(|| self.out.as_deref().map(export::format_of));
             if self.lines.is_some() && format == Some(Format::Jsonl) {
                 return Err(ClientError::Usage(
@@ -186,6 +193,7 @@ impl List {
                 )
                 .into());
             }
+
             let fields = if format.is_some() || self.lines.is_some() || !self.conditions.is_empty()
             {
                 fields_with_lines(
@@ -199,6 +207,7 @@ impl List {
                 .iter()
                 .filter_map(|condition| doubt(condition, &fields.names()))
                 .for_each(say::warn);
+
             let wants_private = format.is_none()
                 || self.private
                 || query.holders.is_some()
@@ -211,6 +220,7 @@ impl List {
                 RecordsQuery { private: Some(wants_private && !self.privacy.public_only), ..query };
             let queries =
                 if self.unmatched { self.only_unmatched(query, &node).await? } else { vec![query] };
+
             let pages = &mut Pages {
                 node,
                 record_type,
@@ -230,6 +240,7 @@ impl List {
         })
     }
 
+    /// Splits `query` into one query for each state in which records wait for a match.
     async fn only_unmatched(
         &self,
         query: RecordsQuery,
@@ -244,6 +255,7 @@ impl List {
                 self.record_type
             )));
         }
+
         let conditions =
             states.into_iter().map(|state| Some([self.conditions.clone(), vec![state]].concat()));
         Ok(conditions.map(|conditions| RecordsQuery { conditions, ..query.clone() }).collect())
@@ -257,6 +269,7 @@ impl List {
             say::note(format_args!("no {} found", self.record_type));
             self.conditions.iter().filter_map(|condition| hint(condition)).for_each(say::note);
         }
+
         while !records.is_empty() {
             for record in &records {
                 let line = if self.view.json {
@@ -271,6 +284,7 @@ impl List {
         Ok(())
     }
 
+    /// Exports the records to a file or, through a temporary file, to standard output.
     async fn export(
         &self,
         pages: &mut Pages,
@@ -280,22 +294,25 @@ impl List {
         let unfit = (format == Format::Xlsx && say::is_terminal())
             .then(|| format!("{}.xlsx", self.record_type).into());
         let mut interrupts = Interrupts::listen()?;
-        // A file that is not complete is removed when the work is dropped.
+        // An interruption drops the future, which removes the incomplete file.
         let write = async |out: &Path| {
             let written = interrupts.until_interrupted(write(pages, fields, format, out)).await;
             written.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
         };
+
         if let Some(out) = self.out.clone().or(unfit) {
             format.misfit(&out).iter().for_each(say::warn);
             let count = write(&out).await?;
             return Ok(writeln!(say::out(), "{} in {}", counted(count, "record"), out.display())?);
         }
+
         let directory = tempfile::tempdir()?;
         let out = directory.path().join("records");
         write(&out).await?;
         let file = File::open(out)?;
         drop(directory);
-        // While nobody reads what is printed, this thread must still hear signals.
+        // Printing stalls while nobody reads the output. Another thread prints, so that this one
+        // can still handle signals.
         let printed = interrupts
             .until_interrupted(actix_rt::task::spawn_blocking(|| print_file(file)))
             .await?;
@@ -303,11 +320,13 @@ impl List {
     }
 }
 
+/// Prints a table with a row for each item of the list that `--lines` names.
 async fn print_lines(pages: &mut Pages, fields: &Fields) -> Result<(), Failure> {
     let writer = RowWriter::new(fields, &[fields.names(), vec![OWNER.into()]].concat());
     let columns = writer.columns.iter().map(|one| {
         (one.heading().to_owned(), one.kind() == Kind::Number || one.field.shape.is_decimal)
     });
+
     let mut records = VecDeque::<Record>::new();
     let mut rows = VecDeque::<Vec<Value>>::new();
     let next = async || -> Result<_, Failure> {
@@ -330,7 +349,8 @@ fn content(record: &Record) -> Option<Map<String, Value>> {
     record.content.to_json().ok()?.as_object().cloned()
 }
 
-/// The columns are the type's fields, and those that the first records have besides.
+/// Writes the records to `out`, and returns their number. The columns are the type's fields, any
+/// other fields of the records on the first page, the revision and the owner.
 async fn write(
     pages: &mut Pages,
     fields: Fields,
@@ -345,6 +365,7 @@ async fn write(
     columns.extend([REVISION, OWNER].map(String::from));
     let lines = fields.lines().map(|list| (list.to_owned(), fields.items(list).names()));
     let mut file = TableFile::begin(out, format, fields, columns.clone())?;
+
     let mut progress = Meter::new("records");
     let mut count = 0;
     let mut lacking = BTreeSet::new();
@@ -354,8 +375,10 @@ async fn write(
         }
         for record in &records {
             let mut row = content(record).unwrap_or_default();
-            // An empty cell leaves an empty text as it is, when the table is loaded back.
+            // Empty strings become empty cells, which leave them unchanged when the table is loaded
+            // back.
             row.retain(|_, value| format == Format::Jsonl || *value != "");
+
             let room = NAMED_FIELDS - lacking.len();
             lacking.extend(row.keys().filter(|field| !columns.contains(field)).take(room).cloned());
             if let Some((list, known)) = &lines {
@@ -372,6 +395,7 @@ async fn write(
                         .map(|field| format!("{list}.{field}")),
                 );
             }
+
             row.extend([
                 (REVISION.into(), json!(record.revision)),
                 (OWNER.into(), json!(record.owner)),
@@ -379,10 +403,12 @@ async fn write(
             file.add(&row.into())?;
             count += 1;
         }
+
         progress.update(count, count, "exported");
         records = pages.next().await?;
     }
     progress.finish();
+
     if format != Format::Jsonl && !lacking.is_empty() {
         let lacking = lacking.into_iter().collect::<Vec<_>>().join(", ");
         say::warn(format_args!(
@@ -393,7 +419,7 @@ async fn write(
     Ok(count)
 }
 
-/// Line by line, so that no character is cut in two.
+/// Prints a file line by line, so that no character is cut in two.
 fn print_file(file: File) -> io::Result<()> {
     let mut file = BufReader::new(file);
     let mut line = Vec::new();

@@ -103,6 +103,7 @@ pub struct Proof {
 }
 
 impl Show {
+    /// Fetches the record, and prints it with its documents.
     pub fn run(self) -> Result<(), Failure> {
         let Self { connect, target, privacy, view } = self;
         let RecordQuery { height, time } = view.moment();
@@ -113,11 +114,13 @@ impl Show {
             let record = node.held_record(&target.record_type, &target.key, &query).await?;
             Ok::<_, ClientError>((record, node.type_catalog().await?))
         })?;
+
         warn_of_other_owners(&record);
         warn_if_superseded(&record);
         if view.json {
             return Ok(writeln!(say::out(), "{}", json!(record))?);
         }
+
         let Record { record_type, name, revision, author, height, created, content, .. } = &record;
         let how = if record.cancelled { "cancelled " } else { "" };
         let name = one_line(name);
@@ -127,6 +130,7 @@ impl Show {
              {time}"
         );
         writeln!(say::lines(), "{head}{}\n{:#}", version(&record, &types), json!(content))?;
+
         if let Some(id) = record.private_id {
             let audience = Audience {
                 holders: record.holders,
@@ -147,12 +151,14 @@ impl Show {
 }
 
 impl History {
+    /// Fetches the history page by page, and prints a line for each revision.
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
             let mut session = self.connect.session()?;
             let OneRecordQuery { holders, private, .. } = self.privacy.query(&session);
             let Target { record_type, mut key } = self.target;
             let node = self.privacy.node(&mut session, &[&record_type]).await?;
+
             let mut query = RevisionsQuery { holders, private, ..RevisionsQuery::default() };
             let mut report = self.completeness.report(self.json);
             let mut last_version = None;
@@ -166,6 +172,7 @@ impl History {
                     .filter(|_| next.is_none())
                     .iter()
                     .for_each(|last| warn_if_superseded(&last.record));
+
                 for revision in revisions {
                     let line = if self.json {
                         json!(revision).to_string()
@@ -174,9 +181,11 @@ impl History {
                     };
                     last_version = Some(terms_of(revision.record.consent.as_deref()));
                     writeln!(say::out(), "{line}")?;
-                    // A key alone may mean another record by the next page.
+                    // Later pages use the record's full name, because the key alone may mean
+                    // another record by then.
                     key = revision.record.name;
                 }
+
                 if next.is_none() {
                     report.finish();
                     return Ok(());
@@ -187,6 +196,8 @@ impl History {
     }
 }
 
+/// Describes a revision in one line. `last_version` is the type version of the previous revision,
+/// so that an upgrade can be shown.
 fn revision_line(
     HistoricRecord { record, endorsers, changes }: &HistoricRecord,
     last_version: Option<u64>,
@@ -199,6 +210,7 @@ fn revision_line(
     } else {
         format!(" endorsed by {}", endorsers.join(", "))
     };
+
     let what = match record {
         Record { cancelled: true, .. } => "cancelled".into(),
         Record { revision: 1, content, .. } => format!("created {}", json!(content)),
@@ -217,6 +229,7 @@ fn revision_line(
         .chain(added)
         .collect::<Vec<_>>()
         .join(", ");
+
     format!(
         "revision {revision}  block {height}  {}  {author}{endorsers}  {what}  {transaction}",
         rfc3339(*created)
@@ -233,6 +246,7 @@ impl Proof {
             let genesis = &session.user.genesis;
             let disclose = (!self.disclose.is_empty()).then(|| self.disclose.join(","));
             let query = RecordProofQuery { holders, private, disclose };
+
             let text = match records::fetch_with(&node, record_type, key, &query, genesis).await {
                 // Nodes of release 0.3 prove only public records.
                 Err(error)

@@ -32,6 +32,7 @@ impl Submit {
             return Err(ClientError::Usage(what.into()).into());
         }
         self.check_former(&session).await?;
+
         let definition =
             self.definition(&session).await?.filter(|definition| definition.keyed.is_some());
         let (Some(name), Some(definition)) = (&self.record_type, &definition) else {
@@ -39,12 +40,14 @@ impl Submit {
                         get one with: minidlt app new DIR --example e-invoices";
             return Err(ClientError::Content { path: self.file.clone(), what: what.into() }.into());
         };
+
         let file = self.read_documents(self.mapper(definition)?)?;
         if definition.privacy().is_none() && self.private_to.is_empty() {
             say::note(format_args!(
                 "type {name} is public, so new records do not get their documents attached"
             ));
         }
+
         KeyedSubmission { flags: self, file: &file, name, definition, attached: &[], session }
             .run()
             .await
@@ -58,6 +61,7 @@ impl Submit {
                 .add_table(&table)
                 .map_err(|what| ClientError::Content { path: path.clone(), what })?;
         }
+
         let mapping = self.mapping.as_deref().map(mapping_text).transpose()?;
         let schema = definition.schema.content().to_json().unwrap_or_default();
         let path = self.mapping.clone().unwrap_or_default().into();
@@ -65,7 +69,7 @@ impl Submit {
             .map_err(|what| ClientError::Content { path, what })
     }
 
-    /// Lists each refused document, and then fails.
+    /// Converts all documents to records. If any are refused, lists them and then fails.
     fn read_documents(&self, mapper: Mapper) -> Result<InputFile, ClientError> {
         let mut paths = Vec::new();
         for path in [&self.file].into_iter().chain(&self.documents) {
@@ -74,6 +78,7 @@ impl Submit {
                     .map_err(|reason| ClientError::Unreadable { path: path.clone(), reason })?,
             );
         }
+
         let mut input = MappedInput::new(mapper)?;
         let mut progress = Meter::new("documents");
         let mut refused = 0;
@@ -95,6 +100,7 @@ impl Submit {
             progress.update(done, paths.len() as u64, "read");
         }
         progress.finish();
+
         let all = counted(paths.len(), "document");
         if refused > 0 {
             let hint = if self.parties.is_none() {
@@ -123,10 +129,13 @@ fn mapping_text(name: &str) -> Result<String, ClientError> {
     }
 }
 
+/// Returns the XML and JSON files in a directory, sorted and without hidden files. Any other path
+/// is returned as it is.
 fn documents_at(path: &Path) -> io::Result<Vec<PathBuf>> {
     if !path.is_dir() {
         return Ok(vec![path.into()]);
     }
+
     let mut documents = Vec::new();
     let mut others = 0_usize;
     for entry in fs::read_dir(path)? {
@@ -140,6 +149,7 @@ fn documents_at(path: &Path) -> io::Result<Vec<PathBuf>> {
             others += 1
         }
     }
+
     if others > 0 {
         say::note(format_args!(
             "{}: skipped {} without .xml or .json",

@@ -1,5 +1,8 @@
-//! Keeps a copy up. After any failure of the database it begins again from what is there, so
-//! nothing is lost or doubled.
+//! Keeps a copy of the ledger in a database up to date. After any failure of the database, it
+//! resumes from what is stored, so nothing is lost or doubled.
+//!
+//! A private record's *term* is the time until which it may be kept. A missing record is *written
+//! off* if its loss has been accepted.
 
 use std::{mem::take, time::Duration};
 
@@ -29,13 +32,14 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// term.
 const LONGEST_WAIT: Duration = Duration::from_secs(5);
 
-/// What a copy has.
+/// How much of the ledger a copy has.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Coverage {
     pub height: Height,
-    /// The last block that nodes have told of.
+    /// The last block that nodes have reported.
     pub head: Height,
-    /// The last time at which the network had no more, as far as this run knows.
+    /// The latest time as of which this run knows the copy to be complete: it had all blocks, its
+    /// views were up to date, and its private records were fetched or counted in `lacking`.
     pub complete_at: Option<Timestamp>,
     /// Private records that it should have, that no node gave, and that are not written off.
     pub lacking: u64,
@@ -51,16 +55,17 @@ pub struct Mirror {
     coverage: Coverage,
 }
 
-/// All that lasts as long as one connection.
+/// The state that lasts as long as one connection to the database.
 struct Writer {
     database: Database,
     feed: Feed,
     views: Views,
     contents: Option<Contents>,
-    /// The height when it was opened.
+    /// The copy's height when the connection was opened.
     began: Height,
-    /// The last [`FeedEvent::Current`].
-    current_at: Option<Timestamp>,
+    /// The latest time at which the network had no further blocks, or `None` while catching up. It
+    /// becomes [`Coverage::complete_at`] once private records and views have caught up, too.
+    caught_up_at: Option<Timestamp>,
 }
 
 impl Mirror {
@@ -72,7 +77,7 @@ impl Mirror {
         Self { session, target, private, redo_from: None, writer: None, next_try, coverage }
     }
 
-    /// Deletes the rows from this block on, before it goes on.
+    /// Makes the next [`Self::advance`] delete the rows from this block on, and copy them again.
     pub fn redo_from(&mut self, height: Height) {
         self.redo_from = Some(height);
         self.writer = None;
@@ -82,7 +87,7 @@ impl Mirror {
         self.coverage
     }
 
-    /// Goes on until [`Self::coverage`] may have changed. After an error that [may
+    /// Copies until [`Self::coverage`] may have changed. After an error that [may
     /// pass](MirrorError::may_pass), just call it again: it pauses by itself. Must be called within
     /// a runtime.
     pub async fn advance(&mut self, progress: &mut dyn Progress) -> Result<(), MirrorError> {
@@ -94,6 +99,7 @@ impl Mirror {
                 self.open().await.inspect_err(|_| self.next_try = Instant::now() + PAUSE)?
             }
         };
+
         let advanced = writer.advance(&self.session, &mut self.coverage, progress).await;
         match advanced {
             Err(MirrorError::Database { .. }) => self.next_try = Instant::now() + PAUSE,
@@ -107,72 +113,84 @@ impl Mirror {
         self.writer?.database.into_sqlite().map(LocalCopy)
     }
 
+    /// Connects to the database, migrates it, and starts the feed after its last block.
     async fn open(&mut self) -> Result<Writer, MirrorError> {
         let database = Database::open(&self.target, Access::Write).await?;
         let lineage = Lineage::of(&self.session.user.genesis);
         layout::migrate(&database).await?;
         book_layout::migrate(&database).await?;
         layout::check_network(&database, &lineage).await?;
+
         if let Some(height) = self.redo_from {
             layout::delete_from(&database, height).await?;
             self.redo_from = None;
         }
+
         let own = &self.session.user.identity.organisation;
         let mut contents = Contents::open(&database, (&lineage, own), self.private).await?;
-        // Terms hold also while something else fails each time.
+        // Delete expired records now, so that they go even if a later step fails on every attempt.
         if let Some(contents) = &mut contents {
             contents.expire(&database).await?;
         }
+
         let after = match layout::position(&database).await? {
             Some(position) => Some((position, registry::load(&database, &lineage).await?)),
             None => None,
         };
         let began = after.as_ref().map_or(Height::GENESIS, |(position, _)| position.height);
         self.coverage.height = began;
+
         let types = after.iter().flat_map(|(_, registry)| registry.record_types.keys().cloned());
         let views = Views::new(types, contents.as_ref().map(Contents::keeping));
         let feed = Feed::start(&self.session, after, Height::new(u64::MAX))?;
-        Ok(Writer { database, feed, views, contents, began, current_at: None })
+        Ok(Writer { database, feed, views, contents, began, caught_up_at: None })
     }
 }
 
 impl Writer {
+    /// Does one round of work: writes the next blocks if any come in time, deletes and fetches
+    /// private records, and updates the views.
     async fn advance(
         &mut self,
         session: &Session,
         coverage: &mut Coverage,
         progress: &mut dyn Progress,
     ) -> Result<(), MirrorError> {
-        let has_work =
-            self.current_at.is_some() && self.contents.as_ref().is_some_and(Contents::is_due);
-        let mut trouble = None;
-        if let Ok(first) =
-            timeout(if has_work { Duration::ZERO } else { LONGEST_WAIT }, self.feed.next()).await
-        {
+        // Do not wait for blocks while there are private records to fetch.
+        let is_fetch_due =
+            self.caught_up_at.is_some() && self.contents.as_ref().is_some_and(Contents::is_due);
+        let wait = if is_fetch_due { Duration::ZERO } else { LONGEST_WAIT };
+
+        // A failure to follow the network is returned last, so that the local work is still done.
+        let mut feed_error = None;
+        if let Ok(first) = timeout(wait, self.feed.next()).await {
             let Delivery { batch, head, news } =
                 self.write(first.map_err(|fault| self.database.fault(fault))?).await?;
             coverage.height = batch.last.map_or(Height::GENESIS, |last| last.height);
             coverage.head = head;
-            if self.current_at.is_none() {
+            if self.caught_up_at.is_none() {
                 let since = |height: Height| height.get().saturating_sub(self.began.get());
                 progress.update(since(coverage.height), since(head), "copied");
             }
+
             match news {
                 None => {}
-                Some(FeedEvent::Current(at)) => self.current_at = Some(at),
+                Some(FeedEvent::Current(at)) => self.caught_up_at = Some(at),
                 Some(FeedEvent::Recovery(Recovery { height, after, .. })) => {
                     progress.note(&format!(
                         "the network was recovered after block {height}, as {after}"
                     ));
                 }
-                Some(FeedEvent::Failure(error)) => trouble = Some(error),
+                Some(FeedEvent::Failure(error)) => feed_error = Some(error),
             }
         }
-        let Self { database, views, contents, current_at, .. } = self;
+
+        let Self { database, views, contents, caught_up_at, .. } = self;
         if let Some(contents) = contents {
             contents.expire(database).await?;
-            // While it catches up, it would fetch what later blocks purge.
-            if current_at.is_some() && trouble.is_none() {
+            // Fetch only after catching up, because later blocks may purge the records.
+            if caught_up_at.is_some() && feed_error.is_none() {
+                // Progress is shown only until the copy is complete for the first time.
                 let progress: &mut dyn Progress =
                     if coverage.complete_at.is_none() { progress } else { &mut () };
                 let fetched = contents.fetch(database, session, progress).await;
@@ -183,15 +201,18 @@ impl Writer {
                 fetched?;
             }
         }
+
         views.update(database, &session.notices).await?;
         if views.are_current() && contents.as_ref().is_none_or(Contents::is_complete) {
-            coverage.complete_at = coverage.complete_at.max(*current_at);
+            coverage.complete_at = coverage.complete_at.max(*caught_up_at);
         }
-        trouble.map_or(Ok(()), |error| Err(error.into()))
+
+        feed_error.map_or(Ok(()), |error| Err(error.into()))
     }
 
-    /// Writes batches in one transaction, until one ends with a block, and returns that. An empty
-    /// one still shows that the database is there, and is as it was left.
+    /// Writes batches in one database transaction until one ends at the end of a block, and returns
+    /// that last delivery. Even an empty batch verifies that the database is reachable, and still
+    /// ends with the block that was written last.
     async fn write(&mut self, mut delivery: Delivery) -> Result<Delivery, MirrorError> {
         let database = &self.database;
         database.begin().await?;
@@ -200,6 +221,7 @@ impl Writer {
                 "its last block is not the one that was written last".into(),
             )));
         }
+
         loop {
             let batch = &mut delivery.batch;
             for table in CHAIN {
@@ -210,6 +232,7 @@ impl Writer {
                 }
             }
             self.views.outdate(take(&mut batch.types));
+
             if batch.partial.is_none() {
                 return database.execute("commit").await.map(|()| delivery);
             }

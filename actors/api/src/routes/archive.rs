@@ -6,6 +6,10 @@
 //! | a user of the node's organisation | all secrets, the contents of hosted members, logins | `private.archive_to` |
 //! | a user of a hosted member | that member's secrets | `private.archive_to` |
 //! | an admin of a hosted member | the same | any certificate, which is logged |
+//!
+//! A *secret* is a private record that no user is shown. Its holders use it to compute the tags
+//! that stand for their records' keys on the ledger. Logins are divided by hash into a fixed number
+//! of *buckets*, and each bucket is encrypted separately.
 
 use actix_web::{HttpResponse, web};
 use minidlt_config::Recipient;
@@ -44,6 +48,7 @@ pub async fn contents(
     if ids.len() > ARCHIVED_CONTENTS {
         return Err(Problem::bad_request(format!("ids: at most {ARCHIVED_CONTENTS}")));
     }
+
     let export = Export::new(&state, &caller, &query.certificate)?;
     let page = made_in_turn(&state.pages, &caller.identity, move || {
         Ok(codec::encode(&export.page(&ids)?))
@@ -64,8 +69,10 @@ pub async fn attachment(
     Ok(HttpResponse::Ok().content_type(OCTETS).body(message.await?))
 }
 
+/// Returns the encrypted logins, unless the archive already has the current ones.
+///
 /// The ledger proves nothing about logins, and anybody can encrypt. So the node signs the list of
-/// their hashes.
+/// the buckets' hashes.
 pub async fn logins(
     state: web::Data<State>,
     By(caller): By,
@@ -74,29 +81,32 @@ pub async fn logins(
     let respond = |logins: ArchivedLogins| {
         Ok(HttpResponse::Ok().content_type(CBOR).body(codec::encode(&logins)))
     };
+
     let export = Export::new(&state, &caller, &query.certificate)?;
     let Some(sign_in) = state.sign_in.as_ref().filter(|_| export.is_by_host()) else {
         return respond(ArchivedLogins::default());
     };
+
     let logins = sign_in.logins.now();
     let buckets =
         made_in_turn(&state.pages, &caller.identity, move || Ok(logins.buckets_by_hash())).await?;
     let hashes: Vec<_> = buckets.keys().copied().collect();
 
-    // The newest list must be signed with a current key, so any change of the organisation's nodes
-    // needs a new one.
+    // The fingerprint tells whether the archive's list is current. It covers the organisation's
+    // nodes, because the newest list must be signed with a current key.
     let registry = state.api.members.registry();
     let own_nodes =
         registry.nodes.iter().filter(|(name, _)| name.organisation == state.api.me.organisation);
-    let name = merkle::leaf_hash(&codec::encode(&(
+    let fingerprint = merkle::leaf_hash(&codec::encode(&(
         &state.api.me,
         own_nodes.into_iter().collect::<Vec<_>>(),
         &hashes,
     )));
-    if query.known == Some(name) {
+    if query.known == Some(fingerprint) {
         return respond(ArchivedLogins::default());
     }
-    export.recipient()?;
+
+    export.require_recipient()?;
     let list = SignFrame {
         recipient: message::Recipient::One(state.api.me.clone()),
         content: Content::Logins(LoginMessage::Have(hashes)),
@@ -111,7 +121,7 @@ pub async fn logins(
         for (hash, bucket) in buckets {
             answer.buckets.push((hash, export.encrypt(&bucket)?.into()));
         }
-        answer.list = Some((name, export.encrypt(&list)?.into()));
+        answer.list = Some((fingerprint, export.encrypt(&list)?.into()));
         Ok(answer)
     });
     respond(encrypted.await?)
@@ -129,15 +139,21 @@ struct Export {
     state: web::Data<State>,
     caller: Identity,
     access: Access,
-    /// `None` if the caller may not choose the certificate that it named.
+    /// The certificate to encrypt to. `None` if the caller may not use the one that it named.
     recipient: Option<Recipient>,
 }
 
+/// What the node has of one private record, for the caller's archive.
 enum Lookup {
+    /// The caller may read the content.
     Own(Box<PrivateContent>),
+    /// The caller may not read the content, but a member that its organisation hosts may.
     Hosted(Box<PrivateContent>),
+    /// A secret of the caller's organisation if `is_own`, or else of a member that it hosts.
     Secret { content: Box<PrivateContent>, is_own: bool },
+    /// The node does not know the record, or lacks its content.
     Missing,
+    /// The record was purged, has expired, or belongs to others.
     NotHeld,
 }
 
@@ -148,12 +164,14 @@ impl Export {
         let named = named.ok_or_else(|| {
             Problem::bad_request("certificate: send one in PEM, with an RSA or EC key")
         })?;
+
         let mut recipient = state
             .private
             .reading
             .archive_to
             .clone()
             .filter(|set| set.fingerprint == named.fingerprint);
+
         let may_choose = caller.identity.organisation != state.api.me.organisation
             && caller.roles.contains(&Role::Admin)
             && matches!(caller.proof, Proof::Certificate(_));
@@ -164,6 +182,7 @@ impl Export {
             );
             recipient = Some(named);
         }
+
         Ok(Self { state: state.clone(), caller: caller.identity.clone(), access, recipient })
     }
 
@@ -171,19 +190,25 @@ impl Export {
         self.caller.organisation == self.state.api.me.organisation
     }
 
-    fn recipient(&self) -> Result<&Recipient, Problem> {
+    /// Returns the certificate to encrypt to. Refuses the request if the caller may not use it.
+    fn require_recipient(&self) -> Result<&Recipient, Problem> {
         self.recipient.as_ref().ok_or_else(other_certificate)
     }
 
     fn encrypt(&self, plain: &[u8]) -> Result<Vec<u8>, Problem> {
-        self.recipient()?.encrypt(plain).map_err(|error| Problem::internal(error.to_string()))
+        self.require_recipient()?
+            .encrypt(plain)
+            .map_err(|error| Problem::internal(error.to_string()))
     }
 
+    /// Looks for a record's content, first for the caller's organisation, then for members it
+    /// hosts.
     fn look_up(&self, id: &Hash) -> Result<Lookup, Problem> {
         let api = &self.state.api;
         let Some(found) = api.ledger.private_record(id)? else { return Ok(Lookup::Missing) };
         let record = found.record;
         let is_hosted = |organisation: &Name| self.is_by_host() && api.serves(organisation);
+
         if record.is_secret() {
             let is_own = record.holders.contains(&self.caller.organisation);
             if !is_own && !record.holders.iter().any(is_hosted) {
@@ -195,11 +220,15 @@ impl Export {
                 is_own,
             }));
         }
+
         match self.access.view().content(id, &record)? {
             Visibility::Content(content) => return Ok(Lookup::Own(content)),
             Visibility::NotHere => return Ok(Lookup::Missing),
             Visibility::Nothing => {}
         }
+
+        // A hosted member may also have got the record later, by a share. `claimed_by` covers the
+        // shares that no node of the author's organisation has signed.
         let by_shares = [api.vault.shared_with(id)?, api.vault.claimed_by(id)?].concat();
         for organisation in
             record.recipients().chain(&by_shares).filter(|organisation| is_hosted(organisation))
@@ -214,6 +243,7 @@ impl Export {
         Ok(Lookup::NotHeld)
     }
 
+    /// Answers for each of `ids` in order, until the page is full.
     fn page(&self, ids: &[Hash]) -> Result<ArchivedContents, Problem> {
         let mut page = ArchivedContents::default();
         let mut hosted = Vec::new();
@@ -245,25 +275,31 @@ impl Export {
                     self.access.log(id);
                     hosted.extend(codec::encode(id));
                     hosted.extend(codec::encode(&content));
+                    // The content goes into `page.encrypted`. Its entry lists only the sizes of its
+                    // attachments.
                     ArchivedContent::Encrypted(
                         content.attachments.iter().map(|file| file.bytes).collect(),
                     )
                 }
             });
         }
+
         if !hosted.is_empty() {
             page.encrypted = self.encrypt(&hosted)?.into();
         }
         Ok(page)
     }
 
+    /// Returns one part of an attachment, encrypted.
     fn attachment(&self, id: Hash, query: &ArchivedAttachmentQuery) -> Result<Vec<u8>, Problem> {
         const PIECES: u64 = ARCHIVED_PART_BYTES / PIECE_BYTES as u64;
-        self.recipient()?;
+        self.require_recipient()?;
+
         let what =
             format!("part {} of attachment {} of private record {id}", query.part, query.index);
         let unknown = || Problem::not_found(format!("there is no {what} here"));
         let missing = || Problem::not_ready(format!("this node lacks {what}"));
+
         let content = match self.look_up(&id)? {
             Lookup::Own(content) | Lookup::Hosted(content) => content,
             Lookup::Missing => return Err(missing()),
@@ -277,6 +313,7 @@ impl Export {
             .vault
             .open_attachment(&ContentId { record: id, root: *leaf })?
             .ok_or_else(missing)?;
+
         let first = u64::from(query.part) * PIECES;
         if first >= file.pieces() {
             return Err(unknown());
@@ -285,6 +322,7 @@ impl Export {
         for number in first..file.pieces().min(first + PIECES) {
             plain.extend(file.piece(number)?.ok_or_else(missing)?);
         }
+
         self.access.log(&id);
         self.encrypt(&plain)
     }

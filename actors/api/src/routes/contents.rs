@@ -1,4 +1,7 @@
-//! The private records of a whole transaction, for those who follow the chain.
+//! The private records of a whole transaction, for clients that follow the chain.
+//!
+//! A *gap* is a record that the caller should get, but that the node cannot show because it lacks a
+//! content. The gap is *written off* if the caller's organisation has accepted that loss.
 
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
@@ -41,6 +44,7 @@ pub async fn get(
         .await
 }
 
+/// Returns one page of the transaction's private records that the caller may read.
 fn page(
     state: &State,
     access: &Access,
@@ -50,6 +54,7 @@ fn page(
     let (_, bytes) =
         state.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
     let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
+
     let mut page = ContentsPage::default();
     let mut bytes = 0;
     let mut gaps = Gaps::default();
@@ -60,29 +65,36 @@ fn page(
             page.contents.next = Some(at);
             break;
         }
+
         if let Some(held) = read(state, access, record, query.before == Some(true), &mut gaps)? {
             access.log(&held.private_id);
             bytes += size(&held);
             if held.before.is_some()
-                && let Some(version) = upgraded_from(state, record.1)?
+                && let Some(version) = version_before_upgrade(state, record.1)?
             {
                 page.upgraded_from.insert(held.private_id, version);
             }
             page.contents.records.push(held);
         }
     }
-    // Released clients take what is neither here nor lacking for purged.
+
+    // Released clients assume that a record was purged if it is neither listed nor counted here.
     page.contents.lacking = gaps.missing + gaps.written_off;
     Ok(WithGaps::new(page, gaps))
 }
 
-/// The version before a revision, if that changes it.
-fn upgraded_from(state: &State, private: &PrivateRecord) -> Result<Option<u64>, ReadError> {
+/// If this amendment upgrades its record to another type version, returns the previous version.
+fn version_before_upgrade(
+    state: &State,
+    private: &PrivateRecord,
+) -> Result<Option<u64>, ReadError> {
     let (Some(consent), Some(PrivateEdit::Amend { replaces, .. })) =
         (&private.consent, private.keyed)
     else {
         return Ok(None);
     };
+
+    // `terms` is the type version under which a revision was signed.
     let before = entry(state, private, replaces)?.and_then(|(_, replaced)| replaced.consent);
     Ok(Some(before.map_or(0, |before| before.terms)).filter(|version| *version != consent.terms))
 }
@@ -91,8 +103,11 @@ pub fn size(held: &HeldContent) -> usize {
     held.content.size() + held.before.as_ref().map_or(0, |before| before.as_bytes().len())
 }
 
-/// `None` if the caller does not get it, or it cannot be shown for lack of a content: then it is
-/// added to `gaps`.
+/// Reads one private record for the caller. `with_before` also asks for the content that an
+/// amendment replaces.
+///
+/// Returns `None` if the caller may not read the record, or if the node lacks a needed content. In
+/// the second case, the record is added to `gaps`.
 pub fn read(
     state: &State,
     access: &Access,
@@ -108,6 +123,9 @@ pub fn read(
             return Ok(None);
         }
     };
+
+    // Only an amendment comes with the content that it replaces. The caller's organisation gets
+    // that content if it was a holder or reader of it, and no purge has taken it away.
     let own = access.view().organisation;
     let mut before = None;
     if with_before
@@ -117,19 +135,23 @@ pub fn read(
         && !state.api.vault.is_purged_for(&replaced.content().record, own)?
     {
         before = state.api.vault.get(&replaced.content())?.map(|earlier| earlier.record);
-        // A reader that joins does not wait for what the holders may have withheld from it.
+        // A missing earlier content is a gap, unless the organisation is joining: it becomes a
+        // holder with this revision. It was only a reader before, and the holders may have withheld
+        // that content from it.
         if before.is_none() && !private.joining.contains(own) {
             let written_off = state.api.vault.is_written_off(&replaced.content().record, own)?;
             gaps.add(Gap::new(private_id, private.record_type.clone(), written_off));
             return Ok(None);
         }
     }
+
     let (key, owner) =
         key_and_owner(state, private, &content.record, &content.author.organisation)?.unzip();
     Ok(Some(HeldContent { private_id, content, key, owner, before }))
 }
 
-/// A revision of the same record. `None` if it has no key.
+/// Looks up the ledger's entry for a revision of the record that `private` belongs to. Returns
+/// `None` if the record has no key, or no such revision.
 fn entry(
     state: &State,
     private: &PrivateRecord,
@@ -144,9 +166,10 @@ fn entry(
     Ok(found.map(|entry| (scope, entry)))
 }
 
-/// Adds key and owner to the private contents that a view shows.
+/// Names each keyed private record whose content the view shows, by filling in its key and owner.
 pub fn add_names(state: &State, view: &mut TransactionView) -> Result<(), ReadError> {
     for (at, private) in view.body.operation.private_records().iter().enumerate() {
+        // A batch has a row for each record. A single record uses the fields of the view itself.
         let (content, key, owner) = match view.private.get_mut(at) {
             Some(row) => (&row.content, &mut row.key, &mut row.owner),
             None => (&view.content, &mut view.key, &mut view.owner),
@@ -159,7 +182,7 @@ pub fn add_names(state: &State, view: &mut TransactionView) -> Result<(), ReadEr
     Ok(())
 }
 
-/// `None` if the record has no key.
+/// Returns a record's key and the organisation that created it, or `None` if it has no key.
 pub fn key_and_owner(
     state: &State,
     private: &PrivateRecord,

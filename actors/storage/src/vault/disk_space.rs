@@ -1,4 +1,7 @@
 //! How much room private records take on this node's disk, and who takes it.
+//!
+//! An *extract* is a private content in which the keeper of a book states what one of its decisions
+//! does to one organisation's accounts.
 
 use std::{
     collections::BTreeMap,
@@ -29,17 +32,20 @@ const PROPOSALS_WAITING_BYTES: u64 = MAX_WAITING_BYTES / 4 * 3;
 /// The time between two warnings that the disk is nearly full.
 const WARN_EVERY: Duration = Duration::from_secs(3600);
 
-/// What is free, and what is taken.
+/// The free space, and each organisation's use of the disk.
 pub struct DiskSpace {
     pub free: Free,
     limits: Limits,
-    /// What attachments that are arriving will still take of the disk, at most.
+    /// The most bytes that the attachments now arriving will still take.
     pub arriving: u64,
-    /// By the organisations of the authors.
+    /// The stored bytes, by the organisation of their author.
     taken: BTreeMap<Name, Usage>,
-    /// What extracts add to that for those who caused them, and take off it for their keepers.
+    /// Corrections to `taken`, in bytes. An extract is stored under its keeper's name, but counts
+    /// against the organisations that caused it. So its size is added for them, and subtracted for
+    /// the keeper.
     pub charges: BTreeMap<Name, i64>,
-    /// What waits although its time is over. Only the next block tells for certain.
+    /// The waiting bytes whose transactions have expired by this node's clock. They are kept,
+    /// because only the next block shows for certain that they were not committed.
     pub overdue: BTreeMap<Name, u64>,
     /// Nothing expires before this. A search from here skips the deleted rows that RocksDB still
     /// has.
@@ -50,7 +56,7 @@ pub struct DiskSpace {
 #[derive(Default)]
 struct Usage {
     bytes: u64,
-    /// The part whose transactions wait.
+    /// The part of `bytes` whose transactions are not committed yet.
     waiting: u64,
 }
 
@@ -77,19 +83,23 @@ impl DiskSpace {
         is_due
     }
 
-    /// Whether there is room for something new of this organisation.
+    /// Returns whether the organisation `by` has room for `bytes` more, both in its quota and in
+    /// the limit for uncommitted records. That limit is lower for a proposal.
     pub fn has(&self, by: &Name, bytes: u64, is_proposed: bool) -> bool {
         let waiting = self.taken.get(by).map_or(0, |taken| taken.waiting);
-        // There may be no block without what is new. But what is given up again and again must not
-        // fill the disk.
+
+        // Overdue bytes do not count as waiting. Only a block frees them, and there may be no block
+        // unless a new record is accepted. The allowance is capped, so that abandoned transactions
+        // cannot fill the disk.
         let overdue = self.overdue.get(by).copied().unwrap_or_default().min(MAX_WAITING_BYTES);
         let waiting = waiting.saturating_sub(overdue);
+        let max_waiting = if is_proposed { PROPOSALS_WAITING_BYTES } else { MAX_WAITING_BYTES };
+
         self.used(by).saturating_add(bytes) <= self.limits.organisation_bytes
-            && waiting.saturating_add(bytes)
-                <= if is_proposed { PROPOSALS_WAITING_BYTES } else { MAX_WAITING_BYTES }
+            && waiting.saturating_add(bytes) <= max_waiting
     }
 
-    /// What counts against an organisation's quota.
+    /// Returns the bytes that count against an organisation's quota.
     pub fn used(&self, by: &Name) -> u64 {
         let taken = self.taken.get(by).map_or(0, |taken| taken.bytes);
         taken.saturating_add_signed(self.charges.get(by).copied().unwrap_or_default())
@@ -108,7 +118,7 @@ impl DiskSpace {
         }
     }
 
-    /// What waited is on the ledger.
+    /// Stops counting an entry as waiting, because its transaction is committed.
     pub fn committed(&mut self, Entry { by, bytes, .. }: &Entry) {
         if let Some(taken) = self.taken.get_mut(by) {
             taken.waiting = taken.waiting.saturating_sub(*bytes);

@@ -1,5 +1,9 @@
 //! What clients and nodes exchange to compare rows with the ledger. These types of the API are here
-//! because the client core needs them in WebAssembly, too. They are no rule of blocks.
+//! because the client core needs them in WebAssembly, too. They do not affect the validity of
+//! blocks.
+//!
+//! A *secret* is a private record from which its holders compute the tags that stand for their
+//! records' keys on the ledger. Each set of holders needs one for each keyed type.
 
 use minidlt_core::{
     content::Content,
@@ -123,11 +127,12 @@ impl From<ViewedRecord> for Record {
     }
 }
 
-/// The versions of a type whose records keep the one that was signed.
+/// The versions of a type whose records stay on the version under which they were signed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct TypeVersions {
-    /// It also applies to records with lower `terms`, which are from version 4 of the rules.
+    /// The number of the oldest version. It also applies to records whose `terms` name a lower
+    /// number, which were written under version 4 of the rules.
     pub first: u64,
     pub current: u64,
     /// The versions after which `keyed` changed, the oldest first.
@@ -168,7 +173,7 @@ pub struct Objection {
     /// The kind of the problem.
     pub kind: String,
     pub detail: String,
-    /// The same as data, if it is about a record, a change or a contract.
+    /// The refusal as structured data, if it is about a record, a change or a contract.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub errors: Vec<ErrorDetail>,
 }
@@ -185,8 +190,9 @@ impl From<&Refusal> for Objection {
 pub struct Rows {
     #[schemars(length(max = COMPARED_ROWS))]
     pub rows: Vec<SheetRow>,
-    /// The sheet's columns. Of the fields that a row lacks, its record then keeps those that are
-    /// not among these, and empty texts. If left out, a row is the whole content.
+    /// The sheet's columns. If a row lacks a field of its record, the field is removed, unless it
+    /// is not among these columns or holds an empty text. Without `fields`, each row is the whole
+    /// content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fields: Option<Vec<String>>,
     /// Allow a row to bring an earlier revision back, to have a suspicious key, or to be public
@@ -248,8 +254,9 @@ pub struct SheetRow {
 pub struct ComparedRows {
     pub height: Height,
     pub rows: Vec<ComparedRow>,
-    /// The holders have no secret for this type yet, so no row has `private`. Submit one, and
-    /// compare again. If the request has `private`: some row lacks `keyed` for that reason.
+    /// Whether the holders still lack the secret that hides this type's keys on the ledger. Submit
+    /// one, and compare again. Until then, no row has `private`; or, if the request set `private`,
+    /// the affected rows lack `private.keyed`.
     #[serde(default, skip_serializing_if = "is_false")]
     pub secret_missing: bool,
     /// The `needs` of that secret, if the caller's organisation can commit it without the other
@@ -296,20 +303,21 @@ pub struct ComparedRow {
     /// differently. The edit must keep the values of `current` there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<String>,
-    /// For `new` and `changed`: the signatures that would help besides the caller's. Rows with the
-    /// same are for the same parties.
+    /// For `new` and `changed`: the signers, besides the caller, whose signatures would help to
+    /// commit the row. Rows with equal `needs` are for the same parties.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs: Vec<NeededSigner>,
-    /// The people who must sign it, in words: `a submitter of Retailer`. Unless this is empty, the
-    /// row must be proposed. Peers sign by themselves.
+    /// The people who must still sign the row, in words: `a submitter of Retailer`. Unless this is
+    /// empty, the row must be proposed. Peers are not listed, because they sign automatically.
     #[serde(default)]
     pub waits_for: String,
-    /// For `new` and `changed`: the records of its own type that it names, and that are not there.
-    /// Each must be the `name` of a row of the sheet.
+    /// For `new` and `changed`: the records of the same type that this row refers to, and that do
+    /// not exist yet. The sheet must create them, so each must be the `name` of one of its rows.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub awaits: Vec<String>,
-    /// Like `awaits`, but the sheet need not have these rows: without them, the keys mean other
-    /// organisations' records. If it has one, commit that before this row, or with it.
+    /// The records of the same type that this row refers to and that do not exist yet, but whose
+    /// keys other organisations use. If the sheet creates one, commit it before this row, or with
+    /// it. Otherwise, the reference means the other organisation's record.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub follows: Vec<String>,
     /// For `refused`: why.

@@ -6,6 +6,9 @@
 //!                         ─▶ transfers ──▶ Plan, for execution
 //!                         ─▶ Candidate ──▶ the schema, then the checks
 //! ```
+//!
+//! A *pure step* is an edit that takes a step of its type, and changes only the record's state
+//! field and the fields of that step.
 
 use std::collections::BTreeMap;
 
@@ -31,6 +34,7 @@ const CONTENT_BYTES_PER_TRANSFER: usize = 64;
 /// The context in which the edits of one transaction are judged.
 #[derive(Clone, Copy)]
 pub(crate) struct Validation<'a> {
+    /// The number and size of the edits, by record type. [`Self::run`] gets the edits themselves.
     pub sizes: &'a Edits,
     pub author: &'a Name,
     pub created: Timestamp,
@@ -73,24 +77,31 @@ impl Validation<'_> {
         Ok(ValidEdits { consent, plan: Plan { transfers, ..plan } })
     }
 
-    /// Checks the new contents against their schemas. If a record no longer fits its schema, a pure
-    /// step needs only its own fields to fit.
+    /// Checks the new contents against their schemas.
+    ///
+    /// Each content must fit its whole schema, with one exception: if a record no longer fits the
+    /// schema, a pure step needs only its own fields to fit.
     fn check_schemas(
         &self,
         plan: &Plan,
         candidates: &[EditCandidate<'_>],
     ) -> Result<(), EditRefused> {
+        // If every content fits whole, none needs the exception. Earlier rules lack this shortcut,
+        // and their verdicts must not change: the two ways can disagree on numbers above 2^53.
         if self.registry.rules >= WHOLE_FIT_SINCE && check_whole_contents(plan, candidates).is_ok()
         {
             return Ok(());
         }
 
+        // `step_fit` judges the edits that fall under the exception, and is `None` for all others.
         for EditCandidate { position, candidate } in candidates {
             if let Some(Err(mismatch)) = candidate.step_fit() {
                 return Err(refusal(plan, *position, mismatch.clone()));
             }
         }
 
+        // The others must still fit whole. The shortcut may have failed only on an excepted edit,
+        // or may not have run.
         let others = candidates.iter().filter(|edit| edit.candidate.step_fit().is_none());
         check_whole_contents(plan, others)
     }

@@ -1,4 +1,7 @@
 //! The tasks `parties` and `propose_all`, which take whole records instead of keyed rows.
+//!
+//! An *offer* is an existing proposal whose records are all among the user's rows. The user signs
+//! it instead of proposing those rows again.
 
 use std::{cell::RefCell, collections::BTreeMap};
 
@@ -28,7 +31,8 @@ pub async fn parties(job: &Job, records: Vec<Content>) -> Result<Vec<Vec<Change>
     let rows: Vec<_> = records.map(|(number, record)| InputRow::whole(number, record)).collect();
     let verdicts = match compare(job, &rows).await {
         Ok(verdicts) => verdicts,
-        // An earlier node lacks this route. It refuses what needs others, and says why.
+        // An older node lacks this route. It refuses a submitted record that needs other signers,
+        // and says why.
         Err(error) if error.is("not-found") && type_exists(job).await? => {
             vec![ComparedRow::default(); rows.len()]
         }
@@ -47,6 +51,7 @@ pub async fn parties(job: &Job, records: Vec<Content>) -> Result<Vec<Vec<Change>
     for (row, verdict) in rows.into_iter().zip(verdicts) {
         let content = row.with_computed(&verdict).into_owned();
         let edit = Edit::create(job.sheet.record_type.clone(), content);
+        // Without `targets`, references between rows do not affect the groups or their order.
         changes.push(Change { targets: vec![], ..Change::new(row.number, edit, verdict) });
     }
     Ok(by_parties(changes))
@@ -74,14 +79,19 @@ pub async fn propose_all(
 
     let mut offers = Vec::new();
     if let Some(organisation) = &job.sheet.options.signer {
-        offers = take_offered((job, &job.sheet, organisation), &mut changes, false).await?;
+        let with_already_signed = false;
+        offers = take_offered((job, &job.sheet, organisation), &mut changes, with_already_signed)
+            .await?;
     }
 
+    // Group the changes again, because the offers may have taken some of them. A group that needs
+    // other people's signatures is proposed, and the rest are submitted directly.
     let (waiting, direct): (Vec<_>, _) =
         by_parties(changes).into_iter().partition(|batch| waits_for(batch).is_some());
     let proposals = cut(&waiting, delivery.rows_per_proposal(&job.sheet)?);
     delivery.check_proposal_count(proposals.len())?;
-    let transactions = cut(&direct, 1);
+    let rows_per_transaction = 1;
+    let transactions = cut(&direct, rows_per_transaction);
 
     // Nothing is sent if a record cannot be encoded.
     for part in proposals.iter().chain(&transactions) {
@@ -120,8 +130,11 @@ impl Requests<'_> {
         let report =
             |part: &[Change], outcome| self.add_result(part[0].row, summary(part), outcome);
 
+        // A request that is too large is normally sent again in halves. But the replacement of a
+        // proposal must remain one proposal.
         let pace = Pace { at_once, may_halve: !self.delivery.replaces };
-        send_all(parts, pace, || true, send, report).await;
+        let always_continue = || true;
+        send_all(parts, pace, always_continue, send, report).await;
     }
 
     /// Adds a result. It names its request, under which the library has kept the outcome.

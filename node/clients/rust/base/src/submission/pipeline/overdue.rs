@@ -1,4 +1,7 @@
 //! Regular checks on transactions that there is no news about.
+//!
+//! A transaction is *dumped* if it expired without being committed. That is certain only once a
+//! block is later than its expiry. Until then, it is *undecided*.
 
 use std::{
     mem,
@@ -64,22 +67,29 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Handles transactions that expired before the last committed block, and are in no block. A
-    /// node is asked about one of them, and its answer holds for all, because they waited for the
-    /// same blocks.
+    /// Asks a node why transactions that are in no block expired before the last block. They are
+    /// reported as dumped only when [`Self::on_expired_status`] gets the answer.
+    ///
+    /// The question is about one of them, preferably one that a node accepted. The answer holds for
+    /// all, because they waited for the same blocks.
     pub(super) fn dump_expired(&mut self) {
         let expired = self.expired_before(self.ledger_time);
-        let taken =
+        let is_accepted =
             |id: &&Hash| self.waiting.get(id).is_some_and(|waiting| waiting.accepted.is_some());
-        if let Some(id) = expired.iter().find(taken).or(expired.first()) {
+        if let Some(id) = expired.iter().find(is_accepted).or(expired.first()) {
             self.ask(*id);
         }
     }
 
-    /// Handles the answer about one of them. The block's event may arrive before the node's mempool
-    /// knows the block, so this waits for a better answer. If none comes in time, or the node
-    /// cannot say why, the reason is left out.
-    fn on_why(&mut self, expires: Timestamp, answer: Result<TransactionOutcome, ClientError>) {
+    /// Reports all expired transactions as dumped, with the reason that a node gave for one.
+    ///
+    /// The block's event may arrive before the node's mempool knows the block, so this waits for a
+    /// better answer. If none comes in time, or the node cannot say why, the reason is left out.
+    fn on_expired_status(
+        &mut self,
+        expires: Timestamp,
+        answer: Result<TransactionOutcome, ClientError>,
+    ) {
         let why = match answer {
             Ok(TransactionOutcome::Dumped(status)) => {
                 let words = why(&status);
@@ -89,6 +99,7 @@ impl Pipeline<'_> {
             Ok(_) if now() < expires.plus_millis(WHY_MILLIS) => return,
             _ => String::new(),
         };
+
         self.expired_before(self.ledger_time).iter().for_each(|id| self.dumped(id, &why));
     }
 
@@ -122,21 +133,24 @@ impl Pipeline<'_> {
         self.ask(id);
     }
 
-    /// Asks a node about a transaction, one at a time.
+    /// Asks the current node for a transaction's status, unless another question is still open.
     fn ask(&mut self, id: Hash) {
-        let (true, Some(node)) = (self.question.is_empty(), self.nodes.get(self.at).cloned())
-        else {
+        if !self.question.is_empty() {
             return;
-        };
-        self.question.push(async move { (id, node.transaction(&id).await) }.boxed_local());
+        }
+
+        let Some(current_node) = self.nodes.get(self.at).cloned() else { return };
+        self.question.push(async move { (id, current_node.transaction(&id).await) }.boxed_local());
     }
 
+    /// Handles a node's answer to [`Self::ask`].
     pub(super) fn on_status(&mut self, id: &Hash, answer: Result<TransactionOutcome, ClientError>) {
         let expires = self.waiting.get(id).map(|waiting| waiting.prepared.expires);
         let committed = matches!(&answer, Ok(TransactionOutcome::Committed(_)));
         if let Some(expires) = expires.filter(|expires| *expires < self.ledger_time && !committed) {
-            return self.on_why(expires, answer);
+            return self.on_expired_status(expires, answer);
         }
+
         match answer {
             Ok(status) => match status {
                 TransactionOutcome::Committed(_) => {
@@ -161,7 +175,7 @@ impl Pipeline<'_> {
                 let lost = self
                     .waiting
                     .values()
-                    .filter(|w| w.accepted.is_some_and(|at| at.elapsed() > STALE));
+                    .filter(|w| w.accepted.is_some_and(|time| time.elapsed() > STALE));
                 let lost: Vec<Hash> = lost.map(|w| w.prepared.id).collect();
                 self.progress.note(&format!(
                     "{} transactions were dropped by the node; sending them again",
@@ -169,6 +183,7 @@ impl Pipeline<'_> {
                 ));
                 self.ready.extend(lost);
             }
+            // The fault may lie with this node alone, so switch to the next node.
             Err(error) if error.may_be_this_nodes() => {
                 self.progress.note(&format!("{error}; trying again"));
                 self.go_on();

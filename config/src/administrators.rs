@@ -6,9 +6,9 @@ use crate::error::Problem;
 /// chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Administrators {
-    /// Those of all organisations.
+    /// The administrators of all organisations.
     All,
-    /// Those of the node's organisation.
+    /// The administrators of the node's organisation.
     Own,
 }
 

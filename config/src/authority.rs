@@ -198,7 +198,8 @@ impl Authority {
         (Self { cas, hosts, unassigned: Vec::new() }, bad)
     }
 
-    /// The same for a user whose settings name this host, or none. They are newer than the genesis.
+    /// Sets or clears the host of the organisation `own`, as a user's settings name it. The
+    /// settings are newer than the genesis.
     pub(crate) fn with_host(mut self, own: &Name, host: Option<&Name>) -> Self {
         self.hosts.remove(own);
         self.hosts.extend(host.map(|host| (own.clone(), host.clone())));

@@ -190,7 +190,8 @@ pub fn public_key_in(pem: &[u8]) -> Result<Option<PublicKey>, ErrorStack> {
     }
 }
 
-/// The same for callers who must never send a private key.
+/// Reads a public key from PEM, and refuses a private key, for callers who must never send one.
+/// Returns `None` if members cannot have such a key.
 pub fn public_key_alone(pem: &[u8]) -> Result<Option<PublicKey>, ErrorStack> {
     // Without the callback, OpenSSL would ask for the password of an encrypted key.
     public_key_of(&*PKey::public_key_from_pem_callback(pem, |_| Ok(0))?)

@@ -73,7 +73,7 @@ pub struct Tls {
     pub key: PKey<Private>,
     pub files: TlsFiles,
     pub intermediates: Vec<X509>,
-    /// That of the key's file. A renewed key gets the same.
+    /// The passphrase of the key's file. A renewed key gets the same passphrase.
     pub passphrase: Option<Secret>,
 }
 
@@ -189,21 +189,21 @@ impl TlsFiles {
         }
     }
 
-    /// The same, with the CA in this directory.
+    /// Returns the command that renews the certificate with the CA in the directory `ca`.
     pub fn renewal_by(&self, ca: &Path) -> String {
         format!("minidlt renew {} --ca {}", typed(&self.directory), typed(ca))
     }
 
-    /// The same for a member who knows the CAs of its organisation. The directory that `init` made
-    /// may still have the CA before.
+    /// Returns the renewal command for a member who knows the CAs of its organisation. The
+    /// directory that `init` made may still hold the previous CA.
     pub fn renewal_from(&self, authority: &Authority) -> String {
         let organisation = authority.host_of(&self.identity.organisation);
         let Some((_, ca)) = authority.of(organisation).next() else { return self.renewal() };
         self.renewal_with(ca, self.directories_of_cas(), &format!("{organisation}'s CA"))
     }
 
-    /// The same with this CA, if one of these directories has it. Otherwise, it is named by `what`
-    /// and its fingerprint.
+    /// Returns the renewal command with the directory that holds `ca`. If none of `directories`
+    /// does, the text names the CA by `what` and its fingerprint.
     pub fn renewal_with(
         &self,
         ca: &X509Ref,
@@ -263,7 +263,8 @@ impl Tls {
         self.lapse_with(&self.files.renewal())
     }
 
-    /// The same with this command to renew it.
+    /// Returns a notice if the certificate's expiry is near or past. It recommends the command
+    /// `renewal`.
     pub(crate) fn lapse_with(&self, renewal: &str) -> Result<Option<ExpiryNotice>, Problem> {
         let path = || self.files.certificate.display();
         let when = self.end();

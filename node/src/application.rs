@@ -28,7 +28,7 @@ pub enum Example {
 }
 
 impl Example {
-    /// That of its folder, and of its network.
+    /// Returns the name of the example's folder, which is also that of its network.
     pub fn name(self) -> String {
         self.to_possible_value().map(|value| value.get_name().into()).unwrap_or_default()
     }

@@ -30,7 +30,7 @@ pub fn gauge(name: &str, help: &str, value: u64) -> String {
     gauges(name, help, [(String::new(), value)])
 }
 
-/// The same with several values, each after its labels in braces.
+/// Formats a gauge with several values for Prometheus. Each value follows its labels in braces.
 pub fn gauges(name: &str, help: &str, values: impl IntoIterator<Item = (String, u64)>) -> String {
     let head = format!("# HELP minidlt_{name} {help}\n# TYPE minidlt_{name} gauge\n");
     values

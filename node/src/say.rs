@@ -35,7 +35,8 @@ pub fn document(bytes: &[u8]) -> io::Result<()> {
     document_to(io::stdout(), bytes)
 }
 
-/// The same for a device or a pipe that the user has named.
+/// Writes exact bytes to a device or a pipe that the user has named. Only a terminal gets them
+/// escaped.
 pub fn document_to(mut to: impl Write + IsTerminal, bytes: &[u8]) -> io::Result<()> {
     if to.is_terminal() {
         EscapingWriter { to: &mut to, keeps_lines: true }.write_all(bytes)?;

@@ -124,7 +124,8 @@ impl Naming {
         }
     }
 
-    /// The same with a key that may be in a token.
+    /// Signs the naming with a key that may be in a token. `origin` is the id of the network at
+    /// block 0.
     pub fn try_sign(self, origin: &Hash, key: &SecretKey) -> Result<SignedNaming, NotSigned> {
         Ok(SignedNaming {
             key: key.public_key(),
@@ -200,8 +201,8 @@ impl Namings {
         Naming { user, name, changed }
     }
 
-    /// Those of an organisation that no node would believe any more, because their key was replaced
-    /// or their node has left. Signed anew, each replaces itself, and no later one.
+    /// Returns an organisation's namings that no node would believe any more, because their key was
+    /// replaced or their node has left. Signed again, each replaces itself, and no later one.
     pub fn to_renew(&self, organisation: &Name, registry: &Registry) -> Vec<Naming> {
         let served = self
             .all()
@@ -212,8 +213,8 @@ impl Namings {
             .collect()
     }
 
-    /// Those of `offered` that are news and can be believed. A false signature ends the search: no
-    /// honest node has one.
+    /// Returns the namings in `offered` that are new and can be believed. A false signature ends
+    /// the search: no honest node has one.
     pub fn verify_news(
         &self,
         mut offered: Vec<SignedNaming>,

@@ -322,7 +322,7 @@ impl UnsignedMessage {
         self.with(signature)
     }
 
-    /// The same with a key that may be in a token.
+    /// Signs the message with a key that may be in a token.
     pub fn try_sign(self, key: &SecretKey) -> Result<Message, NotSigned> {
         let signature = key.try_sign(&self.statement())?;
         Ok(self.with(signature))

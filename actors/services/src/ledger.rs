@@ -57,7 +57,8 @@ pub trait Ledger: Send + Sync + 'static {
     fn state_proof(&self, key: &str) -> Result<Option<StateProof>, ReadError>;
     /// The head's header, and what leads to it from the genesis. `None` before the first block.
     fn certified_head(&self) -> Result<Option<CertifiedHead>, ReadError>;
-    /// The same for an earlier header, which certifies this version of the state.
+    /// Returns the header at `height`, which certifies this version of the state, with the proof
+    /// that leads to it from the genesis.
     fn certified_at(
         &self,
         height: Height,

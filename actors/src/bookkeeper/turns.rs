@@ -22,7 +22,7 @@ pub struct Turns {
 }
 
 impl Turns {
-    /// Those of the waiting organisations that the next decision serves.
+    /// Chooses the waiting organisations that the next decision serves.
     pub fn next(&mut self, waiting: &BTreeSet<Name>, now: Instant) -> BTreeSet<Name> {
         let others: BTreeSet<_> =
             waiting.iter().filter(|one| !self.suspects.contains_key(*one)).cloned().collect();

@@ -109,8 +109,8 @@ impl Worker {
         }))
     }
 
-    /// Those of these contents that are lacking, each with the nodes to ask: this organisation's
-    /// first, then the holders', then the readers'.
+    /// Returns the contents among `ids` that the node lacks, each with the nodes to ask: this
+    /// organisation's first, then the holders', then the readers'.
     pub fn needs(
         &self,
         ids: &[ContentId],

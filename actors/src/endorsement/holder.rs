@@ -34,7 +34,7 @@ pub type HoldRequest = (Vec<ContentId>, SharedTransaction, Option<PrivateContent
 /// A transaction, and why its content is not held.
 pub type HoldResult = (SharedTransaction, Result<(), Reason>);
 
-/// The same, with the content.
+/// A [`HoldResult`], preceded by the ids of the contents.
 type ContentResult = (Vec<ContentId>, SharedTransaction, Result<(), Reason>);
 
 /// Finds a committed private record by its id.

@@ -90,7 +90,7 @@ pub struct InventoryItem {
 }
 
 impl InventoryItem {
-    /// That of public documents. A private content has the other fields, too.
+    /// Creates the item for public documents. A private content needs the other fields, too.
     pub fn new(id: Hash, leaf: Hash, height: Height) -> Self {
         Self {
             id,

@@ -309,7 +309,7 @@ pub struct HeldContent {
 }
 
 impl HeldContent {
-    /// The same revision as an edit. `None` if the record has no key.
+    /// Converts this revision to an edit. Returns `None` if the record has no key.
     pub fn into_edit(self, private: &PrivateRecord) -> Option<Edit> {
         let keyed = private.keyed?;
         let record_type = private.record_type.clone()?;

@@ -37,7 +37,7 @@ impl Validity {
         Ok(Self { end: seconds(certificate.not_after())?, issued: issued(certificate) })
     }
 
-    /// That of its first certificate to expire.
+    /// Returns the validity of the chain's first certificate to expire.
     pub fn of_chain(chain: &Chain) -> Result<Self, ErrorStack> {
         chain
             .intermediates

@@ -112,7 +112,7 @@ pub fn whole(RawBlock { height, hash, previous, created, content, more }: RawBlo
     whole.into()
 }
 
-/// The same for each of its transactions.
+/// Returns a row for each transaction of a block, with all that the API says about it.
 pub fn transactions(RawBlock { height, created, content, .. }: RawBlock) -> Vec<Value> {
     let row = |(position, mut transaction): (usize, Value)| {
         let mut row = json!({ "height": height, "position": position, "created": created });

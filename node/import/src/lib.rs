@@ -47,7 +47,7 @@ pub enum Format {
     /// A heading with names, then one record in each row. Cells are separated by commas or similar
     /// characters.
     Table,
-    /// The same, separated by tabs.
+    /// A table whose cells are separated by tabs.
     Tabs,
     /// A sheet of a workbook.
     Workbook(Book),

@@ -52,7 +52,7 @@ pub struct Compiler<'a> {
 /// An object in the schema.
 #[derive(Clone)]
 struct Scope {
-    /// Those of the record, or of the items of one of its lists.
+    /// The fields of the record, or of the items of one of its lists.
     fields: Fields,
     within: Vec<String>,
     is_record: bool,

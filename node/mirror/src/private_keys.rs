@@ -29,7 +29,7 @@ pub struct KeyedType {
     name: Name,
     height: u64,
     registry: Arc<Registry>,
-    /// That of the record. Only its references depend on it.
+    /// The record's type version. Only its references depend on the version.
     version: u64,
 }
 

@@ -39,7 +39,8 @@ pub fn row(cells: Cells, key: &EntryKey, registry: &Registry) -> SqlRow {
         .with_original()
 }
 
-/// The same for an earlier version of a type, whose name is `TYPE/NUMBER`.
+/// Returns the row for an earlier version of a type, whose name is `TYPE/NUMBER`. `cells` has the
+/// height and the position.
 pub fn version_row(cells: Cells, (key, value): StateRow) -> SqlRow {
     let key = String::from_utf8_lossy(&key);
     let (kind, name) = key.split_once('/').unwrap_or_default();
@@ -56,7 +57,7 @@ pub async fn load(database: &Database, lineage: &Lineage) -> Result<Registry, Mi
     read(database, lineage, "ledger_entries").await
 }
 
-/// The same after an earlier block.
+/// Loads the registry as it was after the block at `height`. It lacks contracts and validators.
 pub async fn load_at(
     database: &Database,
     lineage: &Lineage,

@@ -49,7 +49,8 @@ impl Prover<'_> {
         self.private_balance_on(node, keeper, span, None)
     }
 
-    /// The same, optionally by value date.
+    /// Writes the statement of a private balance from this node's books, optionally by value date.
+    /// The last block must not have changed the books.
     pub fn private_balance_on(
         self,
         node: &Node,

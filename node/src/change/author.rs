@@ -63,7 +63,8 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
         self.make_if_needed(async |node| act(node).await.map(Some))
     }
 
-    /// The same, where `act` may find that nothing is left to do.
+    /// Makes a transaction, unless `act` finds that nothing is left to do. `act` builds the
+    /// operation from what the asked node knows.
     pub fn make_if_needed<A: Act>(
         self,
         act: impl AsyncFnOnce(&NodeClient) -> Result<Option<A>, ClientError>,

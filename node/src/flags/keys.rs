@@ -31,8 +31,8 @@ pub fn public_key(text: &str) -> Result<PublicKey, ClientError> {
     read_public_key(text, |key| Ok(key.public_key()))
 }
 
-/// The same for a node, which must be able to endorse the longest transaction. Some tokens limit
-/// what Ed25519 signs.
+/// Reads the public key of a node, which must be able to endorse the longest transaction. Some
+/// tokens limit what Ed25519 signs.
 pub fn node_key(text: &str) -> Result<PublicKey, ClientError> {
     read_public_key(text, |key| {
         if key.public_key().kind() == KeyKind::Ed25519 {

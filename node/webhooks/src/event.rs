@@ -68,7 +68,7 @@ pub enum Fact<'a> {
     Edit(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
     /// An edit in a type with moves. It is an event only if it changes a balance.
     Moves(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
-    /// The same, if it changes a credit limit or a freeze.
+    /// An edit in a type with moves. It is an event only if it changes a credit limit or a freeze.
     Controls(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
     Closing(&'a CloseBook),
     Private(Hash, &'a PrivateRecord),
@@ -80,8 +80,8 @@ pub enum Fact<'a> {
 }
 
 impl<'a> Fact<'a> {
-    /// Those of a transaction for a member of `own`, each with the number in its event's id.
-    /// Numbers do not depend on who gets which record.
+    /// Returns the facts of a transaction for a member of `own`, each with the number in its
+    /// event's id. Numbers do not depend on who gets which record.
     pub fn all(
         (id, body): (Hash, &'a Body),
         result: &'a ExecutionResult,

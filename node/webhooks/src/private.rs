@@ -35,7 +35,8 @@ impl<'a> PrivateSource<'a> {
         Self { receiver, session, waiting_since: Cell::default(), overdue_before: Cell::default() }
     }
 
-    /// Those of a transaction that took effect at this time, except purged ones.
+    /// Fetches the wanted private revisions of a transaction that took effect at `created`, except
+    /// purged ones.
     pub async fn revisions(&self, id: &Hash, body: &Body, created: Timestamp) -> Revisions {
         let Receiver { settings, reporter, .. } = self.receiver;
         let own = &self.session.user.identity.organisation;

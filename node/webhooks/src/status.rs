@@ -104,7 +104,7 @@ impl Reporter {
         }
     }
 
-    /// The same is not said twice in a row.
+    /// Gives a warning, unless it repeats the previous one.
     pub fn warn(&self, text: String) {
         if self.last_warning.replace(text.clone()) != text {
             self.notices.warn(format_args!("receiver {}: {text}", self.name));

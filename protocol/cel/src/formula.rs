@@ -28,7 +28,7 @@ pub struct FormulaInputs {
     /// Top-level fields of `self`, also those that hold its references.
     pub fields: BTreeSet<String>,
     pub refs: BTreeSet<String>,
-    /// Those of both that it tests with `has`.
+    /// The members of `fields` and `refs` that the formula tests with `has`.
     pub optional: BTreeSet<String>,
 }
 

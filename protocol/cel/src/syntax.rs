@@ -54,7 +54,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// That of the innermost loop on which it depends, or 0.
+    /// Returns the level of the innermost loop on which this node depends, or 0.
     pub fn level(&self) -> usize {
         (self.variables | 1).ilog2() as usize
     }

@@ -44,7 +44,7 @@ pub fn parse_time(text: &str) -> Result<Timestamp, String> {
     ))
 }
 
-/// The same, but a date alone is its last millisecond.
+/// Parses a time as [`parse_time`] does, but a date alone means its last millisecond.
 pub fn parse_end(text: &str) -> Result<Timestamp, String> {
     Ok(parse_time(text)?.plus_millis(if is_date(text) { DAY_MILLIS - 1 } else { 0 }))
 }

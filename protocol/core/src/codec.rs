@@ -75,7 +75,7 @@ pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     encode_sized(value, ROOM_BYTES)
 }
 
-/// The same for a value that takes about this many bytes.
+/// [Encodes](encode) a value that takes about `size` bytes.
 pub fn encode_sized<T: Serialize>(value: &T, size: usize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(size);
     serde_cbor::to_writer(&mut bytes, value).expect("types of the protocol always encode");

@@ -49,7 +49,8 @@ impl Content {
         self.in_place()?.decode()
     }
 
-    /// The same without decoding it, which may take 100 times its size and more.
+    /// Returns a JSON view of the content without decoding it. Decoding may take 100 times its size
+    /// and more.
     pub fn in_place(&self) -> Result<Json<'_>, CodecError> {
         if self.is_scanned.load(Relaxed) {
             return Ok(Json::scanned(&self.bytes));

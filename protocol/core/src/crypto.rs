@@ -124,7 +124,7 @@ impl<'a> Statement<'a> {
         Self { domain, network: *network, parts, digest }
     }
 
-    /// The same, if the digest is known.
+    /// Creates a statement whose digest is already known.
     pub fn with_digest(
         domain: Domain,
         network: &Hash,

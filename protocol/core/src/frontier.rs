@@ -32,8 +32,8 @@ pub struct Frontier {
 }
 
 impl Frontier {
-    /// The same tree with more leaves, up to `count`. `hashes` are the roots of their [`subtrees`].
-    /// `None` if there are more or fewer of them.
+    /// Extends the tree to `count` leaves. `hashes` are the roots of the new leaves' [`subtrees`].
+    /// Returns `None` if there are too many or too few hashes.
     pub fn extended(mut self, count: u64, hashes: &[Hash]) -> Option<Self> {
         let levels: Vec<u32> = subtrees(self.count, count).map(|subtree| subtree.level).collect();
         if count < self.count || levels.len() != hashes.len() {

@@ -93,7 +93,7 @@ impl From<PrivateError> for DisclosureError {
 }
 
 impl DisclosedField {
-    /// Those of the fields with these names that the content has.
+    /// Discloses the fields with these names. Skips names that the content does not have.
     pub fn of(content: &PrivateContent, names: &[String]) -> Result<Vec<Self>, PrivateError> {
         let known = content.fields()?;
         let leaves = content.leaves()?;

@@ -47,7 +47,8 @@ pub struct DaySum {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DatedPeriod {
-    /// That of the opening balance. `None` if the period begins with the first of all days.
+    /// The day's end at which the opening balance is taken. `None` if the period begins with the
+    /// first of all days.
     before: Option<DayEnd>,
     pub end: DayEnd,
 }

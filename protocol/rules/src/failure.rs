@@ -115,7 +115,7 @@ impl ExecutionResult {
         ]
     }
 
-    /// The same with its reason in English. Only for showing: its hash may differ.
+    /// Returns this result with its reason in English. It is only for display: its hash may differ.
     pub fn readable(self) -> Self {
         match self {
             Self::Failed { reason } => Self::Failed { reason: readable(&reason) },

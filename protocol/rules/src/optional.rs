@@ -19,7 +19,8 @@ pub fn filled<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
     if list.is_empty() { Err(D::Error::custom("an empty list must be left out")) } else { Ok(list) }
 }
 
-/// The same in what is signed. JSON and YAML may have an empty list.
+/// For `deserialize_with`: a list that signed data must leave out if it is empty. JSON and YAML may
+/// have an empty list.
 pub fn filled_if_signed<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
     deserializer: D,
 ) -> Result<Vec<T>, D::Error> {
@@ -30,7 +31,7 @@ pub fn filled_if_signed<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
     }
 }
 
-/// The same for a flag that is left out if it is false.
+/// For `deserialize_with`: a flag that signed data must leave out if it is false.
 pub fn true_if_signed<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
     let is_signed = !deserializer.is_human_readable();
     let flag = bool::deserialize(deserializer)?;

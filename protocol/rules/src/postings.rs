@@ -46,7 +46,7 @@ impl Balance {
 pub struct Posting {
     pub height: Height,
     pub created: Timestamp,
-    /// That of its excerpts, or of its movements.
+    /// The digest of the posting's excerpts, or of its movements.
     pub digest: Hash,
     /// In a book: the balance after it.
     #[serde(
@@ -87,7 +87,7 @@ pub trait PostingLog: fmt::Display + Sized {
         Ok(row(self, reader, number)?.posting)
     }
 
-    /// The same, and what was stored with it.
+    /// Reads a posting, and the details that were stored with it.
     fn details<T: DeserializeOwned>(
         &self,
         reader: &(impl StateReader + ?Sized),

@@ -57,7 +57,7 @@ pub struct BalancePlace {
     book: Name,
     account: String,
     asset: String,
-    /// That of the next balance, if the page before could not finish it.
+    /// The partial sum of the next balance, if the previous page could not finish it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sum: Option<DaySum>,
 }

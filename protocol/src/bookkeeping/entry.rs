@@ -22,7 +22,7 @@ pub(super) struct Entry<'a> {
     pub moved: RecordTransfers,
     /// Its name, if it is new. It is an asset in the books that have its type as `assets`.
     pub created: Option<String>,
-    /// The same as an id.
+    /// The record's id, if it is new.
     pub new_id: Option<RecordId>,
     pub secret: Hash,
 }
@@ -63,8 +63,9 @@ impl From<EditRefusal> for Obstacle {
 }
 
 impl<'a> Bookkeeping<'a> {
-    /// Those of the records that it holds, or that move a book which it has whole. Those that are
-    /// not here are added to `absent`. Closed dates are deferred as in the next block.
+    /// Returns the entries of the records that this node holds, or that move a book which it has
+    /// whole. Missing records are added to `absent`. Closed dates are deferred as in the next
+    /// block.
     pub(super) fn entries(
         &self,
         transaction: &'a Transaction,
@@ -78,7 +79,7 @@ impl<'a> Bookkeeping<'a> {
         Ok(entries)
     }
 
-    /// The same with the dates as they are written.
+    /// Returns a transaction's [entries](Self::entries) with their dates as written, not deferred.
     pub(super) fn written_entries(
         &self,
         transaction: &'a Transaction,

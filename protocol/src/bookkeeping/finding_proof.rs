@@ -59,7 +59,7 @@ pub struct ProvenFinding {
     pub keeper: Name,
     pub transaction: Transaction,
     pub breach: Breach,
-    /// That of the record, and that of the revision which it replaces.
+    /// The contents of the record, and of the revision that it replaces.
     pub contents: Vec<PrivateContent>,
     pub rules: RulesVersion,
 }

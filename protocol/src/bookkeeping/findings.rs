@@ -95,7 +95,7 @@ pub(super) struct SkippedTransaction {
     pub transaction: Hash,
     pub reason: SkipReason,
     pub books: BTreeSet<Name>,
-    /// Those of its holders that this node serves.
+    /// The transaction's holders that this node serves.
     pub holders: Vec<Name>,
 }
 

@@ -21,7 +21,7 @@ pub struct RegistryHistory {
     seen: Option<Arc<Registry>>,
     /// The versions of the state that wrote each entry, in order.
     writes: BTreeMap<Vec<u8>, Vec<u64>>,
-    /// Those of all entries.
+    /// The versions of the state that wrote any entry.
     changes: BTreeSet<u64>,
     /// The last earlier registry that was read, and the version in which it began.
     loaded: Option<(u64, Arc<Registry>)>,

@@ -15,8 +15,9 @@ pub enum Event {
     Granted { record: Hash, to: Name },
     /// Another organisation holds it, too.
     Shared { record: Hash, with: Name },
-    /// The same, by a share that no node of its author's organisation has signed, as those of
-    /// release 0.2.0. The organisation is asked for the content, and is not given it.
+    /// Another organisation claims to hold the record, by a share that no node of its author's
+    /// organisation has signed, as in release 0.2.0. The organisation is asked for the content, and
+    /// is not given it.
     Claimed { record: Hash, by: Name },
     /// Nobody may hold it any more.
     Purged(Hash),

@@ -78,7 +78,7 @@ pub struct ProposalCopy {
     pub transaction: TransactionBytes,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<SignedNote>,
-    /// Those of its private records, unless they are destroyed.
+    /// The contents of the proposal's private records, unless they are destroyed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<PrivateContents>,
     /// Whether its notes have ended it at the sender.

@@ -40,8 +40,8 @@ pub fn update(
     update_replacing(reader, version, writes).map(|(update, _)| update)
 }
 
-/// The same, with the keys of the pages that it replaces in the tree of records, below the top one.
-/// See [`stale_with`].
+/// Computes `version` of the state as [`update`] does. Also returns the keys of the pages that it
+/// replaces in the tree of records, below the top one. See [`stale_with`].
 pub fn update_replacing(
     reader: &impl StateReader,
     version: u64,

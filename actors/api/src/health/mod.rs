@@ -57,7 +57,8 @@ pub struct Report {
     pub trouble: Option<String>,
 }
 
-/// The same for such a program.
+/// Serves the metrics and readiness of a program that is not a node. The listener must be bound to
+/// a loopback address.
 pub fn start_reports(
     report: impl Fn() -> Report + Clone + Send + 'static,
     listener: TcpListener,

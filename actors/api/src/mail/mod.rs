@@ -35,7 +35,7 @@ pub struct Mailer {
     pub(crate) subscriptions: SubscriptionStore,
     transport: SmtpTransport,
     from: Mailbox,
-    /// That of the console.
+    /// The URL of the console.
     url: String,
 }
 

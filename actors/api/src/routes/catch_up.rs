@@ -29,7 +29,7 @@ enum Basis {
     Chain,
     /// All records, so that an answer would be silently short while they arrive.
     Records,
-    /// The same, and nobody can tell an old balance from the current one.
+    /// Balances, which need all records. Nobody can tell an old balance from the current one.
     Balances,
 }
 

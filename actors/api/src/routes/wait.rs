@@ -70,7 +70,7 @@ pub async fn known(state: &web::Data<State>, id: Hash) -> Result<(), Problem> {
     until_found(state, vec![id], COMMITTED_WAIT, transaction_of).await.map(drop)
 }
 
-/// The same for a block. The caller reports it if that does not come.
+/// Waits a moment for the block at `height`. The caller reports it if the block does not come.
 pub async fn block(state: &State, height: Height) {
     let mut heads = state.api.ledger.heads();
     drop(tokio::time::timeout(COMMITTED_WAIT, heads.wait_for(|head| head.height >= height)).await);

@@ -60,8 +60,8 @@ pub struct SignEvidence {
     pub expires: Timestamp,
 }
 
-/// The same with another operation that nodes may author: the decision of a keeper, or its own
-/// promotion.
+/// Signs a transaction of this node with a keeper's decision, or with the node's own promotion. The
+/// Signer makes the body itself.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Result<SignedTransaction, NotSigned>")]
 pub struct SignOperation {

@@ -72,10 +72,10 @@ pub const DEFERRED: Refusal = Refusal::MempoolFull("a costly transaction has not
 pub enum Rules {
     /// Its effect must be possible now, if everybody whose consent it needs had given it.
     Submitted,
-    /// The same, for a proposal.
+    /// A proposal is judged by the rule of [`Self::Submitted`].
     Proposed,
-    /// The same. In addition, it must lack the endorsement of this node's organisation, if another
-    /// node asks.
+    /// The rule of [`Self::Submitted`] applies. If another node asks, the transaction must also
+    /// lack the endorsement of this node's organisation.
     Endorsing,
     /// Only the rules for blocks, at the time of a proposed block. All nodes must judge a block
     /// alike.

@@ -251,7 +251,7 @@ impl Live {
         .err()
     }
 
-    /// The same for the one in use.
+    /// Returns the refusal if the ledger has revoked the certificate that this node uses now.
     pub fn own_revocation(&self) -> Option<Refusal> {
         self.revocation(&self.now().chain()?)
     }

@@ -138,7 +138,7 @@ impl<'a> Entries<'a> {
         Ok(())
     }
 
-    /// The same for a verified transaction, which may still have its edits decoded.
+    /// Adds the records of a verified transaction. Reuses its decoded edits if it still has them.
     pub fn add_verified(
         &mut self,
         place: TransactionPosition,

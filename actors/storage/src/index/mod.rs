@@ -157,7 +157,7 @@ pub struct Progress {
     has_private: bool,
     /// Those that the operator chose, ordered by name.
     pub fields: Vec<FieldProgress>,
-    /// Those of each record type.
+    /// The indexed fields of each record type.
     pub of_types: BTreeMap<Name, Vec<FieldProgress>>,
     /// How often indexes were removed since the start.
     removals: u64,

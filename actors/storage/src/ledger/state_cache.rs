@@ -38,7 +38,7 @@ impl Equivalent<Place> for PlaceRef<'_> {
 
 #[derive(Debug, Clone)]
 struct CachedValue {
-    /// That of a page. Other rows have none.
+    /// The version of a page. Other rows have none.
     version: Option<Version>,
     value: Arc<[u8]>,
 }

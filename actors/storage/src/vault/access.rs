@@ -66,7 +66,7 @@ impl Vault {
             .map_or_else(|| self.load(id), |decrypted| Ok(Some(decrypted.content.clone())))
     }
 
-    /// The same from the disk, even if it is in memory.
+    /// Reads a content from the disk, even if it is in memory. A damaged one counts as lost.
     pub(super) fn load(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
         if let Ok(content) = self.open_content(id)?.transpose() {
             return Ok(content);

@@ -84,17 +84,17 @@ pub fn shared(record: &Hash, with: &str) -> Vec<u8> {
     [&[SHARED], record.as_bytes().as_slice(), with.as_bytes()].concat()
 }
 
-/// The same for what an organisation only claims to hold.
+/// The key of the row which notes that an organisation only claims to hold a record.
 pub fn claimed(record: &Hash, by: &str) -> Vec<u8> {
     [&[CLAIMED], record.as_bytes().as_slice(), by.as_bytes()].concat()
 }
 
-/// The same for what an organisation has written off.
+/// The key of the row which notes that an organisation has accepted the loss of a record.
 pub fn written_off(record: &Hash, by: &str) -> Vec<u8> {
     [&[WRITTEN_OFF], record.as_bytes().as_slice(), by.as_bytes()].concat()
 }
 
-/// The same for what is only offered to an organisation.
+/// The key of the row which notes that a record is only offered to an organisation.
 pub fn offered(record: &Hash, to: &str) -> Vec<u8> {
     [&[OFFERED], record.as_bytes().as_slice(), to.as_bytes()].concat()
 }

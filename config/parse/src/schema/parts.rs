@@ -36,8 +36,8 @@ impl<'a> Document<'a> {
         parts
     }
 
-    /// The same, and the one alternative to `null`: generators write an optional value as `anyOf`
-    /// of its schema and `null`.
+    /// Returns the [parts](Self::parts) of these schemas, and of any sole alternative to `null`:
+    /// generators write an optional value as `anyOf` of its schema and `null`.
     pub fn described(&self, schemas: impl IntoIterator<Item = &'a Value>) -> Vec<&'a Value> {
         let own = self.parts(schemas);
         let sole = own.iter().flat_map(|part| alternatives(part)).filter_map(|alternatives| {

@@ -22,7 +22,7 @@ pub enum RowSource {
 
 pub struct Rows {
     pub records: Vec<Value>,
-    /// Those of the core's sheet that say which fields a row replaces.
+    /// The options of the core's sheet that say which fields a row replaces.
     pub options: Value,
 }
 

@@ -69,7 +69,7 @@ pub enum Action {
 }
 
 pub enum Proposals {
-    /// Those of the last step that had any.
+    /// The proposals of the last step that had any.
     Last,
     All,
 }

@@ -15,7 +15,7 @@ use minidlt_protocol::{
 
 use crate::{folder::Application, mistake::Mistakes};
 
-/// Those of the network, as the plan would leave them.
+/// The network's record types, as the plan would leave them.
 type Types = BTreeMap<Name, RecordType>;
 
 /// With a registry that has no members, it checks only what needs none.

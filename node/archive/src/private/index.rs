@@ -28,7 +28,7 @@ pub struct Index {
     attachments: BTreeMap<Hash, usize>,
     /// The records whose content, or one of whose attachments, is not saved.
     pub missing: BTreeSet<Hash>,
-    /// Those of them whose loss the user has accepted.
+    /// The records in `missing` whose loss the user has accepted.
     pub skipped: BTreeSet<Hash>,
 }
 

@@ -34,7 +34,7 @@ pub struct TypeCatalog {
 /// What an edit moves.
 pub(crate) struct EditMoves<'a> {
     pub id: RecordId,
-    /// Those of the revision that it makes.
+    /// The key rules of the revision that the edit makes.
     pub rules: &'a KeyRules,
     pub before: Moves,
     pub after: Moves,
@@ -146,7 +146,7 @@ impl TypeCatalog {
         self.all_rules(name).flat_map(|rules| &rules.moves).map(|stated| stated.book.clone())
     }
 
-    /// The same for all records of an operation.
+    /// Returns the books that any version of the operation's record types moves.
     pub fn books_of(&self, operation: &Operation) -> BTreeSet<Name> {
         let public = operation.edits().iter().map(|edit| &edit.record_type);
         let private = operation.private_records().iter().flat_map(|record| &record.record_type);

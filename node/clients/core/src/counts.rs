@@ -23,7 +23,7 @@ pub struct Counts {
     /// They sign proposals of others.
     #[serde(skip_serializing_if = "is_zero")]
     pub signed: u64,
-    /// Those of the new and unchanged rows that wait for another party's.
+    /// The number of new and unchanged rows that wait for another party's row.
     #[serde(skip_serializing_if = "is_zero")]
     pub unmatched: u64,
 }

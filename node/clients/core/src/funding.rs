@@ -185,7 +185,7 @@ impl Funding {
         self.open.len() < before
     }
 
-    /// The same for cycles across sets of holders.
+    /// Nets the cycles across sets of holders. Returns whether that has covered a row.
     fn take_rings(&mut self) -> bool {
         let before = self.open.len();
         for cycle in self.cycles(&self.ring_rows.keys().copied().collect::<Vec<_>>()) {
@@ -196,7 +196,7 @@ impl Funding {
         self.open.len() < before
     }
 
-    /// The same for the first rows that net in any other way.
+    /// Takes the first group of rows that net, even without a cycle. Returns whether there was one.
     fn take_any_netted(&mut self, sets: &[Vec<usize>]) -> bool {
         let ring_rows: Vec<_> = self.ring_rows.keys().copied().collect();
         let within =
@@ -313,7 +313,7 @@ impl Funding {
         parts
     }
 
-    /// Those of these rows that are covered as one group of transactions.
+    /// Returns a subset of `rows` that is covered as one group of transactions.
     fn netted_by_keeper(&self, rows: &[usize]) -> Vec<usize> {
         let netted = self.netted(rows);
         let parts = self.cut_for_keeper(&netted, MAX_GROUP_TRANSACTIONS);
@@ -324,9 +324,9 @@ impl Funding {
             .unwrap_or_default()
     }
 
-    /// Those of these rows that are covered if they are judged together. Finding such a set is as
-    /// hard as subset sum, so only two orders are tried: an early row may claim the credit that
-    /// later ones need to net.
+    /// Returns a subset of `rows` that is covered if its rows are judged together. Finding such a
+    /// set is as hard as subset sum, so only two orders are tried: an early row may claim the
+    /// credit that later ones need to net.
     fn netted(&self, rows: &[usize]) -> Vec<usize> {
         let group = self.netted_in_order(rows.to_vec());
         if group.is_empty() {

@@ -29,11 +29,11 @@ pub trait Host {
     const PRIVATE_AT_ONCE: usize;
 
     fn get(&self, path: &str) -> impl Future<Output = Result<Value, Self::Error>>;
-    /// The same from a node of the user's organisation.
+    /// Gets `path` from a node of the user's organisation.
     fn get_from_own_node(&self, _path: &str) -> impl Future<Output = Result<Value, Self::Error>> {
         async { Err(Error::refused("bad-request", NEEDS_OWN_NODE)) }
     }
-    /// The same for a list. It is faster to parse the answer directly.
+    /// Gets a page of a list. An implementation is faster if it parses the answer directly.
     fn get_page(&self, path: &str) -> impl Future<Output = Result<ListPage, Self::Error>> {
         async {
             ListPage::deserialize(self.get(path).await?)
@@ -45,7 +45,7 @@ pub trait Host {
         record_type: &Name,
         rows: &Rows,
     ) -> impl Future<Output = Result<ComparedRows, Self::Error>>;
-    /// The same for rows that are to get this version of their type.
+    /// Compares rows with the ledger, given that they are to get this version of their type.
     fn compare_under(
         &self,
         _record_type: &Name,
@@ -87,7 +87,8 @@ pub async fn compare_all<H: Host>(
     compare_all_under(host, record_type, None, asked).await
 }
 
-/// The same, with the version that the rows are to get, if any.
+/// Returns the verdict on each row, in as many requests as it takes. `version` is the type version
+/// that the rows are to get, if any.
 pub(crate) async fn compare_all_under<H: Host>(
     host: &H,
     record_type: &Name,

@@ -162,8 +162,8 @@ impl TypeCatalog {
         Ok(sums.into_payments())
     }
 
-    /// Those of a transaction. `private` comes from [`crate::private::edits_of`], or is empty if no
-    /// node was asked.
+    /// Returns the [payments](Self::payments) of a transaction. `private` comes from
+    /// [`crate::private::edits_of`], or is empty if no node was asked.
     pub fn payments_of(
         &self,
         draft: &Draft,

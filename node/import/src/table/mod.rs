@@ -73,7 +73,7 @@ pub struct Options {
     /// Headings, each with its field. A column whose field is empty is left out.
     pub map: Vec<(String, String)>,
     pub dates: Option<DateOrder>,
-    /// That of times without one.
+    /// The UTC offset for times that have none.
     pub offset: Option<Offset>,
     /// The fields of the record type. Their columns may be missing.
     pub schema: Option<Fields>,

@@ -102,8 +102,8 @@ impl LineSums {
         is_only_label(&row.first_text()) || lacks_number || self.has_sum(&numbers)
     }
 
-    /// The same for a row that repeats its record's key. Its line must have both signs: a mere
-    /// label, and the sum.
+    /// Returns whether a row that repeats its record's key is a total of these lines. Its line must
+    /// have both signs of a total: a mere label, and the sum.
     pub fn is_total_with_key(&self, columns: &[Column], row: &TableRow) -> bool {
         let line = columns.iter().zip(&row.cells).filter(|(column, _)| column.target.is_line);
         let mut labels = line.map(|(_, cell)| cell).filter(|cell| is_label(cell));

@@ -47,7 +47,8 @@ impl Omissions {
     }
 }
 
-/// Those of the types whose views it reads, or else of all.
+/// Returns the missing private records of the types whose views the query reads, or else of all
+/// types.
 fn gaps(connection: &Connection, query: &str, sources: &BTreeSet<String>) -> Result<Gaps, Error> {
     let views = sources
         .iter()

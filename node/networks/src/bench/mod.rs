@@ -98,7 +98,7 @@ pub async fn run(plan: Plan, notices: &Notices) -> Result<Report, BenchError> {
     until_signal(throwaway, async |tracker| measure(plan, tracker, notices).await).await
 }
 
-/// The same for a settlement day.
+/// Runs the bench of a settlement day. Ctrl-C, SIGTERM and SIGHUP end it and the cluster.
 pub async fn run_day(plan: DayPlan, notices: &Notices) -> Result<Report, BenchError> {
     until_signal(true, async |tracker| day::measure(plan, &tracker, notices).await).await
 }

@@ -21,7 +21,7 @@ const KEY_WIDTH: usize = 28;
 pub struct Facts<'a> {
     pub consensus: ConsensusMode,
     pub nodes: usize,
-    /// Those of them that do not run.
+    /// The number of nodes that do not run.
     pub down: usize,
     pub cores: usize,
     pub verify_time: Duration,

@@ -46,7 +46,7 @@ pub struct Workload {
 pub enum Work {
     /// Each submits this many records, as the user `trader`.
     Records(usize),
-    /// The same, and each record has a new key.
+    /// Each submits this many records with new keys, as the user `trader`.
     Keyed(usize, Series),
     Calls(Calls),
     /// Each submits one record, as another user.

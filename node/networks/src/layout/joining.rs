@@ -33,7 +33,7 @@ pub struct Applicant {
     pub network: Network,
     pub seat: Seat,
     pub votes: bool,
-    /// That of a hosted member that moves.
+    /// The recovery key of a hosted member that moves.
     pub recovery_key: Option<SecretKey>,
 }
 

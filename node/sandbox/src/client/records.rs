@@ -74,7 +74,7 @@ pub(super) fn list(
     Ok(json!({"records": records, "gaps": gaps.unwrap_or_default()}))
 }
 
-/// Those of the type's committed contents that the member's node has, without owners.
+/// Returns the keys, without owners, of the type's committed contents that the member's node has.
 fn keys(network: &Network, member: &Name, name: &Name) -> Result<BTreeSet<RecordId>> {
     let (_, rules) = keyed_type(name, &network.chain.registry).map_err(Refusal::from)?;
     let vault = &network.node_of(member)?.vault;

@@ -127,7 +127,7 @@ impl Reply {
 }
 
 impl TaskResult {
-    /// That of the `request` which a part of the report names.
+    /// Returns the refusal of the `request` that a part of the report names.
     pub fn refusal_of(&self, part: &Value) -> Option<&Objection> {
         self.refusals.get(&part["request"].as_u64()?)
     }

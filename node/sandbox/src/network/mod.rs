@@ -45,7 +45,8 @@ pub struct Network {
     pub now: Timestamp,
     /// Each private content that was ever sent, by its root. It is for observers: no node reads it.
     pub transcript: BTreeMap<Hash, Arc<PrivateContent>>,
-    /// The same for each transaction that a gateway has received, by its id.
+    /// Each transaction that a gateway has received, by its id. It is for observers: no node reads
+    /// it.
     pub submitted: BTreeMap<Hash, TransactionBytes>,
     nonce: u64,
 }

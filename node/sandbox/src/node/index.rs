@@ -23,7 +23,7 @@ pub(super) struct Index {
     /// By key. A revision stays here if its content is damaged later.
     pub known: BTreeMap<String, Vec<Arc<IndexedRevision>>>,
     pub awaited: Vec<Arc<IndexedRevision>>,
-    /// Those of `awaited` whose holder has no other revision of their record.
+    /// The revisions in `awaited` whose holder has no other revision of their record.
     pub unknown_keys: Vec<Arc<IndexedRevision>>,
     pub purged_scopes: BTreeSet<Scope>,
 }

@@ -72,7 +72,7 @@ pub(super) struct EngineProposal {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct EngineValidatorSet {
     validators: Arc<ValidatorSet>,
-    /// The same validators in the same order, as the library needs them.
+    /// The members of `validators` in their order, in the form that the library needs.
     known: Arc<[EngineValidator]>,
     first: EngineValidator,
 }

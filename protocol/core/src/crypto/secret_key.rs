@@ -90,7 +90,7 @@ impl SecretKey {
         Ok(self.try_sign_all(std::slice::from_ref(statement))?[0])
     }
 
-    /// The same for several statements, which a token may sign in parallel.
+    /// Signs several statements, which a token may do in parallel. Only a token can fail.
     pub fn try_sign_all(&self, statements: &[Statement<'_>]) -> Result<Vec<Signature>, NotSigned> {
         let Secret::Token(token) = &self.secret else {
             return Ok(statements.iter().map(|one| self.sign(one)).collect());

@@ -288,7 +288,8 @@ impl Genesis {
         }
     }
 
-    /// The same with a signature of [`Self::consent_statement`].
+    /// Adds a user's signature of [`Self::consent_statement`]. Does nothing if this is not a
+    /// recovery genesis.
     pub fn add_consent(&mut self, consent: Consent) {
         if let Some(predecessor) = &mut self.predecessor {
             predecessor.signatures.retain(|other| other.user != consent.user);

@@ -22,7 +22,7 @@ use minidlt_rules::{
 pub struct BalanceSummary {
     #[serde(flatten)]
     pub span: BalanceSpan,
-    /// Those of the book.
+    /// The book's number of decimal places.
     pub decimals: u32,
     /// Of a private book.
     #[serde(skip_serializing_if = "Option::is_none")]

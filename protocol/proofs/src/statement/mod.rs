@@ -273,7 +273,7 @@ pub enum RecordName {
     Private {
         #[serde(rename = "type")]
         record_type: Name,
-        /// Those of its first revision.
+        /// The holders of the record's first revision.
         holders: Vec<Name>,
         tag: Hash,
     },

@@ -62,7 +62,8 @@ impl Verifier {
         self.read_lines(bytes, |line| line.entry().into_iter().for_each(&mut take))
     }
 
-    /// The same, with the movements of a balance.
+    /// Reads the next bytes, and gives `take` the entries and the movements of a balance in them.
+    /// **These are proven only once [`Self::finish`] has succeeded.**
     pub fn read_lines(
         &mut self,
         bytes: &[u8],

@@ -43,7 +43,7 @@ enum Work {
 pub struct Writer {
     /// What is not taken yet.
     written: Vec<u8>,
-    /// That of the last anchor.
+    /// The state version of the last anchor.
     version: u64,
     disclosed: Vec<String>,
     work: Work,

@@ -36,9 +36,9 @@ pub struct Draft {
     pub signed: SignedTransaction,
     pub body: Body,
     pub id: Hash,
-    /// That of its only private record. Whoever endorses it must see what he signs.
+    /// The content of the transaction's only private record. Endorsers must see what they sign.
     pub content: Option<PrivateContent>,
-    /// Those of several private records. [`Self::contents`] gives either.
+    /// The contents, if there are several private records. [`Self::contents`] covers both cases.
     pub batch: Vec<PrivateContent>,
 }
 
@@ -74,7 +74,7 @@ struct File {
     /// The private record, readable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     record: Option<Value>,
-    /// The same as the holders get it, in CBOR.
+    /// The private record as the holders get it, in CBOR.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     content: Option<String>,
 }
@@ -124,7 +124,8 @@ impl Draft {
         self.with_contents(content.into_iter().collect::<Vec<_>>())
     }
 
-    /// The same for any number of private records, in their order.
+    /// Adds the contents of any number of private records, in their order, if they are what the
+    /// author signed.
     pub fn with_contents(self, mut batch: Vec<PrivateContent>) -> Result<Self, Refusal> {
         let content = if batch.len() == 1 { batch.pop() } else { None };
         let draft = Self { content, batch, ..self };

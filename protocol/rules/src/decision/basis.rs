@@ -92,12 +92,12 @@ impl Basis {
         self.recent.get(self.recent.0.len().checked_sub(1)?)
     }
 
-    /// That of a decision which is made now.
+    /// Returns the field `follows` of a decision that is made now.
     pub fn follows(&self) -> Hash {
         self.moment().map_or(self.keeper.last, |moment| self.follows_at(moment))
     }
 
-    /// That of a decision which has read the ledger at this moment.
+    /// Returns the field `follows` of a decision that has read the ledger at `moment`.
     pub fn follows_at(&self, moment: Moment) -> Hash {
         let mut bytes = *self.keeper.last.as_bytes();
         bytes[16..24].copy_from_slice(&moment.created.millis().to_be_bytes());

@@ -65,7 +65,7 @@ enum Scope {
     /// As in the table above.
     Usual,
     All,
-    /// Those of a cancellation.
+    /// Only the checks with `always`, as for a cancellation.
     OnlyAlways,
 }
 

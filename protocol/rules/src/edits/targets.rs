@@ -148,7 +148,7 @@ impl Targets {
         Ok(all)
     }
 
-    /// Those of an edit of a public record of `owner`, which has had these links.
+    /// Reads the targets for an edit of a public record of `owner`, which has had these links.
     pub(crate) fn public<R: StateReader + ?Sized>(
         table: &RecordTable<'_, R>,
         named: &[Reference<'_>],

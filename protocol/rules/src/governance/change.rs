@@ -110,7 +110,7 @@ impl Change {
         }
     }
 
-    /// The same for record types.
+    /// The record types that the change sets, alone or with other definitions.
     pub fn types_set(&self) -> &[SetRecordType] {
         match self {
             Self::SetRecordType(set) => slice::from_ref(set),
@@ -127,7 +127,7 @@ impl Change {
         }
     }
 
-    /// The same for policies.
+    /// The policies that the change sets, alone or with other definitions.
     pub fn policies_set(&self) -> &[SetPolicy] {
         match self {
             Self::SetPolicy(set) => slice::from_ref(set),
@@ -387,8 +387,8 @@ impl SetRecordType {
         Ok(self.to_type(Schema::compile(&self.schema)?))
     }
 
-    /// The same with a schema that is compiled already. It names every field, so that a new one
-    /// cannot be forgotten.
+    /// Builds the type from a compiled schema, without what the ledger adds to it. The code names
+    /// every field, so that a new one cannot be forgotten.
     pub(crate) fn to_type(&self, schema: Schema) -> RecordType {
         let Self {
             policy,

@@ -58,7 +58,7 @@ impl ReplaceAdmin {
         self.check_by(ca, now, RulesVersion::LATEST)
     }
 
-    /// The same by these rules.
+    /// Checks under these rules that the CA has approved the request.
     pub fn check_by(
         &self,
         ca: &str,

@@ -525,7 +525,7 @@ pub fn explain(
         .collect()
 }
 
-/// Those of existing books that a change must meet, by their names.
+/// Returns the policies of existing books that a change must meet, each with its name.
 fn policies_of_books(change: &Change, registry: &Registry) -> Vec<(&'static str, Policy)> {
     let authority =
         |name: &Name| Some(("authority", registry.books.get(name)?.authority()?.clone()));

@@ -84,8 +84,8 @@ impl Commitment<'_> {
 }
 
 impl<'a> InventoryChange<'a> {
-    /// Those of the transaction with this id, in the order of its records. `is_ok` says whether it
-    /// took effect.
+    /// Returns the inventory changes of the transaction with this id, in the order of its records.
+    /// `is_ok` says whether it took effect.
     pub fn of_body(id: Hash, body: &'a Body, is_ok: bool) -> Vec<Self> {
         match &body.operation {
             Operation::Custody(change) => Self::of_custody(change, is_ok),
@@ -96,7 +96,8 @@ impl<'a> InventoryChange<'a> {
         }
     }
 
-    /// The same for a transaction that was verified.
+    /// Returns the inventory changes of a verified transaction, in the order of its records.
+    /// `is_ok` says whether it took effect.
     pub fn of_transaction(transaction: &'a Transaction, is_ok: bool) -> Vec<Self> {
         match &transaction.effect {
             Effect::Custody(change) => Self::of_custody(change, is_ok),

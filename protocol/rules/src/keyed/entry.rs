@@ -35,7 +35,7 @@ pub(crate) struct Stub {
     pub created: Timestamp,
     /// The size of the content.
     pub bytes: u64,
-    /// That of the encoded revision.
+    /// The hash of the encoded revision.
     pub sha256: Hash,
 }
 

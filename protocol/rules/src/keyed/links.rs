@@ -140,7 +140,8 @@ impl<'a> EarlierLinks<'a> {
         Self { links, names: named.map(|(_, target, name)| (target, name)).collect() }
     }
 
-    /// The same by the version that the record has had.
+    /// Takes the `links` of the replaced revision, under the type version that the record had
+    /// before the edit.
     pub fn before(edit: &Edit, links: &'a [RecordId], registry: &'a Registry) -> Self {
         EditVersions::of(edit, registry)
             .map(|versions| Self::of(versions.before.rules, edit, links))

@@ -53,8 +53,8 @@ impl Purges {
         self.add_by(purge, registry.rules, removed.cloned());
     }
 
-    /// The same without a registry. `removed` are the organisations that were removed before the
-    /// purge's block.
+    /// Adds a purge without needing a registry. `removed` are the organisations that were removed
+    /// before the purge's block.
     pub fn add_by(
         &mut self,
         purge: &Purge,
@@ -95,7 +95,8 @@ impl Purges {
         self.erases_held_by(&revision.holders, organisation)
     }
 
-    /// The same for a revision with these holders, including those that join or leave with it.
+    /// Returns whether an organisation must erase a revision that it got. `holders` includes those
+    /// that join or leave with the revision.
     pub fn erases_held_by(&self, holders: &[Name], organisation: &Name) -> bool {
         self.binds(organisation) || self.erases_everywhere(holders)
     }

@@ -147,7 +147,7 @@ impl PrivateRefused {
         }
     }
 
-    /// The same without its row.
+    /// Returns the refusal without its row.
     pub fn cause(&self) -> &Self {
         if let Self::Row { reason, .. } = self { reason } else { self }
     }

@@ -344,8 +344,8 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         if is_named { Err(PrivateRefused::NotHere.into()) } else { Ok(None) }
     }
 
-    /// The same for an answer, which must not leave out a missing share. No check of an edit waits
-    /// for one.
+    /// Returns one [revision](Self::revision) for an answer, which must not leave out a missing
+    /// share. No check of an edit waits for a share.
     pub(crate) fn shown(
         &self,
         held: &HeldRecord,
@@ -373,8 +373,8 @@ pub(crate) fn back_from(revision: u64) -> impl Iterator<Item = u64> {
     (1..=revision).rev().take(MAX_LOOKBACK as usize)
 }
 
-/// The same, and then the first ones: a former holder keeps its early revisions, however many the
-/// others add.
+/// Returns the numbers of the latest revisions, and then of the first ones: a former holder keeps
+/// its early revisions, however many the others add.
 pub(crate) fn last_and_first(last: u64) -> impl Iterator<Item = u64> {
     back_from(last).chain(back_from(last.saturating_sub(MAX_LOOKBACK).min(MAX_LOOKBACK)))
 }

@@ -39,8 +39,9 @@ pub fn needs(
     }
 }
 
-/// The same for a record that only these `peers` endorse in any case. It has them, and the other
-/// peers that the policies name. `None` if it cannot be met, or would be too large.
+/// Combines policies as [`needs`] does, for a record that only these `peers` endorse in any case.
+/// The result has them, and the other peers that the policies name. Returns `None` if it cannot be
+/// met, or would be too large.
 pub(super) fn needs_with_peers(
     policies: &[Policy],
     holders: &[Name],

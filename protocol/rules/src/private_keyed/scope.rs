@@ -17,7 +17,7 @@ pub const MAX_SCOPES: usize = 4_096;
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Scope {
     pub record_type: Name,
-    /// Those of a record's first revision, in order.
+    /// The holders of a record's first revision, in order.
     pub holders: Vec<Name>,
 }
 
@@ -41,7 +41,7 @@ impl Scope {
         )
     }
 
-    /// The same for a revision. `None` if it has no key.
+    /// Returns the hash that identifies a revision's record, or `None` if it has no key.
     pub fn record_of(private: &PrivateRecord) -> Option<Hash> {
         Some(Self::of(private)?.record(private.keyed?.tag()?))
     }
@@ -81,7 +81,7 @@ impl Scope {
             .is_empty())
     }
 
-    /// Those of a type that have a secret, and among whose holders an organisation is.
+    /// Returns the scopes of a type that have a secret, and whose holders include `holder`.
     pub fn all(
         reader: &(impl StateReader + ?Sized),
         record_type: &Name,

@@ -199,13 +199,14 @@ impl Policy {
         self.named() > 0
     }
 
-    /// The same policy for one content, with the organisations that it names in place of the
-    /// pointers. A part whose pointer finds no name stays as it is.
+    /// Replaces the pointers by the organisations that `content` names. A part whose pointer finds
+    /// no name stays as it is.
     pub fn for_content(&self, content: &Value) -> Self {
         self.with_parties(content, false)
     }
 
-    /// The same, where an account names its organisation if the content's type has moves.
+    /// Replaces the pointers by the organisations that `content` names. If its type has moves, an
+    /// account names its organisation.
     pub(crate) fn with_parties(&self, content: &Value, has_moves: bool) -> Self {
         let parts =
             || self.parts().iter().map(|part| part.with_parties(content, has_moves)).collect();
@@ -231,8 +232,8 @@ impl Policy {
         }
     }
 
-    /// The same with `substitute` for as few of the parts whose pointers found no name as it takes
-    /// to meet it. With more, the substitute could outvote a party that is named.
+    /// Puts `substitute` in place of parts whose pointers found no name, but only as many as it
+    /// takes to meet the policy. With more, the substitute could outvote a party that is named.
     pub fn with_substitute(self, substitute: &Self) -> Self {
         if !self.looks_into_records() {
             return self;
@@ -270,7 +271,7 @@ impl Policy {
         excerpt
     }
 
-    /// The same with each leaf replaced.
+    /// Returns this policy with each leaf replaced.
     pub(crate) fn map_leaves(&self, replace: &impl Fn(&Self) -> Self) -> Self {
         let parts = self.parts().iter().map(|part| part.map_leaves(replace)).collect();
         match self {
@@ -314,7 +315,8 @@ impl Policy {
             })
     }
 
-    /// The same without the parts that need a pointer to be met. `None` if too few are left.
+    /// Returns this policy without the parts that need a pointer to be met, or `None` if too few
+    /// are left.
     pub fn without_pointers(&self) -> Option<Self> {
         match self {
             Self::Named { .. } | Self::SeveralNamed { .. } => None,
@@ -515,7 +517,8 @@ impl<'a> PolicyContext<'a> {
         self.signers.iter().filter(of_it)
     }
 
-    /// The same, each once: an author may endorse, too.
+    /// Returns the signers that have this role for an organisation, each once: an author may
+    /// endorse, too.
     pub(super) fn people_in(&self, organisation: &Name, role: SignerRole) -> Vec<Identity> {
         let mut seen = BTreeSet::new();
         self.signers_in(organisation, role).filter(|who| seen.insert(*who)).cloned().collect()

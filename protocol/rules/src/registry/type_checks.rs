@@ -36,7 +36,7 @@ const FUEL_PER_LOOK: u64 = 8;
 
 /// What compiling new checks needs beyond those on a ledger.
 pub(crate) struct NewChecks<'a, 's> {
-    /// That of their type.
+    /// The name of the checks' record type.
     pub name: &'a Name,
     /// The other types that they may refer to, if known.
     pub shapes: &'a dyn Fn(&Name) -> Option<&'s Shape>,
@@ -218,7 +218,7 @@ impl RecordType {
         self.compile_new_checks(name, types).map(drop)
     }
 
-    /// The same for a new type under these rules.
+    /// Checks that the checks of a new type compile, and are allowed under these rules.
     pub fn validate_new_checks(
         &self,
         name: &Name,
@@ -269,7 +269,8 @@ impl RecordType {
         self.own_fuel(records) / FUEL_PER_LOOK
     }
 
-    /// The same for one value of a large record, with the schema.
+    /// Estimates the cost of the schema and the checks for one value of a large record. The
+    /// estimate is not a rule of blocks.
     pub fn looks_per_value(&self) -> u64 {
         let large = Records { count: 1, values: 256, bytes: 0 };
         self.schema
@@ -290,7 +291,8 @@ impl RecordType {
         checks.map(|check| fuel(&check.rule)).fold(0, u64::saturating_add).min(MAX_CHECK_FUEL)
     }
 
-    /// The same with referenced records.
+    /// Returns the fuel that the type's checks may use for these records, including referenced
+    /// ones.
     pub(crate) fn check_fuel(&self, records: &Records) -> u64 {
         let has_refs = self.has_check(|uses| !uses.refs.is_empty());
         let of_refs =

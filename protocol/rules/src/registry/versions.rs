@@ -41,7 +41,7 @@ struct EarlierVersion {
     books: BTreeSet<Name>,
     /// The types that its checks read, each with the version that it had.
     reads: BTreeMap<Name, u64>,
-    /// Those of them to which a step can link it.
+    /// The types in `reads` to which a step can link a record.
     later_links: BTreeSet<Name>,
     #[serde(skip)]
     compiled: OnceLock<Option<RecordType>>,
@@ -112,7 +112,7 @@ impl EarlierVersions {
         self.0.len()
     }
 
-    /// Those of a type from this number on.
+    /// Returns the earlier versions of a type, from the number `first` on.
     fn since(
         &self,
         name: &Name,
@@ -160,7 +160,8 @@ impl Registry {
         earlier.chain(self.record_types.get(name).map(|current| current.terms))
     }
 
-    /// The same with the key rules of each.
+    /// Returns the number and the key rules of each version of a type, in order. The last is the
+    /// current one.
     pub fn rules_by_version(
         &self,
         name: &Name,

@@ -32,7 +32,7 @@ impl Operation {
         }
     }
 
-    /// The same, if their names, sizes and number are allowed.
+    /// Returns the documents of all its records, if their names, sizes and number are allowed.
     pub(super) fn checked_documents(&self) -> Result<Box<[Attachment]>, Refusal> {
         let documents = self.documents();
         check_names(&documents, |_| false)

@@ -16,7 +16,7 @@ use minidlt_core::types::Timestamp;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct KnownFit {
     schema: Schema,
-    /// That of the type, if it has checks.
+    /// The revision of the type, if it has checks.
     revision: Option<u64>,
     deadline: Timestamp,
 }
@@ -61,7 +61,7 @@ impl Transaction {
         Ok(Some(KnownFit { schema, revision, deadline }))
     }
 
-    /// The same, and that their checks still hold at this time.
+    /// Checks that the records fit their type, and that their checks still hold at `now`.
     pub(super) fn check_records_at(
         &self,
         registry: &Registry,

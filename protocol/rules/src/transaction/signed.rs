@@ -170,7 +170,7 @@ impl SignedTransaction {
         Self::new(bytes, signature)
     }
 
-    /// The same with a key that may be in a token.
+    /// Encodes and signs a body with a key that may be in a token.
     pub fn try_sign(body: &Body, key: &SecretKey) -> Result<Self, NotSigned> {
         let bytes = codec::encode(body);
         let signature = key.try_sign(&statement_of(&body.network, &bytes))?;

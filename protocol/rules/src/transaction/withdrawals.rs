@@ -53,7 +53,7 @@ impl Transaction {
         Ok(None)
     }
 
-    /// Those of these endorsements of it that are not withdrawn.
+    /// Returns the given endorsements of this transaction, except the withdrawn ones.
     pub fn not_withdrawn(
         &self,
         endorsements: &[Endorsement],

@@ -27,8 +27,8 @@ pub fn stale(reader: &(impl StateReader + ?Sized), version: u64) -> Result<Stale
     stale_with(reader, version, None)
 }
 
-/// The same. With the pages that [`crate::update_replacing`] has named, the tree of records is not
-/// read.
+/// Compares a version with the one before. If `replaced` has the pages that
+/// [`crate::update_replacing`] named, the tree of records is not read.
 pub fn stale_with(
     reader: &(impl StateReader + ?Sized),
     version: u64,

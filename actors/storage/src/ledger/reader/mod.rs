@@ -364,7 +364,8 @@ impl Reader {
         self.certified_at(height, certified_version)
     }
 
-    /// The same for an earlier header, which certifies this version of the state.
+    /// Returns the header at `height`, which certifies this version of the state, with the proof
+    /// that leads to it from the genesis.
     pub fn certified_at(
         &self,
         height: Height,

@@ -33,7 +33,7 @@ pub struct CommittedPrivate {
 }
 
 impl CommittedPrivate {
-    /// Those of a transaction, by their ids.
+    /// Returns the private records of a transaction, by their ids.
     pub fn all(
         transaction: Hash,
         (inclusion, bytes): (Inclusion, TransactionBytes),

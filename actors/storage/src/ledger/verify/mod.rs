@@ -65,7 +65,7 @@ pub struct Summary {
     pub head: Head,
     /// The number of transactions in all blocks.
     pub transactions: u64,
-    /// Those of its last block.
+    /// The rules of the chain's last block.
     pub rules: RulesVersion,
     /// The number of balances in all books.
     pub balances: u64,
@@ -103,7 +103,7 @@ pub enum VerifyError {
     Open(#[from] OpenError),
     #[error(transparent)]
     Bad(#[from] FirstBad),
-    /// That of [`Blocks::from`], after all blocks before it were found to be right.
+    /// [`Blocks::from`] failed, after all earlier blocks were found to be right.
     #[error(transparent)]
     Source(SourceError),
     #[error(

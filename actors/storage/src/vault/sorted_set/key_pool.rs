@@ -19,7 +19,7 @@ pub struct KeyPool {
     free: Free,
     /// On disk, and never used.
     spare: Vec<(Slot, Key)>,
-    /// Those of replaced segments. A power failure may still bring these segments back.
+    /// The key slots of replaced segments. A power failure may still bring these segments back.
     pub retired: Vec<Slot>,
     nonce: u64,
 }

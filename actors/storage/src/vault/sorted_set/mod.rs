@@ -146,8 +146,8 @@ impl SortedSet {
         self.with_store(|store| store.map_or(Ok(()), |store| store.remove(entries)))
     }
 
-    /// The same for the entries with a prefix that a predicate selects. The predicate must not use
-    /// the set.
+    /// Destroys the entries under `prefix` that a predicate selects, with the guarantees of
+    /// [`Self::remove`]. The predicate must not use the set.
     pub fn remove_where(
         &self,
         prefix: &[u8],

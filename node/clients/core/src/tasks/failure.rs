@@ -23,7 +23,7 @@ pub enum Failure {
         request: RequestId,
         unsent: Vec<Value>,
     },
-    /// The same if all of them need contents that the node lacks.
+    /// The unsent rows, if all of them need contents that the node lacks.
     #[serde(untagged)]
     Deferred {
         refused: Objection,

@@ -105,14 +105,15 @@ impl Client {
         outcome
     }
 
-    /// The same for any operation, such as a call of a contract. After [`ClientError::Undecided`],
-    /// look for the transaction before you repeat this: each call signs a new one.
+    /// Signs and submits any operation, such as a call of a contract, and waits until it is
+    /// committed. After [`ClientError::Undecided`], look for the transaction before you repeat
+    /// this: each call signs a new one.
     pub async fn commit(&self, operation: Operation) -> Result<Commit, ClientError> {
         self.commit_with(operation, &[]).await
     }
 
-    /// The same with documents for all members. They belong to the operation's records, or to its
-    /// only edit.
+    /// [Commits](Self::commit) an operation with documents for all members. They belong to the
+    /// operation's records, or to its only edit.
     pub async fn commit_with(
         &self,
         mut operation: Operation,
@@ -158,7 +159,7 @@ impl Client {
         self.step_with(record_type, run, StepOptions::default()).await
     }
 
-    /// The same with options, such as the consent to pay what the records say.
+    /// Takes a [step](Self::step) with options, such as the consent to pay what the records say.
     pub async fn step_with(
         &self,
         record_type: &Name,

@@ -175,7 +175,7 @@ impl Signer {
         )
     }
 
-    /// The same, with the fields that a node has told.
+    /// Signs a private record with the [`PrivateFields`] that a node has supplied.
     pub fn sign_private_with(
         &mut self,
         record_type: Option<Name>,
@@ -251,7 +251,7 @@ impl Signer {
         self.sign_with_contents(Operation::Revise(edits), vec![], time::now())
     }
 
-    /// The same for any operation.
+    /// Signs a transaction with any operation.
     pub fn sign_operation(
         &mut self,
         operation: Operation,

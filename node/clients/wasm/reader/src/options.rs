@@ -25,7 +25,7 @@ pub struct ReadOptions {
     map: Vec<(String, String)>,
     /// `dmy`, `mdy` or `ymd`.
     dates: Option<String>,
-    /// That of times without one, such as `+01:00`.
+    /// The UTC offset for times that have none, such as `+01:00`.
     offset: Option<String>,
     /// The type's key, by which rows form records with lines.
     key: Vec<String>,

@@ -15,7 +15,7 @@ pub struct MapDocument {
     name: String,
     /// In base64.
     bytes: String,
-    /// That of the record type.
+    /// The schema of the record type.
     schema: Value,
     /// The name of a shipped one, or its text.
     mapping: Option<String>,

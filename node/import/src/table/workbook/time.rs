@@ -21,8 +21,8 @@ pub enum Epoch {
     /// below 0 are counted from 1899-12-30, as by the programs that can write them.
     #[default]
     Of1900,
-    /// The same, except that up to day 60 LibreOffice shows a day less than other programs do for
-    /// the same file.
+    /// Like [`Self::Of1900`], except that up to day 60 LibreOffice shows a day less than other
+    /// programs do for the same file.
     LibreOffice,
     Of1904,
 }

@@ -288,7 +288,7 @@ impl Report {
         })
     }
 
-    /// The same for a history, without the balance.
+    /// Returns the cells of a line in a history by their column names, without the balance.
     fn movement_cells(&self, line: &AccountMovement, decimals: u32) -> Value {
         let AccountMovement { movement, height, created, .. } = line;
         let owner = movement.owner.as_ref().map(|owner| format!("@{owner}")).unwrap_or_default();

@@ -46,7 +46,8 @@ impl NodeClient {
         self.inventory("/v1/private/missing", after).await
     }
 
-    /// The same for the private contents on its disk. For admins of its organisation.
+    /// Returns a page of the private contents on this node's disk, for admins of its organisation.
+    /// `after` is `next` of the previous page.
     pub async fn stored_contents(
         &self,
         after: Option<String>,

@@ -57,7 +57,8 @@ impl NodeClient {
         self.told_as(path, |node, body| node.json(&body)).await
     }
 
-    /// The same, with another way to read the answer.
+    /// Gets an answer that may have private records, and parses it with `read`. Also tells if the
+    /// node that answered is another organisation's.
     pub(super) async fn told_as<T>(
         &self,
         path: &str,
@@ -85,7 +86,7 @@ pub fn drop_contents<'a>(transactions: impl Iterator<Item = &'a mut Value>) -> b
     has_dropped
 }
 
-/// The same, for all transactions of a block.
+/// Removes the private contents from all transactions of a block. Returns whether there were any.
 pub fn drop_contents_of(block: &mut Value) -> bool {
     drop_contents(block.get_mut("content").and_then(Value::as_array_mut).into_iter().flatten())
 }

@@ -82,7 +82,8 @@ impl NodeClient {
         self.proposals_in(None, changes).await
     }
 
-    /// The same for one folder. A node before release 0.3 has no folders, and lists all that wait.
+    /// Returns the [proposals](Self::proposals) in one folder. A node before release 0.3 has no
+    /// folders, and lists all that wait.
     pub async fn proposals_in(
         &self,
         folder: Option<Folder>,
@@ -91,7 +92,8 @@ impl NodeClient {
         Ok(self.proposals_with_gaps(folder, changes).await?.answer)
     }
 
-    /// The same with the missing private records. Proposals that need one of those are not listed.
+    /// Returns the proposals in one folder, and names the missing private records. Proposals that
+    /// need a missing record are not listed.
     pub async fn proposals_with_gaps(
         &self,
         folder: Option<Folder>,

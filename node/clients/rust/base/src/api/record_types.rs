@@ -148,8 +148,8 @@ pub fn fields(of: &RecordType) -> Fields {
     Fields::of(&of.schema.content().to_json().unwrap_or_default()).with_key(key)
 }
 
-/// The same for writing a table, with a row for each item of the list `lines`: see
-/// [`Fields::with_lines`].
+/// Returns the fields of a type for writing a table, with a row for each item of the list `lines`:
+/// see [`Fields::with_lines`].
 pub fn fields_with_lines(of: &RecordType, lines: Option<&str>) -> Result<Fields, ClientError> {
     if lines.is_some() && of.keyed.is_none() {
         return Err(ClientError::Usage(

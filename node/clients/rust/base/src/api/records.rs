@@ -48,8 +48,8 @@ impl NodeClient {
         Ok(self.records_with_gaps(record_type, query).await?.answer)
     }
 
-    /// The same with the private records that it lacks. [`WithGaps::complete`] makes those an
-    /// error.
+    /// Returns a page of the records of a type, and names the private records that it lacks.
+    /// [`WithGaps::complete`] makes those an error.
     pub async fn records_with_gaps(
         &self,
         record_type: &Name,
@@ -69,7 +69,8 @@ impl NodeClient {
         Ok(self.record_links_with_gaps(of, name, query).await?.answer)
     }
 
-    /// The same with the private records that it lacks.
+    /// Returns a page of the records that a record's links lead to, and names the private records
+    /// that the page lacks.
     pub async fn record_links_with_gaps(
         &self,
         of: &Name,
@@ -92,7 +93,8 @@ impl NodeClient {
         self.get(&with_query(&record_path(record_type, name), at)).await
     }
 
-    /// The same, where the query may name the holders of a private record.
+    /// Returns a record by its key, or by `KEY@OWNER`. The query may name the holders of a private
+    /// record.
     pub async fn held_record(
         &self,
         of: &Name,
@@ -115,7 +117,7 @@ impl NodeClient {
             .answer)
     }
 
-    /// The same, but missing revisions are named, and are no error.
+    /// Returns a page of a record's revisions. Missing revisions are named, and are not an error.
     pub async fn record_history_with_gaps(
         &self,
         record_type: &Name,
@@ -194,7 +196,7 @@ impl NodeClient {
             .await
     }
 
-    /// The same for all rows, in as many requests as it takes.
+    /// Returns what would become of each row, in as many requests as it takes.
     pub async fn compare_all(
         &self,
         record_type: &Name,
@@ -212,8 +214,8 @@ impl NodeClient {
         edits_of((self, types), operation, contents).await.map_err(|error| self.error_of(error))
     }
 
-    /// The same, only to show what a transaction pays. Empty if it moves no private book, or the
-    /// node does not answer.
+    /// Returns a transaction's private records as edits, only to show what it pays. The list is
+    /// empty if it moves no private book, or the node does not answer.
     pub async fn private_moves(&self, draft: &Draft) -> Vec<Option<Edit>> {
         let operation = &draft.body.operation;
         if operation.private_records().iter().all(|record| record.consent.is_none()) {

@@ -113,7 +113,7 @@ pub async fn entry<T: DeserializeOwned>(
         .map_err(|error| node.unexpected(&format!("{key}: {error}")))
 }
 
-/// The same from the first node that has it.
+/// Returns an entry of the registry from the first node that proves it.
 #[doc(hidden)]
 pub async fn entry_from_any<T: DeserializeOwned>(
     nodes: &[NodeClient],

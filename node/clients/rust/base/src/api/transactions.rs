@@ -73,8 +73,8 @@ impl NodeClient {
         self.post("/v1/transactions/explain", JSON, body_of(draft)).await
     }
 
-    /// The same without the author's signature, so that the node cannot submit it. From release 0.4
-    /// on.
+    /// Asks which policies a transaction needs, and whether they are met. Omits the author's
+    /// signature, so that the node cannot submit it. Needs a node of release 0.4 or later.
     pub async fn explain_unsigned(&self, draft: &Draft) -> Result<PolicyReport, ClientError> {
         let unsigned = SignedTransaction { signature: String::new(), ..(&draft.signed).into() };
         self.post("/v1/transactions/explain", JSON, json!(unsigned).to_string().into_bytes()).await
@@ -93,7 +93,8 @@ impl NodeClient {
         Ok(self.find_with_gaps(query).await?.answer)
     }
 
-    /// The same with the private records that it lacks.
+    /// Returns a page of the transactions that match a query, and names the private records that it
+    /// lacks.
     pub async fn find_with_gaps(
         &self,
         query: &TransactionsQuery,

@@ -36,7 +36,8 @@ pub async fn decide(
     decide_within(TIMEOUT, nodes, id, bytes).await
 }
 
-/// The same for a transaction that names these files. They are sent to the node that asks for them.
+/// Submits a transaction that names these files, and waits for its outcome as [`decide`] does. The
+/// files are sent to the node that asks for them.
 pub async fn decide_with(
     nodes: &[NodeClient],
     id: &Hash,

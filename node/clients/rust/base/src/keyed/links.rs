@@ -25,7 +25,8 @@ pub async fn walk<E: From<ClientError>>(
     Ok(node.warn_of_gaps(walk_with_gaps(node, record, query, each).await?))
 }
 
-/// The same, but it returns the private records that the walk lacks, instead of a warning.
+/// Follows a record's links as [`walk`] does, but returns the missing private records instead of
+/// warning about them.
 pub async fn walk_with_gaps<E: From<ClientError>>(
     node: &NodeClient,
     (record_type, name): (&Name, &str),

@@ -74,8 +74,8 @@ impl Request {
             .collect())
     }
 
-    /// The same with their holders, for [`super::changes_of`]. `private` is the parameter of the
-    /// API.
+    /// Returns the [edits](Self::edits) of these requests with their holders, for
+    /// [`super::changes_of`]. `private` is the parameter of the API.
     pub async fn held_edits(
         requests: &[Self],
         node: &NodeClient,

@@ -29,8 +29,8 @@ pub async fn fetch(
     fetch_with(node, of, name, &RecordProofQuery::default(), genesis).await
 }
 
-/// The same, also for a private record. The request has the key, so ask a node of the user's
-/// organisation.
+/// Fetches and checks the proof of a record, which may be private. The request has the key, so ask
+/// a node of the user's organisation.
 pub async fn fetch_with(
     node: &NodeClient,
     of: &Name,

@@ -96,7 +96,7 @@ pub struct ProposalProof {
 /// What a good file proves.
 pub struct ProvenProposal {
     pub draft: Draft,
-    /// Those of its author and its endorsers whose signatures hold.
+    /// The author and the endorsers, as far as their signatures are valid.
     pub signers: Vec<Identity>,
     /// Each with the block after which its key was its signer's; `None` for a key of the genesis.
     pub notes: Vec<(Note, Option<Height>)>,

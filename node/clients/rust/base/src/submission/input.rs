@@ -154,7 +154,7 @@ impl InputFile {
         origin.map_or_else(|| place.to_string(), |origin| origin.place.clone())
     }
 
-    /// The same, always with the name of a file.
+    /// Describes a place in the input, always with the name of a file.
     pub fn locate(&self, place: Place) -> String {
         if self.origins.is_some() {
             self.describe(place)

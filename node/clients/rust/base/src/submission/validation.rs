@@ -58,7 +58,8 @@ pub fn look_through(
     look_through_with(records, file, wanted, None)
 }
 
-/// The same with the schema and the checks of a type.
+/// Reads all records, and refuses all of them if one is bad. Also applies the schema and the checks
+/// of the type `of`.
 pub fn look_through_with(
     records: Records,
     file: &str,

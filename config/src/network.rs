@@ -137,7 +137,7 @@ pub struct NetworkNode {
     /// The host for connections from others: a name, or an IP address in its shortest form.
     pub host: String,
     pub roles: BTreeSet<NodeRole>,
-    /// The API port. The port for peers is the next one, that for health the one after.
+    /// The API port. The next two ports are for peers and for health.
     pub port: u16,
 }
 
@@ -197,8 +197,9 @@ pub struct Local {
 /// An organisation that joins a network, as the flags of `init --join` describe it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Newcomer {
-    /// The name of the network. `nodes` is the number of nodes in its genesis.
+    /// The name of the network.
     pub network: Name,
+    /// The number of nodes in the network's genesis.
     pub nodes: usize,
     pub organisation: Name,
     /// The host of its node, for connections from others.
@@ -207,7 +208,7 @@ pub struct Newcomer {
 }
 
 impl Network {
-    /// Makes the files for a new organisation: one node and one admin.
+    /// Describes a joining organisation, with one node and one admin.
     pub fn joining(joining: Newcomer) -> Result<Self, ConfigError> {
         let flag = |name: &str, problem| {
             ConfigError::key(name, Origin::Flag(format!("--{name}")), problem)
@@ -215,6 +216,7 @@ impl Network {
         let name = |text: String| {
             text.parse::<Name>().map_err(|error| flag("organisation", Problem::Name(error)))
         };
+
         let Newcomer { network, nodes, organisation, host, base_port } = joining;
         let node = RawNode {
             name: Some(name(format!("node{nodes}"))?),
@@ -229,6 +231,7 @@ impl Network {
             roles: ADMIN_ROLES.into(),
             gateways: None,
         };
+
         let file = NetworkFile {
             network: Some(network),
             consensus: None,
@@ -247,16 +250,18 @@ impl Network {
         })
     }
 
-    /// `Org01` with `node0`, `Org02` with `node1`, and so on, all on this machine.
+    /// Describes a network on this machine: `Org01` with `node0`, `Org02` with `node1`, and so on.
     pub fn local(local: Local) -> Result<Self, ConfigError> {
         let flag = |name: &str, problem| {
             ConfigError::key(name, Origin::Flag(format!("--{name}")), problem)
         };
+
         if !(1..=MAX_VALIDATORS).contains(&local.nodes) {
             let problem =
                 Problem::Bound { value: local.nodes as u64, least: 1, most: MAX_VALIDATORS as u64 };
             return Err(flag("nodes", problem));
         }
+
         let names = (1..=local.nodes).map(|number| format!("Org{number:02}").parse());
         let organisations: Vec<Name> =
             names.collect::<Result<_, _>>().map_err(|error| flag("nodes", Problem::Name(error)))?;
@@ -268,6 +273,7 @@ impl Network {
             port: None,
         };
         let nodes = organisations.iter().map(node).collect();
+
         let file = NetworkFile {
             network: None,
             consensus: Some(local.consensus),
@@ -294,15 +300,18 @@ impl Network {
     ) -> Result<Self, ConfigError> {
         let file = NetworkFile::parse(path, &read_file(path)?)?;
         let file = NetworkFile { consensus: consensus.or(file.consensus), ..file };
+
         let load = |(name, file): (&Name, &PathBuf)| {
             Ok((name.clone(), TypeFile::load(&path.with_file_name(file))?))
         };
         let record_types =
             file.record_types.iter().map(load).collect::<Result<_, ConfigError>>()?;
+
         let load = |(name, file): (&Name, &PathBuf)| {
             Ok((name.clone(), load_book(&path.with_file_name(file))?))
         };
         let books = file.books.iter().map(load).collect::<Result<_, ConfigError>>()?;
+
         Ok(Self { record_types, books, ..file.members(path, base_port)? })
     }
 }
@@ -319,6 +328,7 @@ impl NetworkFile {
         })
     }
 
+    /// Validates the file and fills in its defaults. `wrong` makes the error for a key of the file.
     fn check(
         self,
         base_port: u16,
@@ -333,18 +343,21 @@ impl NetworkFile {
                 return Err(wrong(list, problem));
             }
         }
+
         let name = match self.network {
             Some(name) => name,
             None => DEFAULT_NAME.parse().map_err(|error| wrong("network", Problem::Name(error)))?,
         };
         repeated("organisations", self.organisations.iter())
             .map_err(|key| wrong(&key, Problem::Twice))?;
+
         let check = Check { organisations: &self.organisations, wrong };
         let nodes = check.nodes(self.nodes, base_port)?;
         let users = match self.users {
             users if users.is_empty() => check.default_users(&nodes)?,
             users => check.users(users, &nodes)?,
         };
+
         Ok(Network {
             name,
             consensus: self.consensus.unwrap_or(ConsensusMode::Bft),
@@ -368,6 +381,7 @@ struct Check<'a, W> {
 }
 
 impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
+    /// Validates the nodes, and fills in their default names, ports and roles.
     fn nodes(&self, raw: Vec<RawNode>, base_port: u16) -> Result<Vec<NetworkNode>, ConfigError> {
         let mut nodes = Vec::with_capacity(raw.len());
         for (at, node) in raw.into_iter().enumerate() {
@@ -380,12 +394,14 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
                 ));
                 return Err((self.wrong)(&key("host"), problem));
             };
+
             let port = node.port.map_or_else(|| nth_port(base_port, at), Some);
             let Some(port) = port.filter(|port| *port > 0 && port.checked_add(2).is_some()) else {
                 let value = node.port.map_or(u64::from(base_port) + 10 * at as u64, u64::from);
                 let problem = Problem::Bound { value, least: 1, most: u64::from(u16::MAX) - 2 };
                 return Err((self.wrong)(&key("port"), problem));
             };
+
             let name = match node.name {
                 Some(name) => name,
                 None => format!("node{at}")
@@ -396,6 +412,7 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
                 node.roles.unwrap_or_else(|| BTreeSet::from([NodeRole::Peer, NodeRole::Orderer]));
             nodes.push(NetworkNode { name, organisation: node.organisation, host, roles, port });
         }
+
         repeated("nodes", nodes.iter().map(|node| &node.name))
             .map_err(|key| (self.wrong)(&key, Problem::Twice))?;
         self.ports_apart(&nodes)?;
@@ -426,6 +443,7 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
     ) -> Result<Vec<NetworkUser>, ConfigError> {
         repeated("users", raw.iter().map(|user| &user.name))
             .map_err(|key| (self.wrong)(&key, Problem::Twice))?;
+
         let mut users = Vec::with_capacity(raw.len());
         for (at, user) in raw.into_iter().enumerate() {
             self.listed(&format!("users.{at}.organisation"), &user.organisation)?;
@@ -443,6 +461,7 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
                 gateways,
             });
         }
+
         self.governed(&users)?;
         Ok(users)
     }
@@ -476,6 +495,7 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
                 gateways,
             )?);
         }
+
         let submitter = BTreeSet::from([Role::Submitter]);
         if let Some(first) = self.organisations.first() {
             let mut gateways: Vec<usize> = (0..nodes.len()).collect();
@@ -549,6 +569,7 @@ fn host(text: &str) -> Option<String> {
             && label.ends_with(|c: char| c.is_ascii_alphanumeric());
         edges && label.len() <= 63 && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
     };
+
     if let Some(inner) = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
         return inner.parse().ok().map(|address: Ipv6Addr| address.to_string());
     }

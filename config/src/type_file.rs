@@ -1,5 +1,7 @@
-//! Reads a record type from the files that its author keeps: a schema, or a type file with all of
-//! it.
+//! Reads a record type from its author's files: either a schema alone, or a type file that defines
+//! the whole type.
+//!
+//! A *move* is a transfer in a book that each record of the type makes.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -100,7 +102,8 @@ struct RawType {
     freezes: Vec<crate::controls::Freeze>,
 }
 
-/// With a mistyped field, the type would refuse all its records.
+/// Checks the fields that a move names against the schema. With a misspelt field, the type would
+/// refuse all its records.
 fn check_move(stated: &Move, fields: &Fields) -> Result<(), String> {
     for value in
         stated.values().into_iter().flatten().chain(stated.each.as_deref()).chain(stated.date())
@@ -113,6 +116,7 @@ fn check_move(stated: &Move, fields: &Fields) -> Result<(), String> {
             .transpose()?;
     }
     check_presence_tests(stated, fields)?;
+
     // A column of amounts may be named after its asset, as in `asset: EUR, amount: /EUR`.
     let is_field =
         |name: &&String| fields.names().contains(name) && stated.amount != format!("/{name}");
@@ -124,7 +128,8 @@ fn check_move(stated: &Move, fields: &Fields) -> Result<(), String> {
     Ok(())
 }
 
-/// A sheet gives a plain text field the empty text, so `has()` would make the move for every row.
+/// Refuses a move whose condition only tests the presence of a text field that may be empty. An
+/// empty cell of a sheet gives such a field the empty text, so `has()` would be true for every row.
 fn check_presence_tests(stated: &Move, fields: &Fields) -> Result<(), String> {
     let Some(when) = stated.when() else { return Ok(()) };
     let items = stated.each.as_ref().map(|list| fields.items(list.trim_start_matches('/')));
@@ -142,7 +147,7 @@ fn check_presence_tests(stated: &Move, fields: &Fields) -> Result<(), String> {
     Ok(())
 }
 
-/// Reads a book file. Whether the rules take it is for them to say.
+/// Reads a book file, without checking it against the ledger's rules.
 pub fn load_book(path: &Path) -> Result<Book, ConfigError> {
     parse_book(path, &read_file(path)?)
 }
@@ -155,7 +160,8 @@ fn wrong_in(path: &Path, key: &str, what: &str) -> ConfigError {
     ConfigError::key(key, Origin::File(path.to_owned()), Problem::Wrong(one_line(what)))
 }
 
-/// An empty `private:` must not pass for a public type.
+/// Deserialises the `private` key. An empty `private:` is an error, so that it cannot be mistaken
+/// for a public type.
 fn privacy<'de, D: serde::Deserializer<'de>>(source: D) -> Result<Option<Privacy>, D::Error> {
     let written = Value::deserialize(source)?;
     let is_known = |fields: &&Value| {
@@ -185,8 +191,8 @@ fn check_numbers(yaml: &str) -> Result<(), exact::ExactError> {
         .map_or(Ok(()), Err)
 }
 
-/// The line of a rule that needs quotes. YAML drops a leading `!` as a tag, which would invert the
-/// rule.
+/// Returns the line number of a rule that needs quotes. YAML drops a leading `!` as a tag, which
+/// would invert the rule.
 fn unquoted_rule(yaml: &str) -> Option<usize> {
     let is_invalid = yaml_serde::from_str::<yaml_serde::Value>(yaml).is_err();
     yaml.match_indices("rule:").find_map(|(at, key)| {
@@ -200,7 +206,7 @@ fn unquoted_rule(yaml: &str) -> Option<usize> {
     })
 }
 
-/// A schema as its author wrote it, and with the order of its fields noted in it.
+/// A schema in two forms: as its author wrote it, and with the order of its fields noted in it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SchemaFile {
     pub plain: Content,
@@ -228,7 +234,8 @@ impl SchemaFile {
         })
     }
 
-    /// The order is kept only if the rules take the schema with it.
+    /// Returns the schema with its field order if this version of the rules accepts that form, and
+    /// otherwise the plain schema.
     pub fn under(&self, rules: RulesVersion) -> Content {
         if Schema::compile_by(&self.ordered, rules).is_ok() {
             self.ordered.clone()
@@ -238,7 +245,8 @@ impl SchemaFile {
     }
 }
 
-/// A type file whose fields are all in its schema. Whether the rules take it is for them to say.
+/// A parsed type file. [`Self::load`] checks that its fields are all in its schema, but not that
+/// the ledger's rules accept it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TypeFile {
     pub schema: SchemaFile,
@@ -255,8 +263,8 @@ impl TypeFile {
         file.mistakes(path).into_iter().next().map_or(Ok(file), Err)
     }
 
-    /// Leaves its [mistakes](Self::mistakes) to the caller. A type that is on a ledger may have
-    /// some.
+    /// Parses a type file, and leaves the check for [mistakes](Self::mistakes) to the caller,
+    /// because a type that is already on a ledger may have some.
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let wrong = |key: &str, what: String| wrong_in(path, key, &what);
         if let Some(line) = unquoted_rule(text) {
@@ -265,6 +273,7 @@ impl TypeFile {
             );
             return Err(wrong("checks", what));
         }
+
         let RawType {
             schema,
             key,
@@ -292,6 +301,7 @@ impl TypeFile {
                 limits.into_iter().map(Move::from).chain(freezes.into_iter().map(Move::from));
             moves.into_iter().chain(controls).collect()
         };
+
         check_numbers(text).map_err(|error| wrong("schema", error.to_string()))?;
         let schema = match schema {
             yaml_serde::Value::String(file) => SchemaFile::load(&path.with_file_name(file))?,
@@ -305,6 +315,7 @@ impl TypeFile {
                 ));
             }
         };
+
         let rules = KeyRules {
             key: vec![],
             common,
@@ -326,12 +337,13 @@ impl TypeFile {
                 return Err(wrong("key", what.into()));
             }
         };
+
         let formulas = computed::read(computed).map_err(|what| wrong("computed", what))?;
         checks.extend(computed::expand(&formulas, &schema.plain, &mut keyed));
         Ok(Self { schema, policy, keyed, indexes, tally, checks })
     }
 
-    /// Where it does not fit its own schema.
+    /// Returns an error for each place where the type does not fit its own schema.
     pub fn mistakes(&self, path: &Path) -> Vec<ConfigError> {
         let fields = Fields::of(&self.schema.plain.to_json().unwrap_or_default());
         let named = self.named_fields().into_iter();
@@ -341,6 +353,7 @@ impl TypeFile {
         let moves = self.keyed.iter().flat_map(|rules| &rules.moves);
         results.extend(moves.map(|stated| ("moves", check_move(stated, &fields))));
         results.push(("states", self.check_states(&fields)));
+
         let of_formulas =
             computed::mistakes(&self.checks, &fields, self.keyed.as_ref()).into_iter();
         let of_formulas =
@@ -371,7 +384,8 @@ impl TypeFile {
         format!("{schema:#}\n")
     }
 
-    /// Each field that it names, with the key of the file that does.
+    /// Returns each field that the type names, with the key of the type file under which it
+    /// appears.
     fn named_fields(&self) -> Vec<(&'static str, String)> {
         let mut named: Vec<_> =
             self.indexes.iter().map(|field| ("indexes", field.clone())).collect();
@@ -384,11 +398,13 @@ impl TypeFile {
                 named.extend(of_steps.chain([field]).map(|field| ("states", field.clone())));
             }
         }
+
         let steps =
             self.keyed.iter().flat_map(|rules| &rules.states).flat_map(|states| &states.steps);
         let checks = self.checks.iter().chain(steps.flat_map(|step| &step.checks));
         let checks = checks.filter(|check| ComputedField::of(check).is_none());
         named.extend(checks.filter_map(|check| Some(("checks", check.field.clone()?))));
+
         let policies = self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies));
         let holders =
             self.keyed.iter().flat_map(|rules| &rules.private).flat_map(Privacy::pointers);
@@ -402,16 +418,19 @@ impl TypeFile {
                     .map(|step| (list, step.replace("~1", "/").replace("~0", "~"))),
             );
         }
+
         named
     }
 
-    /// A state that the schema forbids could never be reached.
+    /// Checks that the schema allows each state that a record can enter. A forbidden state could
+    /// never be reached.
     fn check_states(&self, fields: &Fields) -> Result<(), String> {
         let Some(States { field, first, steps, .. }) =
             self.keyed.as_ref().and_then(|rules| rules.states.as_ref())
         else {
             return Ok(());
         };
+
         let choices = fields.get(field).shape.choices;
         // A step may lead out of a state that only earlier schemas had.
         let mut states = first.iter().chain(steps.iter().map(|step| &step.to));

@@ -1,4 +1,4 @@
-//! The calls of a PKCS#11 module.
+//! Calls a PKCS#11 module: the library that drives a *token*, such as a smart card or an HSM.
 
 use std::{collections::BTreeMap, thread};
 
@@ -29,7 +29,7 @@ pub struct Module {
     raw_sign: Option<RawSign>,
     is_initialised: bool,
     keys: BTreeMap<Uri, Key>,
-    /// By the serial number of the token.
+    /// The PINs of each token, by its serial number.
     pins: BTreeMap<String, Pins>,
 }
 
@@ -38,7 +38,7 @@ struct Key {
     /// Never empty.
     sessions: Vec<Session>,
     handle: ObjectHandle,
-    /// `CKA_ALWAYS_AUTHENTICATE`, as the signature key of a PIV card has it.
+    /// Whether the key has `CKA_ALWAYS_AUTHENTICATE`, as the signature key of a PIV card does.
     needs_pin_each_time: bool,
 }
 
@@ -61,7 +61,8 @@ impl Module {
         })
     }
 
-    /// Many modules notice only at their initialisation that a token is back.
+    /// Closes all sessions and finalises the module, because many modules notice that a token is
+    /// back only when they are initialised.
     pub fn reset(&mut self) {
         self.keys.clear();
         if std::mem::take(&mut self.is_initialised) {
@@ -81,15 +82,17 @@ impl Module {
 
     pub fn public_key(&mut self, uri: &Uri) -> Result<PublicKey, TokenError> {
         let Key { sessions, handle, .. } = self.key(uri)?;
-        // The labels of a pair may differ, but its ids do not.
+        // The two keys of a pair may have different labels, but they share their id.
         let mut names =
             sessions[0].get_attributes(*handle, &[AttributeType::Id, AttributeType::Label])?;
         names.retain(|name| *name != Attribute::Id(vec![]));
         names.truncate(1);
+
         let found = find(&sessions[0], names.clone(), ObjectClass::PUBLIC_KEY)?;
         if found.is_empty() {
             return certified_key(&sessions[0], names);
         }
+
         let public = only(found, "public keys")?;
         match &sessions[0]
             .get_attributes(public, &[AttributeType::EcParams, AttributeType::EcPoint])?[..]
@@ -101,6 +104,8 @@ impl Module {
         }
     }
 
+    /// Signs each input. Several sessions sign in parallel, unless the key needs its PIN for each
+    /// signature.
     pub fn sign(
         &mut self,
         uri: &Uri,
@@ -112,10 +117,12 @@ impl Module {
         if *needs_pin_each_time {
             return inputs.iter().map(|input| self.sign_with_pin(uri, kind, input)).collect();
         }
+
         sessions.extend(
             (sessions.len()..inputs.len().min(MAX_TOKEN_SESSIONS))
                 .map_while(|_| open_session(&library, *slot).ok()),
         );
+
         let sign = |(session, inputs): (&mut Session, &[Vec<u8>])| -> Result<Vec<_>, TokenError> {
             inputs.iter().map(|input| Ok(session.sign(&mechanism(kind), *handle, input)?)).collect()
         };
@@ -136,12 +143,14 @@ impl Module {
         kind: KeyKind,
         input: &[u8],
     ) -> Result<Vec<u8>, TokenError> {
-        // After an error the session is closed, which ends the signature that it has begun.
+        // The key is put back only on success. So an error closes the session, which ends the
+        // signing operation that it has begun.
         let key = self.keys.remove(uri).ok_or(TokenError::Absent)?;
         let session = &key.sessions[0];
         let token = self.library.get_token_info(key.slot)?;
         session.sign_init(&mechanism(kind), key.handle)?;
         self.present_pin(session, UserType::ContextSpecific, &token, uri)?;
+
         let raw_sign = match &mut self.raw_sign {
             Some(loaded) => loaded,
             empty => empty.insert(RawSign::load(&uri.module())?),
@@ -156,6 +165,7 @@ impl Module {
         let label = uri.get("object").ok_or_else(|| TokenError::Uri("names no object".into()))?;
         let names =
             [Attribute::Id(uri.get("id").unwrap_or(label.clone())), Attribute::Label(label)];
+
         let (slot, token) = self.token(uri)?;
         let session = self.library.open_rw_session(slot)?;
         self.log_in(&session, &token, uri)?;
@@ -164,6 +174,7 @@ impl Module {
                 return Err(TokenError::Exists);
             }
         }
+
         let private = [
             Attribute::Token(true),
             Attribute::Sign(true),
@@ -176,6 +187,7 @@ impl Module {
         } else {
             Mechanism::EccKeyPairGen
         };
+
         let mut refusal = RvError::CurveNotSupported;
         for curve in curves::names(kind) {
             let public = [
@@ -195,11 +207,13 @@ impl Module {
         Err(TokenError::NotGenerated(format!("{refusal:?}")))
     }
 
+    /// Returns the private key that the URI names. On first use, opens a session and logs in.
     fn key(&mut self, uri: &Uri) -> Result<&mut Key, TokenError> {
         if !self.keys.contains_key(uri) {
             let (slot, token) = self.token(uri)?;
             let session = open_session(&self.library, slot)?;
             self.log_in(&session, &token, uri)?;
+
             let names = uri
                 .get("object")
                 .map(Attribute::Label)
@@ -207,6 +221,7 @@ impl Module {
                 .chain(uri.get("id").map(Attribute::Id));
             let handle =
                 only(find(&session, names.collect(), ObjectClass::PRIVATE_KEY)?, "private keys")?;
+
             // Not every module knows this attribute.
             let attributes = session
                 .get_attributes(handle, &[AttributeType::AlwaysAuthenticate])
@@ -220,7 +235,8 @@ impl Module {
         self.keys.get_mut(uri).ok_or(TokenError::Absent)
     }
 
-    /// Only one token may match, so that no other gets a wrong PIN.
+    /// Finds the token that the URI names. Exactly one must match, so that no other token gets a
+    /// wrong PIN.
     fn token(&mut self, uri: &Uri) -> Result<(Slot, TokenInfo), TokenError> {
         if !self.is_initialised {
             match self.library.initialize(CInitializeArgs::new(CInitializeFlags::OS_LOCKING_OK)) {
@@ -230,6 +246,7 @@ impl Module {
                 Err(error) => return Err(error.into()),
             }
         }
+
         let matching = |slot: Slot| {
             let token = self.library.get_token_info(slot).ok()?;
             let reader = self.library.get_slot_info(slot).ok()?;
@@ -245,6 +262,7 @@ impl Module {
             (token.token_initialized() && has.iter().all(|(name, value)| uri.allows(name, value)))
                 .then_some((slot, token))
         };
+
         let found: Vec<_> =
             self.library.get_slots_with_token()?.into_iter().filter_map(matching).collect();
         if found.is_empty() { Err(TokenError::Absent) } else { only(found, "tokens") }
@@ -266,6 +284,7 @@ impl Module {
         self.present_pin(session, UserType::User, token, uri)
     }
 
+    /// Logs in with the URI's PIN, or else with the typed one. A refused PIN is not tried again.
     fn present_pin(
         &mut self,
         session: &Session,
@@ -277,11 +296,13 @@ impl Module {
         let pin = match uri.pin()?.or(pins.typed.clone()) {
             _ if token.user_pin_locked() => return Err(TokenError::Locked),
             pin if pins.refused.contains(&pin) => return Err(TokenError::WrongPin),
-            // A supervisor may restart the program again and again.
+            // Never use the last attempt: a supervisor may keep restarting the program with a wrong
+            // PIN.
             _ if token.user_pin_final_try() => return Err(TokenError::LastAttempt),
             None if !token.protected_authentication_path() => return Err(TokenError::NoPin),
             pin => pin,
         };
+
         match session.login(user, pin.as_ref().map(|pin| AuthPin::from(pin.as_str())).as_ref()) {
             Err(Error::Pkcs11(
                 RvError::PinIncorrect | RvError::PinInvalid | RvError::PinLenRange,
@@ -312,7 +333,8 @@ fn only<T>(mut found: Vec<T>, what: &'static str) -> Result<T, TokenError> {
     found.pop().filter(|_| count == 1).ok_or(TokenError::Matches { count, what })
 }
 
-/// Some tokens allow only read-only sessions, and older CloudHSM modules only the others.
+/// Opens a session of either kind. Some tokens allow only read-only sessions, and older CloudHSM
+/// modules only read-write ones.
 fn open_session(library: &Pkcs11, slot: Slot) -> Result<Session, Error> {
     library.open_ro_session(slot).or_else(|first| library.open_rw_session(slot).map_err(|_| first))
 }
@@ -324,8 +346,8 @@ fn mechanism(kind: KeyKind) -> Mechanism<'static> {
     }
 }
 
-/// Cards often have a key's certificate instead of its public key, and keep the earlier ones after
-/// a renewal.
+/// Reads a public key from its certificates. Cards often store a certificate instead of the public
+/// key, and keep the earlier certificates after a renewal.
 fn certified_key(session: &Session, names: Vec<Attribute>) -> Result<PublicKey, TokenError> {
     let mut keys = Vec::new();
     for certificate in find(session, names, ObjectClass::CERTIFICATE)? {

@@ -1,5 +1,5 @@
-//! A network's definitions as a folder. They are written as the ledger serialises them, so no
-//! option can be left out.
+//! Exports a network's definitions as a folder. They are written as the ledger serialises them, so
+//! no option can be left out.
 
 use std::collections::BTreeSet;
 
@@ -24,6 +24,8 @@ const ORDER: &str = "x-order";
 const MEMBERS_COMMENT: &str = "# The members are for `minidlt app test` and `minidlt demo --app`. \
                                A running network keeps its own.\n";
 
+/// Returns the folder's files: the network file, one file for each book, and one for each record
+/// type that is not revoked.
 pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
     let mut files = Files::default();
     let mut manifest = members(network, registry)?;
@@ -36,6 +38,7 @@ pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
         files.0.insert(path.clone().into(), yaml::write(document));
         manifest.entry(list.into()).or_insert(Value::Null)[name.as_str()] = path.into();
     };
+
     for (name, book) in &registry.books {
         add("books", "books", name, &options(SetBook::new(name.clone(), None, book.clone()))?);
     }
@@ -43,6 +46,7 @@ pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
     for set in types.filter(|set| set.standing != Some(MemberStatus::Revoked)) {
         add("record_types", "types", &set.name, &type_file(&set)?);
     }
+
     for (name, entry) in &registry.policies {
         let is_default = policies::ALL.contains(&name.as_str()) && entry.policy == default_policy();
         if !is_default && policies::IN_USE.contains(&name.as_str()) {
@@ -50,11 +54,13 @@ pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
                 to_value(&entry.policy)?;
         }
     }
+
     files.0.insert(NETWORK_FILE.into(), format!("{MEMBERS_COMMENT}{}", yaml::write(&manifest)));
     Ok(files)
 }
 
-/// Each member gets one local node, so that the folder can be tested. No address or key is copied.
+/// Describes the members for the network file. Each gets one local node, so that the folder can be
+/// tested. No address or key is copied.
 fn members(network: &Name, registry: &Registry) -> Result<Mapping> {
     let organisations: Vec<_> = registry.active_organisations().collect();
     let node = |(position, name)| match position {
@@ -62,6 +68,7 @@ fn members(network: &Name, registry: &Registry) -> Result<Mapping> {
         _ => json!({"organisation": name, "roles": ["peer"]}),
     };
     let nodes: Vec<_> = organisations.iter().enumerate().map(node).collect();
+
     let mut taken = BTreeSet::new();
     let mut users = Vec::new();
     for user in registry.users.values().filter(|user| user.standing.is_active()) {
@@ -72,6 +79,7 @@ fn members(network: &Name, registry: &Registry) -> Result<Mapping> {
             .find(|name| taken.insert(name.clone()));
         users.push(json!({"name": name, "organisation": user.organisation, "roles": user.roles}));
     }
+
     Ok(Mapping::from_iter([
         ("network".into(), to_value(network)?),
         ("organisations".into(), to_value(organisations)?),
@@ -80,7 +88,8 @@ fn members(network: &Name, registry: &Registry) -> Result<Mapping> {
     ]))
 }
 
-/// The members of a change that its file has, with those of `keyed` at the top.
+/// Returns the fields of a change that belong in its file. The fields of `keyed` move to the top
+/// level.
 fn options(change: impl Serialize) -> Result<Mapping> {
     let mut options = Mapping::new();
     for (key, value) in yaml_serde::from_value::<Mapping>(to_value(change)?)? {
@@ -93,6 +102,7 @@ fn options(change: impl Serialize) -> Result<Mapping> {
     Ok(options)
 }
 
+/// Converts a record type into the form of a type file.
 fn type_file(set: &SetRecordType) -> Result<Mapping> {
     let mut set = set.clone();
     let formulas = computed::extract(&mut set.checks, &set.schema, &set.keyed);
@@ -100,16 +110,20 @@ fn type_file(set: &SetRecordType) -> Result<Mapping> {
     if !formulas.is_empty() {
         file.insert("computed".into(), to_value(formulas)?);
     }
+
     let mut schema = to_value(set.schema.to_json().unwrap_or_default())?;
     restore_order(&mut schema);
     file.insert("schema".into(), schema);
-    // Loading puts limits and freezes last, so any other order must stay among the moves.
+
+    // Loading puts limits and freezes after the other moves. If they are in any other order, they
+    // must stay in the list `moves`.
     let moves = set
         .keyed
         .as_ref()
         .map(|rules| &rules.moves)
         .filter(|moves| moves.is_sorted_by_key(Move::control));
     let Some(moves) = moves else { return Ok(file) };
+
     file.shift_remove("moves");
     for (list, control) in
         [("moves", None), ("limits", Some(Control::Limit)), ("freezes", Some(Control::Freeze))]
@@ -132,8 +146,8 @@ fn written_move(stated: &Move) -> Result<Mapping> {
     Ok(options(stated)?.into_iter().filter_map(rename).collect())
 }
 
-/// Puts fields in their noted order. Loading notes it again, so that an added field needs no second
-/// edit.
+/// Puts a schema's fields in the order that `x-order` notes, and drops the note. Loading notes the
+/// order again, so that an author who adds a field need not edit `x-order`, too.
 fn restore_order(schema: &mut Value) {
     let fields = schema
         .get_mut("properties")
@@ -151,6 +165,7 @@ fn order_fields(object: &mut Value) {
     else {
         return;
     };
+
     let ordered = Mapping::from_iter(
         order.iter().filter_map(|name| Some((name.clone(), fields.get(name)?.clone()))),
     );

@@ -1,12 +1,12 @@
-//! Follows the links of a record, as they were at one moment: to what it names, and to what names
-//! it.
+//! Follows the links of a record as they were at one moment: out to the records that it references,
+//! and in from the records that reference it.
 //!
-//! A revision has its own links. For the other direction, the index has each record that ever named
-//! a target, and its revision at the moment says whether it did then.
+//! A revision stores its outgoing links. For incoming links, the index lists every record that has
+//! ever referenced a target. That record's revision at the moment shows whether it did so then.
 //!
-//! A walk is by breadth, and in the order of keys. So it is the same at every node, and a page
-//! finds its beginning by walking again. One step needs no such repetition, and has no bound. An
-//! answer is whole, or refused.
+//! A walk is breadth-first and in key order, so it is the same at every node. A later page finds
+//! its start by repeating the walk. A walk of one step needs no repetition, and may reach any
+//! number of records. A deeper walk that reads too many records is refused, never truncated.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -35,9 +35,9 @@ const WORK_BYTES: usize = 256;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Direction {
-    /// To the records that it names.
+    /// To the records that the record references.
     Out,
-    /// To those that name it.
+    /// To the records that reference the record.
     In,
 }
 
@@ -45,11 +45,12 @@ pub enum Direction {
 pub struct LinkQuery {
     pub record: RecordId,
     pub as_of: AsOf,
-    /// Walked one after the other.
+    /// The directions, which are walked one after the other.
     pub directions: BTreeSet<Direction>,
-    /// Most steps.
+    /// The maximum number of steps.
     pub depth: u32,
-    /// Most records that a walk of several steps may read. Large ones count as several.
+    /// The maximum number of records that a walk of several steps may read. A large record counts
+    /// as several.
     pub most_records: usize,
 }
 
@@ -59,7 +60,7 @@ pub struct Link {
     pub direction: Direction,
     /// The least number of steps to it.
     pub depth: u32,
-    /// The record that is one step nearer.
+    /// The record that is one step nearer to the start.
     pub via: RecordId,
     pub id: RecordId,
     pub revision: Revision,
@@ -76,7 +77,8 @@ pub struct LinkPage {
     pub next: Option<LinkPosition>,
 }
 
-/// The first links from `begin` on. `indexed` is the last block whose links the table has.
+/// Returns the page of links that starts at `begin`. `indexed` is the last block whose links are in
+/// the table.
 pub(super) fn page(
     (table, chain, indexed): (&Table, &dyn Chain, Height),
     query: &LinkQuery,
@@ -87,6 +89,7 @@ pub(super) fn page(
     if query.directions.contains(&Direction::In) && indexed < query.as_of.height {
         return Err(SearchError::Behind { indexed, asked: query.as_of.height });
     }
+
     let state = chain.state();
     let mut page = LinkPage::default();
     let mut bytes = 0;
@@ -97,7 +100,8 @@ pub(super) fn page(
         .filter(|direction| begin.is_none_or(|(first, _)| first <= *direction))
     {
         let begin = begin.filter(|(first, _)| *first == direction).map(|(_, id)| id);
-        // A deeper walk passes over what is before the page; one step begins there.
+        // A walk of one step can seek to the start of the page. A deeper walk starts over, and
+        // skips the records of earlier pages.
         let (from, mut awaited) = if query.depth == 1 { (begin, None) } else { (None, begin) };
         let mut walk = Walk {
             table,
@@ -108,6 +112,7 @@ pub(super) fn page(
             seen: BTreeSet::new(),
             work: 0,
         };
+
         let stopped = walk.run(from, |id, links| {
             awaited.take_if(|first| **first == *id);
             if awaited.is_none() {
@@ -125,6 +130,7 @@ pub(super) fn page(
             return Ok(LinkPage { next: Some((direction, id)), ..page });
         }
     }
+
     Ok(page)
 }
 
@@ -142,8 +148,8 @@ struct Walk<'a> {
 type Neighbours<'a> = Box<dyn Iterator<Item = Result<RecordId, SearchError>> + 'a>;
 
 impl<'a> Walk<'a> {
-    /// Passes on the records of each name that is reached. Returns the name at which the walk
-    /// stopped early.
+    /// Calls `take` with the records of each name that the walk reaches. If the walk stops early,
+    /// returns the name at which it stopped.
     fn run(
         &mut self,
         from: Option<&RecordId>,
@@ -153,6 +159,7 @@ impl<'a> Walk<'a> {
         let direction = self.direction;
         let mut queue = VecDeque::from([(record.clone(), 1)]);
         self.seen.insert(record.clone());
+
         while let Some((via, depth)) = queue.pop_front() {
             for id in self.neighbours(&via, from)? {
                 let id = id?;
@@ -162,6 +169,7 @@ impl<'a> Walk<'a> {
                 if *most > 1 && self.work >= self.query.most_records * RECORD_WORK {
                     return Err(SearchError::TooManyLinks(self.query.most_records));
                 }
+
                 let found = self.reach(&via, &id)?;
                 if found.is_empty() {
                     continue;
@@ -169,6 +177,7 @@ impl<'a> Walk<'a> {
                 if depth < *most {
                     queue.push_back((id.clone(), depth + 1));
                 }
+
                 let link = |ViewedRecord { id, revision, private }| Link {
                     direction,
                     depth,
@@ -182,11 +191,12 @@ impl<'a> Walk<'a> {
                 }
             }
         }
+
         Ok(None)
     }
 
-    /// The records with this name. A reference to it means the public one, unless that is
-    /// cancelled.
+    /// Returns the public and private records with this name. An outgoing reference means only the
+    /// public record, if there is one that is not cancelled.
     fn get(&self, id: &RecordId) -> Result<Vec<ViewedRecord>, SearchError> {
         if let Some(private) = self.private.filter(|_| *id == self.query.record) {
             return Ok(private
@@ -197,6 +207,7 @@ impl<'a> Walk<'a> {
                 .into_iter()
                 .collect::<Vec<_>>());
         }
+
         let public = self.records.get(id).map_err(ReadError::from)?;
         let is_meant = self.direction == Direction::Out
             && public.as_ref().is_some_and(|found| !found.cancelled);
@@ -210,17 +221,20 @@ impl<'a> Walk<'a> {
         Ok(all)
     }
 
-    /// The records of a neighbour's name that were linked at the moment, if the name is new.
+    /// Returns the records named `id` that were linked with `via` at the query's moment. Returns
+    /// none if the walk has reached this name before.
     fn reach(&mut self, via: &RecordId, id: &RecordId) -> Result<Vec<ViewedRecord>, SearchError> {
         if self.seen.contains(id) {
             self.work += 1;
             return Ok(vec![]);
         }
+
         let mut found = self.get(id)?;
         let work = found
             .iter()
             .map(|one| size(&one.revision) / WORK_BYTES + private_cost(one) * RECORD_WORK);
         self.work += RECORD_WORK + work.sum::<usize>();
+
         found.retain(|one| {
             self.direction == Direction::Out || one.revision.links.binary_search(via).is_ok()
         });
@@ -240,12 +254,14 @@ impl<'a> Walk<'a> {
             links.retain(|link| from <= Some(link));
             return Ok(Box::new(links.into_iter().map(Ok)));
         }
+
         let table = self.table;
         let prefix = links_key(of);
         let mut lists = vec![Candidates::Rows(vec![(prefix.clone(), table.parts(&prefix))])];
         if let Some(private) = self.private {
             lists.push(Candidates::Private(private, private.referrers(of)?));
         }
+
         let mut from = from.map(RecordId::state_key).unwrap_or_default();
         let mut next = move || -> Result<Option<RecordId>, SearchError> {
             let firsts = lists

@@ -1,8 +1,13 @@
 //! Writes the [index of private records](crate::vault::index) on a thread of its own.
 //!
-//! It reads the blocks in order. A revision whose content is not here gets an entry that awaits it.
-//! The marker moves past a block together with its entries, which also note its purges, and every
-//! step can be repeated. So a crash loses nothing.
+//! The indexer reads the blocks in order. If the vault lacks the content of a revision, the
+//! revision gets an entry that *awaits* the content. The *marker* names the last indexed block. It
+//! is written together with that block's entries, including the notes of its purges, and every step
+//! can be repeated. So a crash loses nothing.
+//!
+//! A *partition* holds the entries of one record type for one organisation. A *trace* is the start
+//! of a record's id in the state, and ends each of the record's entries. A *sweep* is a pass over a
+//! partition that removes the entries of purged records.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -69,7 +74,7 @@ enum Failure {
     State(#[from] StateError),
 }
 
-/// The running thread. Dropping this ends it, and waits for that.
+/// The indexer's thread. Dropping this handle stops the thread and waits for it to end.
 pub struct PrivateIndexer {
     vault: Arc<Vault>,
     thread: Option<JoinHandle<()>>,
@@ -113,8 +118,8 @@ fn run(vault: &Vault, ledger: &Reader) {
     }
 }
 
-/// Names a block of this chain, so that a restored ledger with other blocks is noticed.
-/// So is a member that has moved here.
+/// Encodes the marker for the block at `height`. The block's hash reveals a restored ledger with
+/// other blocks, and `arrivals` reveals that a member has moved to this host.
 fn marker(ledger: &Reader, height: Height, arrivals: u64) -> Result<Vec<u8>, ReadError> {
     let network = ledger.lineage().network_at(height);
     let block = if height == Height::GENESIS { None } else { ledger.outline(height)? };
@@ -135,7 +140,8 @@ fn awaited_as(organisation: &Name, readers: &[Name]) -> &'static [u8] {
     if readers.contains(organisation) { AWAITED_AS_READER } else { AWAITED_AS_HOLDER }
 }
 
-/// The notes of earlier releases have no location. Their purges leave nothing.
+/// The purged records of a sweep. The purge notes of earlier releases have no location, and such a
+/// purge spares no entry.
 type PurgedRecords = BTreeMap<Trace, Option<Location>>;
 
 fn belongs_to(entry: &[u8], records: &PurgedRecords) -> bool {
@@ -175,22 +181,25 @@ struct Writer<'a> {
     partitions: BTreeMap<Partition, Vec<String>>,
     /// The partitions with a new index, each with the entry of the next record to add to it.
     backlog: BTreeMap<Partition, Vec<u8>>,
-    /// The partitions that may have entries of purged records: those being removed, and the next
-    /// entry to check.
+    /// The partitions that may have entries of purged records. Each has the records that are being
+    /// swept, and the next entry to check.
     sweeps: BTreeMap<Partition, (PurgedRecords, Vec<u8>)>,
-    /// What is not written yet.
+    /// The entries that are not written yet.
     entries: Vec<Vec<u8>>,
     bytes: usize,
     purged: BTreeMap<Name, BTreeMap<Trace, Location>>,
 }
 
 impl<'a> Writer<'a> {
+    /// Continues after the stored marker. Clears the index first if it is damaged, has another
+    /// format, or does not match the ledger.
     fn resume(vault: &'a Vault, ledger: &'a Reader) -> Result<Self, Failure> {
         let index = &vault.index;
         let mut height = Height::GENESIS;
         let registry = ledger.registry();
         let is_damaged = index.status().is_damaged;
         let moved = registry.tenants(&vault.own).arrivals();
+
         let found = if is_damaged { vec![] } else { index.set.marker()? };
         match codec::decode::<(u8, Height, Hash, u64)>(&found, MAX_ENTRY_BYTES) {
             Ok((_, last, ..))
@@ -210,12 +219,14 @@ impl<'a> Writer<'a> {
                          is rebuilt"
                     );
                 }
-                // Only those who were served can have read it.
+
+                // A request can have read the old index only if the indexer has served one.
                 index.update(|status| status.generation += u64::from(status.served > 0));
                 index.set.clear()?;
                 index.status().is_damaged = false;
             }
         }
+
         index.status().arrivals = None;
         let state = ledger.state();
         let awaiting = BTreeSet::new();
@@ -235,6 +246,7 @@ impl<'a> Writer<'a> {
             bytes,
             purged,
         };
+
         let mut from = Vec::new();
         while let Some(found) =
             index.set.scan(&[], &from).next().transpose()?.as_deref().and_then(Partition::of_entry)
@@ -243,10 +255,11 @@ impl<'a> Writer<'a> {
             writer.awaiting.insert(found.clone());
             writer.adopt(found)?;
         }
+
         Ok(writer)
     }
 
-    /// Returns when the thread is to end, or the index must be rebuilt.
+    /// Keeps the index up to date. Returns when the thread must end, or the index must be rebuilt.
     fn follow(mut self) -> Result<(), Failure> {
         let index = &self.vault.index;
         while !self.is_interrupted() {
@@ -255,6 +268,7 @@ impl<'a> Writer<'a> {
             let head = self.ledger.head().height;
             let registry = self.ledger.registry();
             self.state = self.ledger.state();
+
             if !Arc::ptr_eq(&registry, &self.registry) {
                 if registry.tenants(&self.vault.own).arrivals() != self.moved {
                     break;
@@ -271,6 +285,7 @@ impl<'a> Writer<'a> {
                     .into_iter()
                     .try_for_each(|one| self.adopt(one))?;
             }
+
             self.add_arrivals(arrivals.as_deref())?;
             self.add_blocks(head)?;
             self.add_backlog()?;
@@ -278,6 +293,7 @@ impl<'a> Writer<'a> {
             if self.is_interrupted() {
                 break;
             }
+
             index.update(|status| (status.served, status.building_to) = (call, None));
             let has_work = !(self.backlog.is_empty() && self.sweeps.is_empty());
             index.wait(IDLE, |status| has_work || status.requested > call || is_stopped(status));
@@ -294,12 +310,13 @@ impl<'a> Writer<'a> {
         Ok(self.vault.index.set.scan(prefix, &[]).next().transpose()?.is_some())
     }
 
-    /// Starts new indexes, and retires those that were dropped. Their entries stay, since a request
-    /// may be reading them.
+    /// Brings a partition in line with its record type: starts new indexes, and retires dropped
+    /// ones. The entries of a dropped index stay, since a request may be reading them.
     fn adopt(&mut self, partition: Partition) -> Result<(), Failure> {
         let set = &self.vault.index.set;
         let name = &partition.record_type;
         let Some(record_type) = self.registry.record_types.get(name) else { return Ok(()) };
+
         let wanted = completions(&partition, record_type, &self.registry);
         let all = partition.prefix(&[COMPLETE]);
         set.remove_where(&all, |entry| !wanted.contains(entry))?;
@@ -307,6 +324,7 @@ impl<'a> Writer<'a> {
             log::info!("adding the private records of the type {name} to its new indexes");
             self.backlog.insert(partition.clone(), vec![]);
         }
+
         self.sweeps.entry(partition.clone()).or_default();
         self.partitions.insert(partition, fields_of(record_type).cloned().collect());
         Ok(())
@@ -316,6 +334,7 @@ impl<'a> Writer<'a> {
         if self.registry.rules < PrivateRecord::SINCE {
             self.height = head;
         }
+
         self.vault.index.status().building_to =
             (head.get() > self.height.get() + AT_ONCE as u64).then_some(head);
         let mut reported = Instant::now();
@@ -334,6 +353,7 @@ impl<'a> Writer<'a> {
                 reported = Instant::now();
             }
         }
+
         if self.entries.is_empty() && self.purged.is_empty() { Ok(()) } else { self.write() }
     }
 
@@ -375,6 +395,7 @@ impl<'a> Writer<'a> {
             if self.registry.tenants(&self.vault.own).contains_any(&scope.holders) {
                 self.entries.push(purged_scope(&scope));
             }
+
             self.purged
                 .entry(scope.record_type.clone())
                 .or_default()
@@ -383,6 +404,7 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
+    /// Indexes a committed revision of a keyed private record for the organisation `to`.
     fn add_committed(
         &mut self,
         id: &Hash,
@@ -393,6 +415,7 @@ impl<'a> Writer<'a> {
         let (Some(tag), table) = (keyed.tag(), TagTable::at(&self.state, Moment::LATEST)) else {
             return Ok(());
         };
+
         let Some(last) = table.last_near(&scope, Some(tag), keyed.revision())? else {
             return Ok(());
         };
@@ -402,8 +425,9 @@ impl<'a> Writer<'a> {
         } else {
             table.get(&scope, Some(tag), keyed.revision())?
         };
-        // The loser of a race has the tag of the winner.
+        // A transaction that lost a race has the same tag as the winner, but made no revision.
         let Some(made) = made.filter(|made| made.content().record == *id) else { return Ok(()) };
+
         let partition = self.vault.partition(&scope.record_type, to);
         let location =
             Location { owner: made.owner.clone(), first_holders: scope.holders, tag: *tag };
@@ -426,7 +450,8 @@ impl<'a> Writer<'a> {
             || self.add_kept(partition, location, id, awaited)?)
     }
 
-    /// The same for a revision that no purge erases.
+    /// Adds the entries of a revision that no purge erases. Returns `false` if its content is
+    /// awaited.
     fn add_kept(
         &mut self,
         partition: &Partition,
@@ -441,6 +466,7 @@ impl<'a> Writer<'a> {
         let Some(record_type) = self.registry.record_types.get(&partition.record_type) else {
             return Ok(true);
         };
+
         self.partitions.entry(partition.clone()).or_insert_with(|| {
             self.entries.extend(completions(partition, record_type, &self.registry));
             fields_of(record_type).cloned().collect()
@@ -448,6 +474,7 @@ impl<'a> Writer<'a> {
         if content.is_none() {
             self.awaiting.insert(partition.clone());
         }
+
         let mut new = self.entries_of(partition, location, (id, awaited), content.as_ref());
         self.bytes += new.iter().map(Vec::len).sum::<usize>();
         self.entries.append(&mut new);
@@ -475,7 +502,8 @@ impl<'a> Writer<'a> {
             .is_none_or(|revision| purges.erases(&revision.record, own)))
     }
 
-    /// The entries of a revision. Without its content, it is awaited in this list.
+    /// Returns the entries of a revision. If its content is missing, one of them puts the revision
+    /// on the `awaited` list.
     fn entries_of(
         &self,
         partition: &Partition,
@@ -491,6 +519,7 @@ impl<'a> Writer<'a> {
         let Some((rules, fields)) = rules.zip(self.partitions.get(partition)) else {
             return vec![];
         };
+
         let trace = trace(&scope_of(partition, location), &location.tag);
         let mut new = vec![partition.prefix(&[PRESENT, &trace])];
         if content.is_none() {
@@ -501,6 +530,7 @@ impl<'a> Writer<'a> {
                 &trace,
             ));
         }
+
         // Dishonest holders can give a reader anything. A content without a key cannot be found.
         if let Some(content) = content
             && let Ok(record) = Edit::create(partition.record_type.clone(), content.clone())
@@ -513,12 +543,14 @@ impl<'a> Writer<'a> {
             let under = |subject: &[u8], value: &[u8]| {
                 entry(&partition.prefix(&[subject, value]), &record, None, &trace)
             };
+
             new.push(entry(&partition.prefix(&[KEYS]), &record, Some(location), &trace));
             for field in fields {
                 new.extend(
                     keys(json, field).iter().map(|value| under(&subject(VALUES, field), value)),
                 );
             }
+
             // These are only candidates, so the revision's own version need not be known.
             let mut versions: Vec<_> = self
                 .registry
@@ -535,6 +567,7 @@ impl<'a> Writer<'a> {
                     .collect::<BTreeSet<_>>(),
             );
         }
+
         new.retain(|entry| entry.len() <= MAX_ENTRY_BYTES);
         new
     }
@@ -546,6 +579,7 @@ impl<'a> Writer<'a> {
         let scope = scope_of(partition, location);
         let purges = table.purges(&scope, &location.tag)?;
         let own = partition.hosted.as_ref().unwrap_or(&self.vault.own);
+
         let mut spared = Vec::new();
         for revision in
             table.revisions_from(&scope, &location.tag, 1).take_while(|_| !purges.binds(own))
@@ -554,7 +588,8 @@ impl<'a> Writer<'a> {
             if !purges.erases_held_by(&holders, own) {
                 let awaited = (&made.content(), awaited_as(own, &made.readers));
                 let content = self.vault.get(awaited.0)?.map(|content| content.record);
-                // It may have arrived, and not be indexed yet.
+                // The content may have arrived without being indexed yet, so the entry that awaits
+                // it is spared, too.
                 spared.extend(self.entries_of(partition, location, awaited, None));
                 spared.extend(self.entries_of(partition, location, awaited, content.as_ref()));
             }
@@ -580,13 +615,15 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
-    /// Indexes those of these contents that are awaited. `None` stands for all.
+    /// Indexes the awaited contents among `arrivals`. With `None`, looks for every awaited content
+    /// in the vault.
     fn add_arrivals(&mut self, arrivals: Option<&[ContentId]>) -> Result<(), Failure> {
         let vault = self.vault;
         let mut done = Vec::new();
         let lists = mem::take(&mut self.awaiting).into_iter().flat_map(|partition| {
             [AWAITED_AS_HOLDER, AWAITED_AS_READER].map(|it| (partition.clone(), it))
         });
+
         for (partition, awaited) in lists.into_iter().collect::<Vec<_>>() {
             let all = partition.prefix(&[awaited]);
             let prefixes: BTreeSet<Vec<u8>> = match arrivals {
@@ -597,6 +634,7 @@ impl<'a> Writer<'a> {
                 None => [all.clone()].into(),
             };
             self.awaiting.insert(partition.clone());
+
             for entry in prefixes.iter().flat_map(|prefix| vault.index.set.scan(prefix, &[])) {
                 let entry = entry?;
                 let id = entry
@@ -608,6 +646,7 @@ impl<'a> Writer<'a> {
                 {
                     done.push(entry);
                 }
+
                 if done.len() >= AT_ONCE {
                     self.replace(mem::take(&mut done))?;
                 }
@@ -616,9 +655,11 @@ impl<'a> Writer<'a> {
                 }
             }
         }
+
         if done.is_empty() { Ok(()) } else { self.replace(done) }
     }
 
+    /// Writes the new entries, and only then removes the entries that awaited their contents.
     fn replace(&mut self, awaited: Vec<Vec<u8>>) -> Result<(), Failure> {
         self.write()?;
         Ok(self.vault.index.set.remove(awaited)?)
@@ -633,6 +674,7 @@ impl<'a> Writer<'a> {
             let Some(location) = location(&entry?) else { continue };
             self.add_record(&partition, &location)?;
         }
+
         if let Some(next) = records.next().transpose()? {
             self.backlog.insert(partition, next);
         } else if let Some(record_type) = self.registry.record_types.get(&partition.record_type) {
@@ -645,8 +687,8 @@ impl<'a> Writer<'a> {
         self.write()
     }
 
-    /// Removes some entries of purged records. That takes a pass over their type, so requests are
-    /// served between steps.
+    /// Takes one step in each sweep. A sweep reads its whole partition, so requests are served
+    /// between the steps.
     fn sweep(&mut self) -> Result<(), Failure> {
         let set = &self.vault.index.set;
         for (partition, (mut traces, from)) in mem::take(&mut self.sweeps) {
@@ -660,10 +702,12 @@ impl<'a> Writer<'a> {
             if traces.is_empty() {
                 continue;
             }
+
             let mut entries = set.scan(&partition.prefix(&[]), &from);
             let mut found = entries.by_ref().take(SWEPT_AT_ONCE).collect::<Result<Vec<_>, _>>()?;
             found.retain(|entry| belongs_to(entry, &traces) && !entry.starts_with(&notes));
             let next = entries.next().transpose()?;
+
             let mut spared = BTreeSet::new();
             let affected: BTreeSet<&Trace> =
                 found.iter().filter_map(|entry| entry.last_chunk()).collect();
@@ -674,7 +718,8 @@ impl<'a> Writer<'a> {
             if !found.is_empty() {
                 set.remove(found)?;
             }
-            // The notes go last, so that the sweep is repeated after a crash.
+
+            // The purge notes are removed last, so that the sweep is repeated after a crash.
             if next.is_none() {
                 // A kept revision whose content is damaged has lost its entries, and must be
                 // awaited.
@@ -685,11 +730,13 @@ impl<'a> Writer<'a> {
                 self.write()?;
                 set.remove_where(&notes, |note| belongs_to(note, &traces))?;
             }
+
             self.sweeps.insert(partition, next.map(|next| (traces, next)).unwrap_or_default());
         }
         Ok(())
     }
 
+    /// Writes the pending entries and purge notes together with the marker.
     fn write(&mut self) -> Result<(), Failure> {
         let set = &self.vault.index.set;
         for (name, traces) in mem::take(&mut self.purged) {
@@ -704,6 +751,7 @@ impl<'a> Writer<'a> {
                         Some(location),
                         trace,
                     ));
+
                     // A further purge may erase what a running sweep has spared.
                     let (running, from) = self.sweeps.entry(partition.clone()).or_default();
                     if running.contains_key(trace) {
@@ -712,6 +760,7 @@ impl<'a> Writer<'a> {
                 }
             }
         }
+
         self.bytes = 0;
         Ok(set
             .insert(mem::take(&mut self.entries), &marker(self.ledger, self.height, self.moved)?)?)

@@ -1,11 +1,12 @@
-//! Lists the records of a type with a key, as they were at one moment, in the order of their keys.
+//! Lists the records of a keyed type as they were at one moment, in key order.
 //!
-//! The records are read from the state, and each is checked. An index only says which can be passed
-//! over. So the answer is the same with any indexes, or none, and a page can follow that of another
-//! node. Without one, [`COST`] ends a page.
+//! Each record is read from the state and checked against the query. An index only shows which
+//! records can be skipped. So the answer is the same with any indexes or none, and a page can
+//! continue a page from another node. Without an index, [`COST`] ends a page. Cost is counted in
+//! *looks*: one look is about the work of reading a small record.
 //!
-//! Public and private records are merged. Those with one name stay on one page, even if they exceed
-//! its limit.
+//! Public and private records are merged. Records with the same name stay on one page, even if they
+//! exceed its limit.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -52,7 +53,8 @@ pub(super) type Records<'a> = RecordTable<'a, dyn RecordReader + Send + Sync>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AsOf {
     pub moment: Moment,
-    /// No later block is before the moment. The chain must have this one.
+    /// No block above this height was created before the moment. The chain must have reached this
+    /// height.
     pub height: Height,
 }
 
@@ -75,16 +77,18 @@ pub struct RecordPage {
     pub looked_at: usize,
 }
 
-/// The keys in the state of the records that may meet a condition, in order.
+/// The state keys, in order, of the records that may meet a condition.
 pub(super) enum Candidates<'a> {
-    /// Those that have one of some values. Each row is a prefix, followed by such a key.
+    /// The records that have any of several values, with one iterator for each value. A row
+    /// consists of the value's prefix and a state key.
     Rows(Vec<(Vec<u8>, DBRawIterator<'a>)>),
     Few(BTreeSet<Vec<u8>>),
-    /// Those in one of some lists of the private index.
+    /// The records in any of these lists of the private index.
     Private(&'a PrivateSource<'a>, Vec<List>),
 }
 
 impl Candidates<'_> {
+    /// Returns the first state key at or after `from`.
     pub fn seek(&mut self, table: &Table, from: &[u8]) -> Result<Option<Vec<u8>>, SearchError> {
         match self {
             Self::Private(private, lists) => {
@@ -108,7 +112,7 @@ impl Candidates<'_> {
     }
 }
 
-/// The public or the private records of a list.
+/// One input of the merge: either the public or the private records.
 struct Side<'a> {
     private: Option<&'a PrivateSource<'a>>,
     /// A record must be in all of these.
@@ -135,6 +139,7 @@ impl<'a> Listing<'a> {
         let key = registry.record_types.get(&self.query.record_type).and_then(sole_key);
         let [first, end] = self.span(key);
         let mut from = begin.map(RecordId::state_key).unwrap_or_default().max(first);
+
         let mut sides = Vec::new();
         let ahead = VecDeque::new;
         if self.private.is_none_or(|private| private.view.holders.is_empty()) {
@@ -153,11 +158,13 @@ impl<'a> Listing<'a> {
                 ahead: ahead(),
             });
         }
+
         let mut page = RecordPage::default();
         let mut cost = 0;
         let mut bytes = 0;
         let mut has_ranges = false;
         while from < end {
+            // Reading a range from an index pays only after many records have failed to match.
             let needs_ranges =
                 !has_ranges && page.looked_at >= MISSES + (1 + MISSES_PER_HIT) * page.records.len();
             has_ranges |= needs_ranges;
@@ -171,15 +178,17 @@ impl<'a> Listing<'a> {
                     self.read_ahead(side, &records, [&from, &end], &mut cost)?;
                 }
             }
+
             sides.retain(|side| !side.ahead.is_empty());
             let Some(id) = sides.iter().map(|side| &side.ahead[0].0).min().cloned() else { break };
-            // The first is read whatever it costs, so each page gets further than the one before.
+            // The first record is read whatever it costs, so that every page makes progress.
             if page.records.len() >= limit
                 || bytes >= PAGE_BYTES
                 || (cost >= COST && page.looked_at > 0)
             {
                 return Ok(RecordPage { next: Some(id), ..page });
             }
+
             let next = sides
                 .iter_mut()
                 .filter(|side| side.ahead[0].0 == id)
@@ -190,6 +199,7 @@ impl<'a> Listing<'a> {
                 .iter()
                 .map(|one| size(&one.revision) / LOOK_BYTES + private_cost(one))
                 .sum::<usize>();
+
             found.retain(|one| self.matches(&one.revision));
             if !page.records.is_empty() && page.records.len() + found.len() > limit {
                 return Ok(RecordPage { next: Some(id), ..page });
@@ -204,6 +214,7 @@ impl<'a> Listing<'a> {
             }
             from = behind(id.state_key());
         }
+
         Ok(page)
     }
 
@@ -224,6 +235,7 @@ impl<'a> Listing<'a> {
                     .collect::<Vec<_>>(),
             )
         };
+
         if side.lists.is_empty() {
             let some = records.between(from, end, RECORDS_AT_ONCE).map_err(ReadError::from)?;
             side.ahead.extend(some.into_iter().map(public));
@@ -243,12 +255,13 @@ impl<'a> Listing<'a> {
             && meets(conditions, &revision.content)
     }
 
-    /// The part of the state to look at: its first key, and the first one after it. Bounds of text
-    /// narrow it, if they are on the field of the key.
+    /// Returns the range of state keys to read, with an exclusive end. Text bounds on the key field
+    /// narrow the range.
     fn span(&self, key: Option<&str>) -> [Vec<u8>; 2] {
         let prefix = start_of(&self.query.record_type);
         let with = |text: &str, end: &[u8]| [&prefix, text.as_bytes(), end].concat();
         let [mut first, mut end] = [prefix.clone(), with("", &[u8::MAX])];
+
         for test in key.into_iter().flat_map(|key| bounds(&self.query.conditions, key)) {
             match test {
                 // Times among the keys are compared in UTC, where their date may differ by a day.
@@ -290,6 +303,7 @@ impl<'a> Listing<'a> {
             let found = with_key(records, record_type, values)?;
             lists.push(Candidates::Few(found.iter().map(|(id, _)| id.state_key()).collect()));
         }
+
         for (field, number) in self.indexed() {
             for values in equalities(conditions, field) {
                 let prefixes = values
@@ -301,6 +315,7 @@ impl<'a> Listing<'a> {
                 lists.push(Candidates::Rows(rows.collect()));
             }
         }
+
         Ok(lists)
     }
 
@@ -314,6 +329,8 @@ impl<'a> Listing<'a> {
             .collect()
     }
 
+    /// Collects the candidates from `from` on for a range of values in the index `number`. Returns
+    /// `None` if that takes more than [`RANGE_ENTRIES`] entries.
     fn of_range(
         &self,
         number: u16,
@@ -339,6 +356,7 @@ impl<'a> Listing<'a> {
                 rows.next();
             }
         }
+
         Ok(Some(Candidates::Few(found.into_iter().collect())))
     }
 
@@ -357,7 +375,8 @@ impl<'a> Listing<'a> {
         Ok(fields)
     }
 
-    /// As [`Self::of_values`]. Without such a condition, the list of all keys.
+    /// Returns a list of private candidates for each equality condition on the key or on an indexed
+    /// field. Without such a condition, returns the list of all keys.
     fn of_private_values(
         &self,
         private: &'a PrivateSource<'a>,
@@ -377,6 +396,7 @@ impl<'a> Listing<'a> {
             }
             lists.push(Candidates::Few(found));
         }
+
         for field in self.privately_indexed(private)? {
             for values in equalities(conditions, field) {
                 let keys = values.iter().map(Scalar::key).chain([MANY.to_vec()]);
@@ -385,13 +405,15 @@ impl<'a> Listing<'a> {
                 lists.push(Candidates::Private(private, any.collect()));
             }
         }
+
         if lists.is_empty() {
             lists.push(Candidates::Private(private, vec![(record_type.clone(), KEYS.to_vec())]));
         }
         Ok(lists)
     }
 
-    /// As [`Self::of_ranges`].
+    /// Returns a list of private candidates for each indexed field with bounds, unless its range is
+    /// too wide.
     fn of_private_ranges(
         &self,
         private: &'a PrivateSource<'a>,
@@ -403,6 +425,7 @@ impl<'a> Listing<'a> {
                 |key: &[u8]| private.contents.prefix(record_type, &[&subject(VALUES, field), key]);
             let Some(range) = key_range(conditions, field) else { continue };
             let [first, end] = range.map(|key| under(&key));
+
             let within = private.contents.scan(&under(&[]), &first);
             let within =
                 within.take_while(|entry| !entry.as_ref().is_ok_and(|entry| *entry >= end));
@@ -415,11 +438,12 @@ impl<'a> Listing<'a> {
                 ));
             }
         }
+
         Ok(lists)
     }
 
-    /// The first record in a span that is in all lists. If that costs too much, an earlier one that
-    /// is in some.
+    /// Returns the first record in a span that is in all lists. If the search costs too much,
+    /// returns an earlier record that is in only some of them.
     fn candidate(
         &self,
         lists: &mut [Candidates<'_>],
@@ -441,12 +465,13 @@ impl<'a> Listing<'a> {
                 break;
             }
         }
+
         Ok(Some(self.table.id_of(&at)?))
     }
 }
 
-/// The records whose key has one field, with one of these values: at most one of each organisation
-/// for a value.
+/// Returns the records whose single key field has one of these values. For each value, an
+/// organisation has at most one record.
 pub(super) fn with_key(
     records: &Records<'_>,
     record_type: &Name,
@@ -467,8 +492,8 @@ fn begins_with_date(text: &str) -> bool {
     text.get(..10).and_then(|date| numbers(date, "0000-00-00")).is_some()
 }
 
-/// The days before and after the date with which a text begins. `None` if the calendar lacks one of
-/// the three.
+/// Returns the days before and after the date with which a text begins. `None` if any of the three
+/// days is not in the calendar.
 fn days_around(text: &str) -> Option<[String; 2]> {
     let date = text.get(..10)?;
     let day = |time: &str| in_utc(&format!("{date}T{time}")).map(|utc| utc[..10].to_owned());
@@ -481,8 +506,9 @@ pub(super) fn behind(mut key: Vec<u8>) -> Vec<u8> {
     key
 }
 
-/// The looks that a private record may cost more than a public one: its links and documents need
-/// earlier revisions. Finding the latest one takes up to two lookbacks, and completing it another.
+/// Returns how many more looks a private record may cost than a public one, because its links and
+/// documents need earlier revisions. Finding the latest revision reads up to twice [`MAX_LOOKBACK`]
+/// revisions, and completing it reads up to [`MAX_LOOKBACK`] more.
 pub(super) fn private_cost(found: &ViewedRecord) -> usize {
     let revisions = found
         .private
@@ -491,7 +517,7 @@ pub(super) fn private_cost(found: &ViewedRecord) -> usize {
     revisions * (PRIVATE_LOOKS + size(&found.revision) / LOOK_BYTES)
 }
 
-/// What a revision weighs in a page, about.
+/// Returns the approximate size of a revision in a page, in bytes.
 pub(super) fn size(revision: &Revision) -> usize {
     /// The names of a type and an owner, or of an author.
     const NAMES_BYTES: usize = 32;

@@ -1,17 +1,18 @@
 //! Answers queries for transactions.
 //!
-//! 1. **Blocks.** The answer goes up to the head. If an index that it needs is still being made, it
-//!    goes as far as that.
-//! 2. **Lists.** For each indexed field, there is a list with the places of a value or a range. For
-//!    author, organisation, operation, type and contract, there are lists of their transactions.
-//!    With a type, the indexes of its fields serve, too; and the revisions of a record name the
-//!    transactions of its key.
+//! 1. **Blocks.** The answer covers the blocks up to the head. If it needs an index that is still
+//!    being built, it covers only the blocks that this index has.
+//! 2. **Lists.** A list holds *places*: positions of transactions in the chain. Each indexed field
+//!    has a list for a value or a range. Each author, organisation, operation, type and contract
+//!    has a list of its transactions. If the query names a type, the indexes of the type's fields
+//!    are used, too, and the revisions of a record give the transactions for its key.
 //! 3. **Transactions.** Those that are in all lists are read from the chain, one after another.
 //!    Each is checked completely, because lists may contain too much.
 //!
-//! If no condition on content has an index, all transactions in the other lists are read, or all of
-//! the blocks, if these are at most [`SCANNED_TRANSACTIONS`]. Otherwise the query is refused, with
-//! the fields that this node would have to index.
+//! If no condition on content has an index, the search reads all transactions in the other lists,
+//! or all transactions of the blocks, provided that there are at most [`SCANNED_TRANSACTIONS`].
+//! Otherwise the query is refused, and the error names the fields that this node would have to
+//! index.
 //!
 //! The contents of private records are in no index, because a value there would outlive its record.
 //! If the asker may see them, all private records in the other lists are read, too, and each is
@@ -78,10 +79,11 @@ pub struct Page {
     pub is_partial: bool,
     /// The number of transactions that were read.
     pub looked_at: usize,
-    /// The private records among them that this node is still getting, so that it cannot tell
-    /// whether they match.
+    /// The number of private records that this node is still fetching, in the transactions that
+    /// were read. It cannot tell whether these records match.
     pub lacking: usize,
-    /// All that are missing among them, also those of hits.
+    /// All private records that this node lacks in the transactions that were read, including the
+    /// hits.
     pub gaps: Gaps,
 }
 
@@ -136,6 +138,7 @@ impl Search<'_> {
             lacking: 0,
             gaps: Gaps::default(),
         };
+
         let first = match self.question.order {
             Order::OldestFirst => begin.max(Some(TransactionPosition::first_of(from))),
             Order::NewestFirst => begin.into_iter().chain([TransactionPosition::last_of(to)]).min(),
@@ -153,10 +156,13 @@ impl Search<'_> {
             bytes: 0,
             page,
         };
+
         making.go_on()?;
         Ok(making.page)
     }
 
+    /// Chooses the blocks to search and the lists to use. Refuses a query that would read too many
+    /// transactions without an index.
     fn plan(&self) -> Result<Plan<'_>, SearchError> {
         let Self { table, chain, progress, question, .. } = self;
         let head = chain.head();
@@ -171,9 +177,11 @@ impl Search<'_> {
                 .min(self.first_created(|created| created > until)?.previous().unwrap_or_default());
         }
         let mut is_partial = asked > progress.height && to == progress.height;
+
         let rows = |(kind, name): &(_, String)| Rows::new(table, trait_key(*kind, name));
         let mut lists: Vec<List<'_>> =
             question.traits.iter().map(|of| List::Any(vec![rows(of)])).collect();
+
         let fields: BTreeSet<&str> =
             question.conditions.iter().map(|condition| condition.field.as_str()).collect();
         let record_type = question.record_type();
@@ -190,7 +198,9 @@ impl Search<'_> {
             lists.extend(self.lists(&index.field, index.number)?);
             has_index = true;
         }
+
         if !fields.is_empty() && !has_index && !self.can_look_through(from, to)? {
+            // No complete index helps, so answer as far as the most advanced one reaches.
             let Some(index) = indexed.max_by_key(|index| index.height) else {
                 return Err(SearchError::NotIndexed(
                     fields.into_iter().map(str::to_owned).collect(),
@@ -200,6 +210,7 @@ impl Search<'_> {
             is_partial = true;
             lists.extend(self.lists(&index.field, index.number)?);
         }
+
         Ok(Plan { lists, from, to, is_partial })
     }
 
@@ -220,16 +231,18 @@ impl Search<'_> {
         Ok(Height::new(from))
     }
 
-    /// Whether these blocks have few enough transactions, or few enough with one of the traits in
-    /// the query.
+    /// Whether these blocks can be searched without an index: they have few enough transactions,
+    /// either in total or with one of the query's traits, such as its author.
     fn can_look_through(&self, from: Height, to: Height) -> Result<bool, SearchError> {
         if from > to {
             return Ok(true);
         }
+
         let before = self.table.transactions_up_to(from.previous().unwrap_or_default())?;
         if self.table.transactions_up_to(to)?.saturating_sub(before) <= SCANNED_TRANSACTIONS {
             return Ok(true);
         }
+
         for (kind, name) in &self.question.traits {
             let mut rows = Rows::new(self.table, trait_key(*kind, name));
             if rows.count(from, to, SCANNED_TRANSACTIONS + 1)? <= SCANNED_TRANSACTIONS {
@@ -251,12 +264,15 @@ impl Search<'_> {
         if let Some(range) = key_range(conditions, field).filter(|_| lists.is_empty()) {
             lists.push(List::of_range(self.table, number, range)?);
         }
+
         Ok(lists
             .into_iter()
             .map(|list| self.or_private(List::Or(list.into(), places(MANY))))
             .collect())
     }
 
+    /// Extends a list with all private transactions if the caller may see private records, whose
+    /// contents are in no index.
     fn or_private<'l>(&'l self, list: List<'l>) -> List<'l> {
         match self.private {
             Some(_) if self.progress.has_private => List::Or(
@@ -267,8 +283,9 @@ impl Search<'_> {
         }
     }
 
-    /// Adds the places of a record's revisions, if the query asks for a value of a key with one
-    /// field. Returns whether it does.
+    /// Adds a list with the places of a record's revisions, if the query asks for a value of the
+    /// type's single key field. Returns whether the query does so, even if there are too many
+    /// revisions to list.
     fn add_list_of_key<'l>(
         &'l self,
         record_type: &Name,
@@ -281,16 +298,18 @@ impl Search<'_> {
         else {
             return Ok(false);
         };
+
         let records = RecordTable::at(&*state, Moment::LATEST);
         let found = with_key(&records, record_type, values)?;
         if found.iter().map(|(_, latest)| latest.revision).sum::<u64>() > KEY_REVISIONS {
             return Ok(true);
         }
+
         let mut places = BTreeSet::new();
         for (id, latest) in found {
             let earlier = (1..latest.revision).map(|number| records.replaced(&id, number));
             for revision in earlier.chain([Ok(latest)]) {
-                // One from before a recovery is not on this chain.
+                // A revision from before a recovery is not on this chain.
                 let Some(at) = self.chain.locate(&revision?.transaction)? else { continue };
                 places.insert(TransactionPosition {
                     height: at.height,
@@ -298,6 +317,7 @@ impl Search<'_> {
                 });
             }
         }
+
         lists.push(self.or_private(List::Few(places.into_iter().collect())));
         Ok(true)
     }
@@ -326,6 +346,7 @@ impl PageBuilder<'_> {
                 };
                 continue;
             };
+
             let (first, transactions) = piece.open().map_err(|error| broken(&error))?;
             self.cost += piece.encoded.len() / PIECE_BYTES;
             while let Some(place) = at.filter(|place| place.height == height) {
@@ -335,6 +356,7 @@ impl PageBuilder<'_> {
                     break;
                 };
                 self.look(place, bytes)?;
+
                 let next = next_place(place, question.order);
                 if self.page.hits.len() >= self.limit || self.bytes >= PAGE_BYTES {
                     self.page.next = next.filter(|next| self.is_within(*next));
@@ -371,6 +393,7 @@ impl PageBuilder<'_> {
         }
     }
 
+    /// Checks one transaction against the query, and adds it to the page if it matches.
     fn look(&mut self, place: TransactionPosition, bytes: &[u8]) -> Result<(), SearchError> {
         let broken = |reason: &dyn Display| SearchError::Block(place.height, reason.to_string());
         let (signed, body) = open(bytes).map_err(|error| broken(&error))?;
@@ -380,6 +403,7 @@ impl PageBuilder<'_> {
         if !self.search.question.has_traits(&body) {
             return Ok(());
         }
+
         let id = || id_of(&body.network, &signed.body);
         let private = self.private(id, &body)?;
         let mut private_bytes = 0;
@@ -389,6 +413,7 @@ impl PageBuilder<'_> {
             private_bytes += content.map_or(0, |content| content.size());
             records.push((record.record_type.as_ref(), content.map(|content| &content.record)));
         }
+
         if let Some(view) = self
             .search
             .private
@@ -403,6 +428,7 @@ impl PageBuilder<'_> {
             }
         }
         self.cost += private_bytes / LOOK_BYTES + private.len().saturating_sub(1);
+
         if let Some(contents) = self.search.question.matching(&records)
             && !self.is_failed_record(id, &body)?
         {

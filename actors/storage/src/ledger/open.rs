@@ -1,5 +1,8 @@
 //! Opens a ledger, or creates one at genesis. It reads only a few entries, so a long chain opens as
 //! fast as a short one. `verify` reads everything.
+//!
+//! A *torn* write is one that a crash left incomplete at the end of RocksDB's log. The *write mark*
+//! consists of random bytes that show where each write in that log begins.
 
 use std::{
     fs::{self, File, TryLockError},
@@ -132,6 +135,7 @@ pub fn open(settings: Settings) -> Result<(Writer, Reader), OpenError> {
     open_with(settings, &schema::database_options())
 }
 
+/// Opens or creates the ledger with these RocksDB options.
 pub(super) fn open_with(
     settings: Settings,
     options: &Options,
@@ -143,6 +147,7 @@ pub(super) fn open_with(
     let mark = mark.map_or_else(|| make_mark(&directory), Ok)?;
     let db = DB::open_cf_descriptors(options, &directory, schema::families())
         .map_err(|error| refused(&directory, &error))?;
+
     let lineage = Lineage::shared(genesis);
     let cannot = |path: &Path, error: io::Error| OpenError::CannotMake {
         path: path.to_owned(),
@@ -151,12 +156,14 @@ pub(super) fn open_with(
     let compiled_modules = contracts
         .map(|path| CompiledModules::at(path.clone()).map_err(|error| cannot(&path, error)))
         .transpose()?;
+
     let database = Database::new(db, Some(mark), lineage, node, Some(lock));
     let head = match stored_schema(&directory, &database.db)? {
         Some(()) => stored_head(&directory, &database)?,
         None => make_genesis(&directory, &database)?,
     };
     let registry = registry_at(&directory, &database, &head)?;
+
     let engine = Arc::new(
         compiled_modules
             .clone()
@@ -166,6 +173,7 @@ pub(super) fn open_with(
     let database = Arc::new(database);
     let compiler = Compiler::new(engine.clone()).with(compiled_modules);
     compiler.prepare(&*database, &registry, head.state_version);
+
     let (tips, tip) = watch::channel(registry);
     let (heads, head) = watch::channel(head);
     let writer =
@@ -193,7 +201,8 @@ pub fn open_copy(directory: &Path, genesis: Arc<Genesis>) -> Result<Reader, Open
     reader_of(directory, open_read_only(directory)?, genesis)
 }
 
-/// The same while its node may be running. Any read can fail then, so this is only for advice.
+/// Opens a ledger for reading while its node may be running. Any read can fail then, so use the
+/// result only for advice.
 pub fn peek(directory: &Path, genesis: Arc<Genesis>) -> Result<Reader, OpenError> {
     reader_of(directory, (read_up_to_tear(directory)?, None), genesis)
 }
@@ -208,6 +217,7 @@ fn reader_of(
     let lineage = Lineage::shared(genesis);
     let database = Database::new(db, None, lineage, node, lock);
     let head = stored_head(directory, &database)?;
+
     let (_, tip) = watch::channel(registry_at(directory, &database, &head)?);
     let (_, head) = watch::channel(head);
     let engine: Arc<Engine> = Arc::default();
@@ -298,7 +308,8 @@ pub(super) fn open_to_write(directory: &Path) -> Result<DB, OpenError> {
     Ok(db)
 }
 
-/// Converts an error of RocksDB. Either the files are damaged, or the cause may be temporary.
+/// Converts a RocksDB error. Corruption means that the files are damaged; any other cause may be
+/// temporary.
 pub(super) fn refused(directory: &Path, error: &rocksdb::Error) -> OpenError {
     let path = directory.to_owned();
     let reason = error.to_string();
@@ -308,7 +319,8 @@ pub(super) fn refused(directory: &Path, error: &rocksdb::Error) -> OpenError {
     }
 }
 
-/// Cuts off a torn last write. Nobody had been told of it. Returns the write mark of the ledger.
+/// Cuts off a torn last write, which is safe because it was never acknowledged. Returns the write
+/// mark of the ledger.
 pub(super) fn cut_torn_write(directory: &Path) -> Result<Option<Mark>, OpenError> {
     let unfit = |trouble| unfit_log(directory, trouble);
     let mark = read_mark(directory)?;
@@ -330,8 +342,8 @@ pub fn mend(directory: &Path) -> Result<(), OpenError> {
     cut_torn_write(directory).map(drop)
 }
 
-/// Like [`cut_torn_write`], but refuses a torn write instead of cutting it off, because nothing may
-/// be changed.
+/// Checks the log of a ledger that must not be changed. A torn last write is an error, because it
+/// cannot be cut off.
 fn check_log(directory: &Path, mark: Option<&Mark>) -> Result<(), OpenError> {
     match wal::torn_end(directory, mark).map_err(|trouble| unfit_log(directory, trouble))? {
         None => Ok(()),
@@ -378,16 +390,19 @@ fn make_mark(directory: &Path) -> Result<Mark, OpenError> {
     Mark::make(directory).map_err(cannot)
 }
 
+/// Creates the directory if necessary, checks its manifest, and locks it for this process alone.
 fn prepare(directory: &Path) -> Result<Lock, OpenError> {
     if directory.exists() && !directory.is_dir() {
         return Err(OpenError::NotADirectory(directory.to_owned()));
     }
+
     let cannot = |error: io::Error| OpenError::CannotMake {
         path: directory.to_owned(),
         reason: error.to_string(),
     };
     fs::create_dir_all(directory).map_err(cannot)?;
     check_current(directory)?;
+
     let path = directory.join(LOCK_FILE);
     let lock =
         File::options().create(true).truncate(false).write(true).open(path).map_err(cannot)?;
@@ -410,6 +425,7 @@ fn check_current(directory: &Path) -> Result<(), OpenError> {
             manifest::ManifestError::Damaged(reason) => OpenError::Damaged { path: path(), reason },
         });
     }
+
     for entry in fs::read_dir(directory).map_err(|error| unreadable(error.to_string()))? {
         let entry = entry.map_err(|error| unreadable(error.to_string()))?;
         if entry.path().extension().is_some_and(|extension| extension == "sst") {
@@ -434,6 +450,7 @@ fn check_families(directory: &Path) -> Result<(), OpenError> {
     if !directory.join(CURRENT_FILE).exists() {
         return Ok(());
     }
+
     let names = DB::list_cf(&schema::database_options(), directory)
         .map_err(|error| refused(directory, &error))?;
     if Family::ALL.iter().any(|family| !names.iter().any(|name| name == family.name())) {
@@ -442,6 +459,7 @@ fn check_families(directory: &Path) -> Result<(), OpenError> {
         let db = DB::open_cf_for_read_only(&schema::database_options(), directory, &names, false);
         stored_schema(directory, &db.map_err(|error| refused(directory, &error))?)?;
     }
+
     match names.into_iter().find(|name| Family::ALL.iter().all(|family| family.name() != name)) {
         Some(name) => {
             let found = format!("family {name}");
@@ -452,8 +470,8 @@ fn check_families(directory: &Path) -> Result<(), OpenError> {
     }
 }
 
-/// Whether a ledger was completely created here. `None` also if a process was killed while it
-/// created one.
+/// Checks that this program knows the stored schema. Returns `None` if no ledger was created here,
+/// or a process was killed while creating one.
 fn stored_schema(directory: &Path, db: &DB) -> Result<Option<()>, OpenError> {
     match read_meta::<u32>(directory, db, meta::SCHEMA)? {
         Some(found) if SCHEMAS.contains(&found) => Ok(Some(())),
@@ -492,6 +510,7 @@ where
     found.map(|bytes| unseal(&bytes).map_err(named)).transpose()
 }
 
+/// Reads the head, after checking that the ledger belongs to this network and this node.
 fn stored_head(directory: &Path, database: &Database) -> Result<Head, OpenError> {
     let path = directory.to_owned();
     let missing = |key: &[u8]| missing(directory, key);
@@ -504,11 +523,13 @@ fn stored_head(directory: &Path, database: &Database) -> Result<Head, OpenError>
             None => OpenError::OtherNetwork { path, found, expected },
         });
     }
+
     let found =
         read_meta(directory, &database.db, meta::NODE)?.ok_or_else(|| missing(meta::NODE))?;
     if found != database.node {
         return Err(OpenError::OtherNode { path, found, expected: database.node.clone() });
     }
+
     let head: Head =
         read_meta(directory, &database.db, meta::HEAD)?.ok_or_else(|| missing(meta::HEAD))?;
     let indexed = database.get(Family::Hashes, head.hash.as_bytes());
@@ -517,11 +538,14 @@ fn stored_head(directory: &Path, database: &Database) -> Result<Head, OpenError>
         let reason = format!("its head {} is not indexed", head.height);
         return Err(OpenError::Damaged { path, reason });
     }
+
     Ok(head)
 }
 
+/// Stores the genesis state and the ledger's metadata in one synced write.
 fn make_genesis(directory: &Path, database: &Database) -> Result<Head, OpenError> {
     let (head, update) = genesis_head(database.lineage.founding()).map_err(OpenError::Genesis)?;
+
     let mut batch = database.batch(0);
     let meta_family = handle(&database.db, Family::Meta);
     let rules = database.lineage.founding().rules;
@@ -530,6 +554,7 @@ fn make_genesis(directory: &Path, database: &Database) -> Result<Head, OpenError
     batch.put_cf(meta_family, meta::NODE, seal(&database.node));
     batch.put_cf(meta_family, meta::HEAD, seal(&head));
     put_state(&database.db, &mut batch, &update);
+
     let made = database.db.write_opt(batch, &synced());
     made.map_err(|error| OpenError::CannotMake {
         path: directory.to_owned(),

@@ -1,8 +1,11 @@
-//! The attachments of private records: each a file of encrypted pieces, under a key of its own.
+//! The attachments of private records. Each is a file of encrypted pieces, with its own key.
 //!
-//! An attachment arrives piece by piece, in order, from a user or from another node. Only when all
-//! of it has come, and has the digest that the record says, does its key get a place, and the file
-//! its name. What is left of others is removed.
+//! An attachment arrives piece by piece, in order, from a user or from another node. Its key is
+//! stored and its file gets its final name only when it is complete and has the digest that the
+//! record states. The remains of any other attachment are removed.
+//!
+//! An attachment *waits* until the ledger names this organisation as a holder. It is *lacking* if
+//! the ledger has done so and the vault does not have it.
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -42,18 +45,18 @@ const MODE: u32 = 0o600;
 /// Tells apart the unfinished files of one attachment.
 static RECEIVED: AtomicU64 = AtomicU64::new(0);
 
-/// An attachment that is not here, of a content that is.
+/// An attachment that the vault does not have, although it has the record's content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MissingAttachment {
     pub id: ContentId,
     pub attachment: Attachment,
     /// The organisation of the record's author.
     pub by: Name,
-    /// When the transaction expires that needs it, if it is not committed.
+    /// The expiry time of the transaction that needs it, if that transaction is not committed.
     expires: Timestamp,
     /// Whether only a proposal needs it.
     is_proposed: bool,
-    /// What it takes on disk, together with the record's missing attachments after it.
+    /// Its size on disk, plus the sizes of the record's missing attachments after it.
     with_rest: u64,
 }
 
@@ -78,7 +81,7 @@ pub struct IncomingAttachment {
     path: PathBuf,
     key: Key,
     hasher: Sha256,
-    /// What does not make a piece yet.
+    /// The received bytes that do not fill a piece yet.
     rest: Vec<u8>,
     pieces: u64,
     bytes: u64,
@@ -98,7 +101,7 @@ pub struct StoredFile {
 }
 
 impl Vault {
-    /// The attachments that are not here of a content that is.
+    /// Returns the attachments of a stored content that the vault does not have.
     pub fn missing(&self, id: &ContentId) -> Result<Vec<MissingAttachment>, VaultError> {
         let Some(Entry { by, form: Form::RecordWithAttachments, .. }) = self.entry(id)? else {
             return Ok(Vec::new());
@@ -106,6 +109,7 @@ impl Vault {
         let Some(content) = self.get(id)? else { return Ok(Vec::new()) };
         let expires = self.read(WAITING, id)?.unwrap_or_default();
         let is_proposed = self.has(PROPOSED, id)?;
+
         let mut missing = Vec::new();
         for (leaf, attachment) in content.attached().unwrap_or_default() {
             let id = ContentId { root: leaf, ..*id };
@@ -120,6 +124,7 @@ impl Vault {
                 });
             }
         }
+
         let mut rest = 0;
         for wanted in missing.iter_mut().rev() {
             rest += wanted.size_on_disk();
@@ -128,8 +133,8 @@ impl Vault {
         Ok(missing)
     }
 
-    /// The content of a record, if it is here and has attachments, and the organisation of its
-    /// author.
+    /// Returns the id of a record's content and its author's organisation, if the content is stored
+    /// and has attachments.
     pub fn with_attachments(&self, record: &Hash) -> Result<Option<(ContentId, Name)>, VaultError> {
         for id in self.all_of(record)? {
             if let Some(Entry { by, form: Form::RecordWithAttachments, .. }) =
@@ -141,7 +146,8 @@ impl Vault {
         Ok(None)
     }
 
-    /// Whether an attachment is a document, which all members may have, also before its commit.
+    /// Whether an attachment is a document of a public transaction. All members may have a
+    /// document, even before its commit.
     pub fn is_document(&self, id: &ContentId) -> Result<bool, VaultError> {
         let Some((of, _)) = self.with_attachments(&id.record)? else { return Ok(false) };
         Ok(self.get(&of)?.is_some_and(|content| content.is_public(&id.record))
@@ -154,8 +160,8 @@ impl Vault {
         check_attachments(content, self.limits.attachment_bytes, all)
     }
 
-    /// Begins to receive an attachment. `None` if there is no room for it. There always is if the
-    /// ledger says that this organisation holds it, as long as the disk has any.
+    /// Begins to receive an attachment. Returns `None` if there is no room for it. If the ledger
+    /// already names this organisation as a holder, only the free disk space counts.
     pub fn receive(
         self: &Arc<Self>,
         wanted: MissingAttachment,
@@ -163,16 +169,18 @@ impl Vault {
         let mut room = self.change();
         let bytes = wanted.size_on_disk();
         let waits = !self.has(LACKING, &wanted.id)?;
-        // Room for the rest, too: otherwise, records of which a part is here would wait for each
-        // other.
+        // Require room for the record's remaining attachments, too. Otherwise, partly received
+        // records would wait for each other.
         if !self.has_disk(&mut room, bytes)?
             || (waits && !room.has(&wanted.by, wanted.with_rest, wanted.is_proposed))
         {
             return Ok(None);
         }
+
         room.take(&wanted.by, bytes, waits);
         room.arriving += bytes;
         drop(room);
+
         let number = RECEIVED.fetch_add(1, Ordering::Relaxed);
         let path = self.file_of(&wanted.id).with_extension(format!("{number}.part"));
         let opened = create(&path).and_then(|file| Ok((file, cipher::new_key()?)));
@@ -180,6 +188,7 @@ impl Vault {
             self.no_more(&wanted, waits);
             self.failed(format!("{}: {error}", path.display()))
         })?;
+
         Ok(Some(IncomingAttachment {
             vault: self.clone(),
             wanted,
@@ -196,7 +205,7 @@ impl Vault {
         }))
     }
 
-    /// Gives back the room of an attachment that does not arrive any more.
+    /// Releases the room that was reserved for an abandoned attachment.
     fn no_more(&self, wanted: &MissingAttachment, waits: bool) {
         let mut room = self.change();
         let bytes = wanted.size_on_disk();
@@ -204,8 +213,8 @@ impl Vault {
         room.arriving = room.arriving.saturating_sub(bytes);
     }
 
-    /// Opens an attachment, if it is here. What is gone is fetched again, but other errors say
-    /// nothing about the file.
+    /// Opens an attachment, if it is stored. If its file or key is gone, it is fetched again. Other
+    /// errors are only returned, since they do not show that the file is lost.
     pub fn open_attachment(
         self: &Arc<Self>,
         id: &ContentId,
@@ -213,6 +222,7 @@ impl Vault {
         let Some(Entry { slot, form: Form::Attachment(bytes), .. }) = self.read(ENTRY, id)? else {
             return Ok(None);
         };
+
         let key = self.keys.get(slot).map_err(|error| self.failed(error))?;
         let file = File::open(self.file_of(id));
         match (key, file) {
@@ -271,8 +281,8 @@ impl Vault {
         }
     }
 
-    /// Removes the files that belong to nothing: a crash came before their end, or while they were
-    /// forgotten.
+    /// Removes the files that belong to no stored attachment. A crash leaves such a file while an
+    /// attachment is being received or erased.
     pub(super) fn remove_strange_files(&self) -> Result<(), VaultError> {
         let failed =
             |error: io::Error| self.failed(format!("{}: {error}", self.attachments.display()));
@@ -280,6 +290,7 @@ impl Vault {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
             files => files.map_err(failed)?,
         };
+
         for path in files {
             let id = path.file_name().and_then(|name| id_of(name.to_str()?));
             if !id.map_or(Ok(false), |id| self.holds(&id))? {
@@ -308,7 +319,7 @@ impl MissingAttachment {
 }
 
 impl IncomingAttachment {
-    /// How much has come, in bytes.
+    /// The number of bytes received so far.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -320,6 +331,7 @@ impl IncomingAttachment {
         if self.bytes > said {
             return Err(AttachmentError::TooLong(said));
         }
+
         self.hasher.update(bytes);
         self.rest.extend_from_slice(bytes);
         let whole = self.rest.len() - self.rest.len() % PIECE_BYTES;
@@ -335,6 +347,7 @@ impl IncomingAttachment {
         let sealed = cipher::seal_part(&self.wanted.id, &self.key, self.pieces, piece);
         let sealed = sealed.map_err(|error| failed(error.to_string()))?;
         self.file.write_all(&sealed).map_err(|error| failed(error.to_string()))?;
+
         self.pieces += 1;
         self.unsynced += sealed.len();
         if self.unsynced >= SYNC_EVERY {
@@ -344,8 +357,8 @@ impl IncomingAttachment {
         Ok(())
     }
 
-    /// Keeps the attachment, if it is the one that the record says. It is on disk when this
-    /// returns.
+    /// Keeps the attachment, if it has the size and digest that the record states. It is on disk
+    /// when this returns.
     pub fn finish(mut self) -> Result<(), AttachmentError> {
         let Attachment { bytes: said, sha256, .. } = self.wanted.attachment;
         if self.bytes < said {
@@ -354,6 +367,7 @@ impl IncomingAttachment {
         if std::mem::take(&mut self.hasher).finish() != *sha256.as_bytes() {
             return Err(AttachmentError::Digest);
         }
+
         let rest = std::mem::take(&mut self.rest);
         if !rest.is_empty() {
             self.put(&rest)?;
@@ -362,11 +376,14 @@ impl IncomingAttachment {
         Ok(())
     }
 
+    /// Gives the file its final name, and stores its key and entry, unless the attachment is no
+    /// longer needed.
     fn keep(&mut self) -> Result<(), VaultError> {
         let vault = self.vault.clone();
         let id = self.wanted.id;
         let failed = |error: io::Error| vault.failed(format!("{}: {error}", self.path.display()));
         self.file.sync_all().map_err(failed)?;
+
         let mut room = vault.change();
         let lacking = vault.read(LACKING, &id)?;
         // Its record may have been forgotten meanwhile.
@@ -374,13 +391,16 @@ impl IncomingAttachment {
         if !is_wanted || vault.is_purged(&id.record)? || vault.holds(&id)? {
             return Ok(());
         }
+
         fs::rename(&self.path, vault.file_of(&id)).map_err(failed)?;
         File::open(&vault.attachments)
             .and_then(|directory| directory.sync_all())
             .map_err(failed)?;
         self.is_kept = true;
+
         let slot = room.free.take().map_err(failed)?;
         vault.keys.put(&[(slot, self.key)]).map_err(failed)?;
+
         let MissingAttachment { attachment, by, expires, .. } = &self.wanted;
         let form = Form::Attachment(attachment.bytes);
         let entry = Entry { slot, by: by.clone(), bytes: self.wanted.size_on_disk(), form };
@@ -417,12 +437,13 @@ impl StoredFile {
         self.bytes.div_ceil(PIECE_BYTES as u64)
     }
 
-    /// Decrypts a piece. `None` beyond the last one, and if it is damaged: then the attachment is
-    /// fetched again.
+    /// Decrypts a piece. Returns `None` beyond the last piece, or if the piece is damaged. A
+    /// damaged attachment is fetched again.
     pub fn piece(&self, number: u64) -> Result<Option<Vec<u8>>, VaultError> {
         if number >= self.pieces() {
             return Ok(None);
         }
+
         let size = (self.bytes - number * PIECE_BYTES as u64).min(PIECE_BYTES as u64) as usize;
         let mut sealed = vec![0; size + TAG_BYTES];
         let read = self.file.read_exact_at(&mut sealed, number * (PIECE_BYTES + TAG_BYTES) as u64);
@@ -434,6 +455,7 @@ impl StoredFile {
             }
             read => read.map_err(|error| error.to_string()),
         };
+
         let opened = opened.and_then(|()| {
             cipher::open_part(&self.id, &self.key, number, &sealed).map_err(str::to_owned)
         });

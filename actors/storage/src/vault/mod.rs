@@ -7,12 +7,15 @@
 //! left.
 //!
 //! A content first *waits* with its transaction. If the ledger then names this organisation as a
-//! holder, the content is *held*, or *lacking* if it is not here. What is damaged or lost becomes
-//! lacking again, and is fetched from other holders. So a lost end of the database's log does no
-//! harm, either: the ledger is searched again from there. An attachment goes the same way as the
-//! content that it belongs to, under a [`ContentId`] of its own: its leaf in the record's tree
-//! stands in the place of the root. The documents of a public transaction are the attachments of a
-//! content that each node derives from it.
+//! holder, the content is *held*, or *lacking* if it is not here. A content may have a *term*, a
+//! retention period after which it is forgotten.
+//!
+//! A damaged or lost content becomes lacking again, and is fetched from other holders. Losing the
+//! end of the database's log does no harm, either: the ledger is searched again from that point.
+//!
+//! An attachment passes through the same states as its content. It has its own [`ContentId`], in
+//! which its leaf in the record's tree replaces the root. The documents of a public transaction are
+//! the attachments of a content that each node derives from the transaction.
 
 mod access;
 mod attachments;
@@ -157,7 +160,8 @@ pub struct Vault {
     keys: Keyring,
     network: Hash,
     limits: Limits,
-    /// Who changes the vault has locked this, so that two changes of one content cannot meet.
+    /// Locked during every change of the vault, so that two changes of one content cannot
+    /// interleave.
     room: Mutex<DiskSpace>,
     /// [`MIN_FREE_BYTES`], except in tests.
     min_free_bytes: u64,
@@ -168,7 +172,7 @@ pub struct Vault {
     searched: watch::Sender<Height>,
 }
 
-/// What is being forgotten.
+/// The key slots and attachment files that are about to be destroyed.
 #[derive(Default)]
 struct Erasure {
     slots: Vec<Slot>,
@@ -191,8 +195,8 @@ impl NewContent<'_> {
 }
 
 impl Vault {
-    /// Opens the vault of an organisation in a node's data directory, or creates it. `network`
-    /// founded the chain.
+    /// Opens the vault of an organisation in a node's data directory, or creates it. `network` is
+    /// the id of the network that founded the chain.
     pub fn open(
         data_dir: &Path,
         own: Name,
@@ -208,8 +212,8 @@ impl Vault {
         file.find()?.map_or(Ok(false), |(path, _)| Ok(fs::metadata(path)?.len() > 0))
     }
 
-    /// Checks that these keys would open the vault. Returns whether it is wrapped as they say,
-    /// without a restart.
+    /// Checks that these wrapping keys would open the vault. Returns whether its key files are
+    /// already wrapped as `keys` specifies, so that no restart is needed.
     pub fn check_wrapping(data_dir: &Path, keys: &WrappingKeys) -> io::Result<bool> {
         let is_current = |directory: &Path, name| {
             let file = KeyFile { directory, name, keys };
@@ -224,6 +228,7 @@ impl Vault {
             & is_current(&data_dir.join(sealer::DIRECTORY), sealer::KEYS_FILE)?)
     }
 
+    /// Opens or creates a vault whose key file is wrapped (encrypted) as `wrapping` specifies.
     pub fn open_wrapped(
         data_dir: &Path,
         own: Name,
@@ -238,12 +243,14 @@ impl Vault {
         let keys = open_keys(&key_file)
             .and_then(Keyring::new)
             .map_err(|error| failed(format!("its keys: {error}")))?;
+
         let options = database::options(MAX_OPEN_FILES, CACHE_BYTES);
         check_list_of_files(&path).map_err(|trouble| match trouble {
             ManifestError::Io(reason) => failed(reason),
             ManifestError::Damaged(reason) => failed(format!("damaged: {reason}")),
         })?;
         let db = DB::open(&options, &path).map_err(|error| failed(error.to_string()))?;
+
         let room = Mutex::new(DiskSpace::new(limits));
         let min_free_bytes = MIN_FREE_BYTES;
         let searched = watch::Sender::default();
@@ -267,18 +274,21 @@ impl Vault {
             attachments,
             searched,
         };
+
         vault.forget_other_networks()?;
         vault.take_stock()?;
         Ok(vault)
     }
 
-    /// Forgets what was lacking on the chain before a restart: nobody can be asked for it on this
-    /// one. A node that runs there again searches its ledger anew.
+    /// Forgets which contents were lacking on the old chain after a restart of the network, because
+    /// nobody can be asked for them on the new chain. A node that returns to the old chain searches
+    /// its ledger again.
     fn forget_other_networks(&self) -> Result<(), VaultError> {
         let reached = self.db.get(REACHED).map_err(|error| self.failed(error))?;
         if reached.is_none_or(|reached| reached.starts_with(self.network.as_bytes())) {
             return Ok(());
         }
+
         let mut batch = WriteBatch::default();
         batch.delete(REACHED);
         for row in self.rows(LACKING) {
@@ -287,14 +297,15 @@ impl Vault {
         self.write(batch, true)
     }
 
-    /// Destroys the keys that the last run did not come to, and finds out what is free. The rows
-    /// decide which places are free, not the file of the keys: it may be damaged, or older than
-    /// they are.
+    /// Destroys the keys that the last run left to be destroyed, and works out the room in use and
+    /// the free key slots. The rows decide which slots are free, because the key file may be
+    /// damaged or older than the rows.
     fn take_stock(&self) -> Result<(), VaultError> {
         let doomed = self.doomed()?;
         if !doomed.is_empty() {
             self.destroy(&doomed)?;
         }
+
         let mut room = self.change();
         let mut owned = Vec::new();
         for row in self.rows(ENTRY) {
@@ -302,6 +313,7 @@ impl Vault {
             room.take(&by, bytes, false);
             owned.push(slot);
         }
+
         for row in self.rows(WAITING) {
             if let Some(id) = row?.0.get(1..).and_then(ContentId::from_bytes)
                 && let Some(Entry { by, bytes, .. }) = self.read(ENTRY, &id)?
@@ -310,12 +322,14 @@ impl Vault {
                 room.take(&by, bytes, true);
             }
         }
+
         owned.sort_unstable();
         room.free = self.keys.free(&owned).map_err(|error| self.failed(error))?;
         self.remove_strange_files()
     }
 
-    /// Whether the disk has room for so many bytes of others, besides what is arriving.
+    /// Whether the disk has room for `bytes` more, besides the attachments that are arriving and
+    /// the space that must stay free.
     fn has_disk(&self, room: &mut DiskSpace, bytes: u64) -> Result<bool, VaultError> {
         let free = crate::disk::space(&self.path).map_err(|error| self.failed(error))?.free_bytes;
         let needed = self.min_free_bytes.saturating_add(room.arriving).saturating_add(bytes);
@@ -332,14 +346,15 @@ impl Vault {
         Ok(free >= needed)
     }
 
-    /// Why there was no room for this content of an organisation's user, or for its attachments.
+    /// Returns the reason why there was no room for a content or its attachments. `by` is the
+    /// author's organisation.
     pub fn no_room(&self, id: &ContentId, by: &Name) -> Result<PrivateRefused, VaultError> {
         let lacking = self.missing(id)?.iter().map(MissingAttachment::size_on_disk).sum();
         let has_disk = self.has_disk(&mut self.change(), lacking)?;
         Ok(if has_disk { PrivateRefused::Full(by.clone()) } else { PrivateRefused::DiskFull })
     }
 
-    /// Whether the disk has room for anything of others.
+    /// Whether the disk has enough free space to accept any new content.
     pub fn has_room(&self) -> Result<bool, VaultError> {
         self.has_disk(&mut self.change(), 0)
     }
@@ -348,21 +363,22 @@ impl Vault {
         VaultError { path: self.path.clone(), reason: reason.to_string() }
     }
 
+    /// Locks the vault for a change.
     fn change(&self) -> MutexGuard<'_, DiskSpace> {
-        // Keys, rows and room change in several steps. Only a start makes them agree again.
+        // Keys, rows and room change in several steps. Only a restart makes them agree again.
         self.room.lock().unwrap_or_else(|_| {
             fatal::stop("a panic has interrupted a change of the private records")
         })
     }
 
-    /// Keeps the contents of transactions that wait. They are on disk when this returns. Returns
-    /// those for which there is no room. Those of purged records are ignored.
+    /// Stores the contents of waiting transactions. They are on disk when this returns. Returns the
+    /// ids of the contents for which there is no room. Contents of purged records are ignored.
     pub fn keep(&self, new: &[New]) -> Result<BTreeSet<ContentId>, VaultError> {
         self.keep_waiting(new, None)
     }
 
-    /// The same for a proposal. Until this node promises to hold them, by [`Self::keep`], they can
-    /// be discarded.
+    /// Stores the contents of a proposal, and returns the ids of those for which there is no room.
+    /// They can be discarded until this node promises to hold them, by [`Self::keep`].
     pub fn keep_proposed(
         &self,
         new: &[New],
@@ -395,10 +411,13 @@ impl Vault {
                 parts.extend(self.all_of(&id.record)?);
             }
         }
+
         parts.iter().try_for_each(|id| self.doom(&mut room, &mut batch, id, &mut doomed))?;
         if batch.is_empty() { Ok(()) } else { self.forget(&mut room, batch, doomed) }
     }
 
+    /// Stores new contents, and returns the ids of those for which there is no room. `proposed` is
+    /// their arrival time if only a proposal needs them.
     fn keep_waiting(
         &self,
         new: &[New],
@@ -411,11 +430,13 @@ impl Vault {
         let mut seen = BTreeSet::new();
         let mut full = BTreeSet::new();
         let stored = self.bulk_reader();
+
         for New { id, by, expires, content } in new {
             // A second key for one content would outlive the first.
             if !seen.insert(*id) || stored.is_purged(&id.record)? {
                 continue;
             }
+
             if let Some(entry) = stored.read::<Entry>(ENTRY, id)? {
                 let is_plain = entry.form == Form::Record;
                 let parts = if is_plain { BTreeSet::from([*id]) } else { self.all_of(&id.record)? };
@@ -425,6 +446,7 @@ impl Vault {
                 }
                 continue;
             }
+
             let one = NewContent { id: *id, by, content };
             if let Some(until) = stored.read(LACKING, id)? {
                 self.put_held(&mut room, &mut batch, &one, until)?;
@@ -438,11 +460,13 @@ impl Vault {
             }
             fresh.push(one);
         }
+
         self.store(&mut room, batch, &fresh)?;
         Ok(full)
     }
 
-    /// Another transaction needs what waits of a record. It keeps it longer, if it expires later.
+    /// Keeps the waiting parts of a record at least until `expires`, because another transaction
+    /// needs them.
     fn wait_longer(
         &self,
         room: &mut DiskSpace,
@@ -458,12 +482,13 @@ impl Vault {
         Ok(())
     }
 
-    /// Keeps those of these contents that are lacking. Returns how many there were.
+    /// Stores each fetched content that is lacking. Returns the number stored.
     pub fn keep_fetched(&self, fetched: &[FetchedContent]) -> Result<usize, VaultError> {
         let mut room = self.change();
         if !self.has_disk(&mut room, 0)? {
             return Ok(0);
         }
+
         let mut batch = WriteBatch::default();
         let mut fresh = BTreeMap::new();
         for FetchedContent { id, by, content } in fetched {
@@ -473,13 +498,13 @@ impl Vault {
                 fresh.insert(*id, one);
             }
         }
+
         let fresh: Vec<NewContent<'_>> = fresh.into_values().collect();
         self.store(&mut room, batch, &fresh)?;
         Ok(fresh.len())
     }
 
-    /// Adds to a batch that a content is held which was lacking. Its attachments are lacking from
-    /// now on.
+    /// Marks a lacking content as held, in `batch`. Its attachments are lacking from now on.
     fn put_held(
         &self,
         room: &mut DiskSpace,
@@ -502,8 +527,8 @@ impl Vault {
         Ok(())
     }
 
-    /// Adds to a batch what follows for a content and its attachments when the ledger says that it
-    /// is held.
+    /// Records in `batch` that the ledger names this organisation as a holder. The content and each
+    /// of its attachments become held if they are stored, and lacking otherwise.
     fn put_committed(
         &self,
         room: &mut DiskSpace,
@@ -516,6 +541,7 @@ impl Vault {
             batch.put_term(&mut room.next_expiry, LACKING, id, until);
             return Ok(());
         };
+
         if let Some(expires) = stored.read(WAITING, id)? {
             room.committed(&entry);
             batch.delete_row(WAITING, id);
@@ -524,6 +550,7 @@ impl Vault {
         if stored.has(PROPOSED, id)? {
             batch.delete_row(PROPOSED, id);
         }
+
         if entry.form == Form::RecordWithAttachments {
             self.take_back(batch, &id.record)?;
             for attachment in self.attached(id)? {
@@ -534,7 +561,7 @@ impl Vault {
         Ok(())
     }
 
-    /// Encrypts and writes contents that are not here, after the rest of a batch.
+    /// Encrypts new contents, appends them to `batch`, and writes the batch.
     fn store(
         &self,
         room: &mut DiskSpace,
@@ -544,6 +571,7 @@ impl Vault {
         if batch.is_empty() {
             return Ok(());
         }
+
         let new_keys = cipher::new_keys(fresh.len()).map_err(|error| self.failed(error))?;
         let mut keys = Vec::new();
         let mut entries = Vec::new();
@@ -562,10 +590,12 @@ impl Vault {
         }
         // RocksDB inserts a row fastest beside the one before.
         fresh.iter().zip(&entries).for_each(|(new, entry)| batch.put_row(ENTRY, &new.id, entry));
+
         if !keys.is_empty() {
             self.keys.put(&keys).map_err(|error| self.failed(error))?;
         }
         self.write(batch, true)?;
+
         let epoch = self.keys.epoch();
         fresh
             .iter()
@@ -608,18 +638,20 @@ impl Vault {
         self.searched.subscribe()
     }
 
-    /// Takes what the blocks up to this one say, in order.
+    /// Applies, in order, the events of the blocks up to `height`, and records that these blocks
+    /// were searched.
     pub fn follow(&self, height: Height, block: &Hash, events: &[Event]) -> Result<(), VaultError> {
         let mut room = self.change();
         // A purge is final, so it may come before the other events.
         self.purge(&mut room, events)?;
         let destroyed = self.purge_for_signers(&mut room, events)?;
+
         let mut batch = WriteBatch::default();
         let mut seen = BTreeSet::new();
         let stored = self.bulk_reader();
         for event in events {
             match event {
-                // Its blocks are searched again.
+                // Blocks can be searched again, which must not bring back a purged record.
                 Event::Held { id, .. } if !seen.insert(*id) || stored.is_purged(&id.record)? => {}
                 Event::Held { id, .. } if destroyed.contains(&id.record) => {}
                 Event::Held { id, until } => {
@@ -633,6 +665,7 @@ impl Vault {
                 Event::Purged(_) | Event::PurgedBy { .. } => {}
             }
         }
+
         // If a height without events is lost, its block is searched again.
         batch.put(
             REACHED,
@@ -674,7 +707,7 @@ impl Vault {
         self.rows(LACKING).take(limit).try_fold(0, |count, row| row.map(|_| count + 1))
     }
 
-    /// Some of what is lacking: at most `limit` contents and attachments after this one.
+    /// Returns at most `limit` lacking contents and attachments, starting after `after`.
     pub fn lacking(
         &self,
         after: Option<&ContentId>,
@@ -683,7 +716,8 @@ impl Vault {
         self.page(LACKING, after, limit)
     }
 
-    /// The same for what is committed and here.
+    /// Returns at most `limit` contents and attachments that are committed and stored, starting
+    /// after `after`.
     pub fn held(
         &self,
         after: Option<&ContentId>,
@@ -705,9 +739,11 @@ impl Vault {
         rows.filter_map(|row| row.map(|(key, _)| id(&key)).transpose()).collect()
     }
 
-    /// Forgets the contents whose time is over. `ledger` is the time of the last block that was
-    /// searched: only by that, a transaction that waits has expired. `now` decides about terms,
-    /// which also end while there are no blocks. Returns how many contents there were.
+    /// Forgets the expired contents, and returns their number.
+    ///
+    /// `ledger` is the time of the last block that was searched. It alone decides whether a waiting
+    /// transaction has expired. `now` decides whether a term has ended, since terms also end while
+    /// there are no blocks.
     pub fn forget_expired(&self, ledger: Timestamp, now: Timestamp) -> Result<usize, VaultError> {
         let mut count = 0;
         loop {
@@ -719,6 +755,8 @@ impl Vault {
         }
     }
 
+    /// Forgets one batch of expired contents. Returns their number, and whether this was the last
+    /// batch.
     fn forget_some(&self, ledger: Timestamp, now: Timestamp) -> Result<(usize, bool), VaultError> {
         let mut room = self.change();
         let mut batch = WriteBatch::default();
@@ -726,6 +764,7 @@ impl Vault {
         let mut is_all = true;
         let mut overdue: BTreeMap<Name, u64> = BTreeMap::new();
         let mut next = now.max(ledger);
+
         for row in
             self.rows_in(rows::expiry(room.next_expiry.min(next), &[])..rows::expiry(next, &[]))
         {
@@ -737,6 +776,7 @@ impl Vault {
                 next = next.min(time);
                 break;
             }
+
             let Some(id) = ContentId::from_bytes(id) else { continue };
             let waits = self.read(WAITING, &id)? == Some(time);
             if time >= if waits { ledger } else { now } {
@@ -746,6 +786,7 @@ impl Vault {
                 }
                 continue;
             }
+
             batch.delete(&key);
             let terms = [self.read(LACKING, &id)?, self.read(HELD, &id)?];
             if waits || terms.contains(&Some(Some(time))) {
@@ -753,6 +794,7 @@ impl Vault {
             }
         }
         room.overdue = overdue;
+
         let mut doomed = Erasure::default();
         for id in &over {
             self.doom(&mut room, &mut batch, id, &mut doomed)?;
@@ -761,11 +803,13 @@ impl Vault {
         if !batch.is_empty() {
             self.forget(&mut room, batch, doomed)?;
         }
+
         room.next_expiry = next;
         Ok((count, is_all))
     }
 
-    /// Adds to a batch that a content or an attachment is forgotten.
+    /// Deletes the rows of a content or an attachment in `batch`, and adds its key slot and file to
+    /// `doomed`.
     fn doom(
         &self,
         room: &mut DiskSpace,
@@ -783,15 +827,16 @@ impl Vault {
                 Form::Record => {}
             }
         }
+
         [ENTRY, SEALED, WAITING, PROPOSED, HELD, LACKING]
             .iter()
             .for_each(|kind| batch.delete_row(*kind, id));
         Ok(())
     }
 
-    /// Writes a batch by which contents are forgotten, and destroys their keys. A crash in between
-    /// leaves `DOOMED` rows, by which the next start does the rest. The places are free only after
-    /// that, so no row ever names the key of another content.
+    /// Writes a batch that forgets contents, and then destroys their keys. A crash in between
+    /// leaves `DOOMED` rows, from which the next start finishes the work. The slots are freed only
+    /// after the keys are destroyed, so no row ever names the key of another content.
     fn forget(
         &self,
         room: &mut DiskSpace,
@@ -815,20 +860,23 @@ impl Vault {
     }
 }
 
-/// Opens the keys. Contents and keys are worth nothing without each other. But one of them may only
-/// be misplaced, and no other node may have the records, so neither is removed here.
+/// Opens the key file. Contents and keys are useless without each other. But if either is missing,
+/// the other is not removed: the missing one may only be misplaced, and perhaps no other node has
+/// the records.
 fn open_keys(file: &KeyFile<'_>) -> io::Result<Keys> {
     let data_dir = file.directory;
     fs::create_dir_all(data_dir)?;
     fs::create_dir_all(data_dir.join(ATTACHMENTS))?;
-    // The keys of these two would encrypt future records, too, and an old copy of the directory
-    // reveals them.
+
+    // The keys of the index and of the book store would encrypt future records, too, and an old
+    // copy of the directory reveals them.
     let erase = || {
         sorted_set::SortedSet::erase(data_dir)
             .map_err(io::Error::other)
             .and_then(|()| books::BookStore::erase(data_dir))
     };
     let path = file.rewrap(erase)?;
+
     let contents = data_dir.join(DIRECTORY);
     // The directory may be there and empty, where a disk is not mounted.
     let lacking = match (path.exists(), contents.join(CURRENT_FILE).exists()) {
@@ -845,10 +893,12 @@ fn open_keys(file: &KeyFile<'_>) -> io::Result<Keys> {
             left.display()
         )));
     }
+
     if !path.exists() {
         // The index of an earlier vault has entries that no purge would find.
         sorted_set::SortedSet::erase(data_dir).map_err(io::Error::other)?;
     }
+
     let keys = Keys::open(&path, file.wrapping())?;
     File::open(data_dir)?.sync_all()?;
     Ok(keys)

@@ -1,4 +1,7 @@
-//! A made-up record of a type, in which each field that names a party names another one.
+//! A made-up record of a type, in which each party field names a different made-up organisation.
+//!
+//! A *move* is the type's rule for a transfer in a book. A *pointer* is a JSON Pointer to a field,
+//! such as `/seller`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,26 +24,29 @@ pub const OWNER: &str = "the record's creator";
 #[derive(Clone)]
 pub struct Sample {
     pub condition: String,
-    /// The type's, with only the moves of this case.
+    /// The type's rules, with only the moves that apply to this sample.
     pub rules: KeyRules,
-    /// It has that type, and the made-up parties.
+    /// A copy of the registry in which the type has these rules, and the made-up parties are
+    /// members.
     pub registry: Registry,
     pub id: RecordId,
     /// A user of the record's owner. It has no roles, so it consents to nothing unasked.
     pub author: Identity,
-    /// By pointer, or as [`OWNER`] or [`NEWCOMER`].
+    /// The made-up parties, by label: a pointer, [`OWNER`] or [`NEWCOMER`].
     parties: BTreeMap<String, Name>,
-    /// The pointer to a party that is not named.
+    /// The pointer to a party field that the content leaves out.
     omitted: Option<String>,
     is_negative: bool,
 }
 
 impl Sample {
-    /// One for each condition of a move, and for each sign of its amount.
+    /// Returns a sample for each condition of the type's moves, and one in which no condition
+    /// holds. Each also has a negative variant if an amount is signed.
     pub fn all(name: &Name, registry: &Registry) -> Vec<Self> {
         let moves = registry.record_types[name].moves();
         let conditions: BTreeSet<_> =
             moves.iter().filter_map(|stated| stated.when().map(Condition::as_str)).collect();
+
         let mut samples = Vec::new();
         for when in conditions.iter().copied().map(Some).chain([None]) {
             let applying = moves
@@ -50,6 +56,7 @@ impl Sample {
                 applying.map(|stated| Move { when: None, ..stated.clone() }).collect();
             let condition =
                 when.or((!conditions.is_empty()).then_some("no condition of a move holds"));
+
             let signs =
                 [false].into_iter().chain(moves.iter().any(Move::is_signed).then_some(true));
             for is_negative in signs {
@@ -66,9 +73,11 @@ impl Sample {
         samples
     }
 
+    /// Makes a sample with these moves. Returns `None` if the type has no key.
     fn new(name: &Name, moves: Vec<Move>, registry: &Registry) -> Option<Self> {
         let original = &registry.record_types[name];
         let rules = KeyRules { moves, ..original.keyed.clone()? };
+
         let accounts: Vec<_> =
             rules.moves.iter().flat_map(|stated| stated.from.iter().chain(&stated.to)).collect();
         let pointers = accounts
@@ -91,6 +100,7 @@ impl Sample {
         for party in parties.values() {
             registry.put(Entry::Organisation(Organisation::new(party.clone(), String::new())));
         }
+
         let owner = parties[OWNER].clone();
         Some(Self {
             condition: String::new(),
@@ -104,7 +114,8 @@ impl Sample {
         })
     }
 
-    /// An outsider first, and then each party that the type or one of its books names.
+    /// Returns this sample once for each creator: an outsider first, and then each party that the
+    /// type or one of its books names.
     pub fn with_each_creator(&self) -> impl Iterator<Item = Self> {
         let moves = &self.rules.moves;
         let accounts = moves.iter().flat_map(|stated| stated.from.iter().chain(&stated.to));
@@ -121,6 +132,7 @@ impl Sample {
                 .filter(|(label, _)| label.starts_with('/'))
                 .map(|(_, party)| party.clone()),
         );
+
         [self.parties[OWNER].clone()].into_iter().chain(named).map(|owner| Self {
             id: RecordId::new(&self.id.record_type, &self.rules, self.id.key.clone(), &owner),
             author: Identity::new(self.author.name.clone(), owner),
@@ -147,7 +159,7 @@ impl Sample {
         Self { omitted: Some(pointer.into()), ..self.clone() }
     }
 
-    /// A content in which all that the rules read of these top-level fields is different.
+    /// Returns a content with other parties, amounts, assets and dates in these top-level fields.
     pub fn with_other_values(&self, state: Option<&str>, fields: &[String]) -> Value {
         let mut content = self.content(state, &|field| fields.iter().any(|own| own == field));
         for field in fields
@@ -177,7 +189,7 @@ impl Sample {
         found.map_or_else(|| organisation.to_string(), |(label, _)| label.clone())
     }
 
-    /// Who is taken to create the record, unless anybody is.
+    /// Returns the label of the record's creator, or `None` if the creator stands for anybody.
     pub fn creator(&self) -> Option<String> {
         Some(self.label(&self.author.organisation)).filter(|label| label != OWNER)
     }
@@ -196,7 +208,8 @@ impl Sample {
         self.content(None, &|field| !self.is_fixed(field)) != self.content(None, &|_| false)
     }
 
-    /// The amounts are higher in the top-level fields that `is_raised` names.
+    /// Builds the record's content in a state. An amount is 2 instead of 1 if `is_raised` is true
+    /// for its top-level field.
     pub fn content(&self, state: Option<&str>, is_raised: &dyn Fn(&str) -> bool) -> Value {
         let mut content = json!({});
         for (pointer, party) in
@@ -204,6 +217,7 @@ impl Sample {
         {
             set(&mut content, &steps(pointer), json!(party));
         }
+
         for stated in &self.rules.moves {
             let list = steps(stated.each.as_deref().unwrap_or_default());
             let item: Vec<_> =
@@ -213,6 +227,7 @@ impl Sample {
                     set(&mut content, &[item.clone(), steps(pointer)].concat(), value);
                 }
             };
+
             let is_higher = list
                 .iter()
                 .chain(&steps(&stated.amount))
@@ -223,6 +238,7 @@ impl Sample {
                 &stated.amount,
                 json!(if self.is_negative && stated.is_signed() { -amount } else { amount }),
             );
+
             fill(stated.date().unwrap_or_default(), json!(DAY));
             if let Some(asset) =
                 stated.asset.as_ref().filter(|asset| !self.parties.contains_key(*asset))
@@ -236,6 +252,7 @@ impl Sample {
                 set(&mut content, &[item, vec!["any field".into()]].concat(), json!(true));
             }
         }
+
         if let Some(states) = &self.rules.states {
             content[&states.field] = json!(state);
         }
@@ -256,6 +273,7 @@ impl Sample {
                 && is_same(own.from.as_ref(), transfer.from.as_ref())
                 && is_same(own.to.as_ref(), transfer.to.as_ref())
         };
+
         let is_source = |stated: &&Move| {
             let only = KeyRules { moves: vec![Move::clone(stated)], ..KeyRules::default() };
             Moves::of(&only, &self.id, &content)
@@ -265,7 +283,7 @@ impl Sample {
     }
 }
 
-/// Empty for a constant.
+/// Splits a pointer into its unescaped steps. A constant has none.
 fn steps(pointer: &str) -> Vec<String> {
     let steps = pointer.strip_prefix('/').into_iter().flat_map(|steps| steps.split('/'));
     steps.map(|step| step.replace("~1", "/").replace("~0", "~")).collect()
@@ -276,6 +294,7 @@ fn set(place: &mut Value, path: &[String], value: Value) {
     if place.is_null() {
         *place = if step == "0" { json!([null]) } else { json!({}) };
     }
+
     let inner = match (place, step.parse::<u8>().map(usize::from)) {
         (Value::Object(fields), _) => fields.entry(step).or_insert(Value::Null),
         (Value::Array(items), Ok(position)) => {

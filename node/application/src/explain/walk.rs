@@ -1,4 +1,6 @@
-//! Takes a made-up record through all its states, and asks the ledger's rules about each edit.
+//! Takes a made-up record through all its states, and asks the ledger's rules about each edit. A
+//! *step* leads from one state to another. A record's *consent* lists the parties that have agreed
+//! to it.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -12,7 +14,8 @@ use serde_json::Value;
 
 use super::{Action, sample::Sample, words};
 
-/// The creations come first.
+/// Returns each distinct action on the sample, in every state that it can reach. The creations come
+/// first.
 pub fn actions(sample: &Sample, checks: &[CompiledCheck]) -> Vec<Action> {
     Walk { sample, checks }.actions()
 }
@@ -28,7 +31,7 @@ struct Position {
 enum Kind<'a> {
     Creation,
     Step(&'a Step),
-    /// The same with other parties, amounts, assets or dates in the step's fields.
+    /// A step that also puts other parties, amounts, assets or dates into the step's fields.
     StepWithTerms(&'a Step),
     Amendment,
     /// An amendment of the amounts.
@@ -55,6 +58,7 @@ impl Walk<'_> {
             .into_iter()
             .map(|state| (Kind::Creation, Position { state, consent: None }))
             .collect();
+
         let mut seen = BTreeSet::new();
         let mut actions = Vec::new();
         while let Some((kind, position)) = open.pop_front() {
@@ -62,10 +66,12 @@ impl Walk<'_> {
             if !actions.contains(&action) {
                 actions.push(action);
             }
+
             let leads_on = matches!(kind, Kind::Creation | Kind::Step(_));
             let Some(next) = next.filter(|next| leads_on && seen.insert(next.clone())) else {
                 continue;
             };
+
             let steps = self.rules().steps().filter(|step| Some(&step.from) == next.state.as_ref());
             let increase = self.sample.has_open_amount().then_some(Kind::Increase);
             let kinds = [Kind::Amendment]
@@ -75,6 +81,7 @@ impl Walk<'_> {
                 .chain(steps.flat_map(|step| self.kinds_of(step)));
             open.extend(kinds.map(|kind| (kind, next.clone())));
         }
+
         actions
     }
 
@@ -87,6 +94,8 @@ impl Walk<'_> {
             .collect()
     }
 
+    /// Describes an edit at a position. Also returns the resulting position, unless the rules
+    /// refuse the edit.
     fn action(&self, kind: Kind<'_>, position: &Position) -> (Action, Option<Position>) {
         let in_state = |word: &str| {
             position.state.as_ref().map(|state| format!(" {word} {state}")).unwrap_or_default()
@@ -103,6 +112,7 @@ impl Walk<'_> {
             Kind::Increase => format!("raise the amount{}", in_state("while")),
             Kind::Cancellation => format!("cancel{}", in_state("while")),
         };
+
         let mut action = Action { name, ..Action::default() };
         match self.derive(&self.edit(kind, position), &mut action) {
             Ok(consent) => {
@@ -136,6 +146,7 @@ impl Walk<'_> {
             Kind::Increase => Some(sample.content(state, &|field| !sample.is_fixed(field))),
             Kind::Cancellation => None,
         };
+
         let exists = !matches!(kind, Kind::Creation);
         let after = RecordConsent { terms: 0, parties: vec![] };
         Edit {
@@ -160,9 +171,11 @@ impl Walk<'_> {
         let derivation =
             Derivation::new(edit, &sample.id, &sample.author.organisation, &sample.registry)?;
         let (demands, consent) = derivation.proposed_signatures(&sample.author)?;
+
         let policies: Vec<_> = demands.iter().map(|demand| &demand.policy).collect();
         action.signers = words::signers(&policies, &label);
         action.alone = words::alone(&policies, &label);
+
         let number = |due: &CompiledCheck| {
             Some(self.checks.iter().position(|check| check.name == due.name)? + 1)
         };
@@ -172,6 +185,7 @@ impl Walk<'_> {
             .iter()
             .map(|transfer| words::transfer(transfer, sample))
             .collect();
+
         if edit.content.is_none() {
             // An authority's powers show only if it is the author.
             let edit = Edit { owner: Some(sample.author.organisation.clone()), ..edit.clone() };
@@ -188,9 +202,12 @@ impl Walk<'_> {
                 }
             }
         }
+
         Ok(consent)
     }
 
+    /// Adds the type's checks that are not due for the sample's edit, but read a field that an edit
+    /// of this kind may change.
     fn add_conditional_checks(&self, kind: Kind<'_>, action: &mut Action) {
         let reads_change = |compiled: &CompiledCheck| {
             let uses = compiled.rule.uses();
@@ -202,6 +219,7 @@ impl Walk<'_> {
                 Kind::Creation | Kind::Increase | Kind::Cancellation => false,
             }
         };
+
         for (number, compiled) in
             (1..).zip(self.checks).filter(|(number, _)| !action.checks.contains(number))
         {

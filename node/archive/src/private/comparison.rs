@@ -1,5 +1,9 @@
-//! Compares the decrypted files with the inventory, block by block. It does not believe the
-//! indexes, and has only the roots of the current block's files in memory.
+//! Compares an archive's decrypted files with the *inventory*: the private contents that the ledger
+//! says each organisation must have. It works block by block, does not trust the indexes, and keeps
+//! only the roots from the current block's files in memory.
+//!
+//! A content is a private record, a *secret* with which holders hide the keys of their records, or
+//! an *extract* in which the keeper of a private book reports to a party.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,13 +29,14 @@ use crate::{Archive, ArchiveError};
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct MissingObject {
-    /// As in a vault: an attachment has its leaf in place of the root.
+    /// The id under which a vault stores it. An attachment has its leaf in place of the root.
     pub id: ContentId,
     pub kind: ContentKind,
-    /// Its position in its record. The attachments of a missing content are unknown.
+    /// For an attachment, its position in its record. The attachments of a missing content are
+    /// unknown.
     pub attachment: Option<usize>,
     pub height: Height,
-    /// Those of the compared organisations that get it.
+    /// The compared organisations that should have it.
     pub organisations: Vec<Name>,
 }
 
@@ -63,11 +68,11 @@ pub struct Comparison {
     pub forged: BTreeSet<PathBuf>,
 }
 
-/// What is compared of a content.
+/// The parts of a content that are compared.
 #[derive(Clone)]
 struct Outline {
     root: Option<Hash>,
-    /// Each with its leaf.
+    /// Each attachment, with its leaf in the record's tree.
     attachments: Vec<(Hash, Attachment)>,
 }
 
@@ -88,7 +93,8 @@ struct DecryptedFile {
 }
 
 impl Inventory {
-    /// Reports what these organisations must have, and none of the readers has.
+    /// Reports each content and attachment that these organisations must have, but that none of
+    /// `readers` has.
     pub fn compare(
         &self,
         archive: &Archive,
@@ -125,6 +131,7 @@ impl Inventory {
         )
     }
 
+    /// Walks the archive's blocks, and decrypts each file when its first block is reached.
     fn compare_with(
         &self,
         archive: &Archive,
@@ -141,6 +148,7 @@ impl Inventory {
         }
         files.sort_by_key(|(file, _)| file.span);
         let mut files = files.into_iter().peekable();
+
         for entry in archive.blocks(Height::GENESIS) {
             let entry = entry?;
             let height = entry.0.block.header.height;
@@ -148,6 +156,7 @@ impl Inventory {
             while let Some((file, reader)) = files.next_if(|(file, _)| file.span.first <= height) {
                 comparer.decrypt(reader, &file);
             }
+
             for object in Object::of_block(&entry, organisations) {
                 comparer
                     .missing_of(&object)
@@ -155,12 +164,14 @@ impl Inventory {
                     .filter(|_| !self.is_erased(&object))
                     .for_each(&mut report);
             }
+
             progress.update(
                 height.get(),
                 archive.height().get(),
                 "compared with the private records",
             );
         }
+
         progress.finish();
         Ok(comparer.result)
     }
@@ -198,11 +209,13 @@ impl<'a> Comparer<'a> {
             height: object.height,
             organisations: object.recipients.clone(),
         };
+
         let Some(content) = self.find(object) else {
             return vec![missing(object.holding.id.root, None)];
         };
         self.result.records += 1;
         (self.found)(object.holding.id);
+
         let mut lacking = Vec::new();
         for (index, (leaf, attachment)) in content.attachments.iter().enumerate() {
             if self.has_attachment(&object.id(), index, attachment) {
@@ -215,6 +228,8 @@ impl<'a> Comparer<'a> {
         lacking
     }
 
+    /// Returns a copy of the content that has the ledger's root. Notes each file with a different
+    /// copy as forged.
     fn find(&mut self, object: &Object) -> Option<Outline> {
         let id = object.id();
         let in_file = |file: &DecryptedFile| {
@@ -229,6 +244,7 @@ impl<'a> Comparer<'a> {
                 }
             }
         }
+
         let mut genuine = None;
         for (path, copy) in copies {
             if copy.root == Some(object.holding.id.root) {

@@ -1,5 +1,8 @@
-//! Fetches contents and attachments from the organisation's nodes, and writes their files. A
-//! missing or false one does not hold up the others.
+//! Fetches private contents and attachments from the organisation's nodes, and writes their files.
+//! A missing or false content does not hold up the others.
+//!
+//! A *secret* is the content with which holders hide the keys of their records. A node sends it
+//! encrypted, and it gets its own file.
 
 use std::{collections::BTreeSet, path::Path};
 
@@ -38,16 +41,16 @@ pub struct Fetcher {
     pub folder: Folder,
 }
 
-/// What nodes said of the contents that they did not provide.
+/// The contents that nodes did not provide, by the reason that they gave.
 #[derive(Default)]
 pub struct Denials {
-    /// Only the chain can confirm this.
+    /// The contents that a node says it does not hold. Only the chain can confirm this claim.
     pub not_held: BTreeSet<Hash>,
-    /// Those of hosted members, at nodes that are not set up to archive them.
+    /// The contents of hosted members, at nodes that are not set up to archive them.
     pub refused: BTreeSet<Hash>,
 }
 
-/// An attachment, as far as the user may know it.
+/// An attachment to download. If the node encrypts it, the user knows only its size.
 enum Download<'a> {
     Plain(&'a Attachment),
     Encrypted { bytes: u64 },
@@ -102,12 +105,13 @@ impl Transfer<'_> {
                     Ok(Some(page)) => page,
                     Ok(None) => self.page_of_old_node(asked).await?,
                     Err(error) if error.is(ProblemKind::NotReady) => {
-                        // It may have them, so they must not be skipped.
+                        // The node may have these contents, so they must not be skipped.
                         *self.failure = Some(error);
                         return Ok(());
                     }
                     Err(error) => return Err(error.into()),
                 };
+
             self.discard_false(asked, &mut page);
             self.save_records(asked, &page)?;
             for (object, content) in asked.iter().zip(&page.contents) {
@@ -118,7 +122,8 @@ impl Transfer<'_> {
         Ok(())
     }
 
-    /// Up to release 0.4.0, a node provides one content at a time, and none of hosted members.
+    /// Assembles a page from a node of release 0.4.0 or earlier. Such a node provides one content
+    /// at a time, and no contents of hosted members.
     async fn page_of_old_node(&self, objects: &[&Object]) -> Result<ArchivedContents, ClientError> {
         let mut page = ArchivedContents::default();
         let mut bytes = 0;
@@ -139,6 +144,7 @@ impl Transfer<'_> {
                 bytes += content.size();
                 Ok(ArchivedContent::Plain(content.into()))
             };
+
             page.contents.push(match self.node.within(ANSWER_TIME, request).await {
                 Err(error) if error.is(ProblemKind::NotFound) => ArchivedContent::NotHeld,
                 Err(error) if error.is(ProblemKind::NotReady) => ArchivedContent::Missing,
@@ -151,7 +157,8 @@ impl Transfer<'_> {
         Ok(page)
     }
 
-    /// Only `verify` can check what the node has encrypted.
+    /// Marks each content that contradicts the ledger as missing. Only `verify` can check the
+    /// contents that the node has encrypted.
     fn discard_false(&mut self, objects: &[&Object], page: &mut ArchivedContents) {
         for (object, content) in objects.iter().zip(&mut page.contents) {
             let is_possible = match content {
@@ -164,6 +171,7 @@ impl Transfer<'_> {
                 }
                 _ => true,
             };
+
             if !is_possible {
                 let what = format!("content that does not match private record {}", object.id());
                 *self.failure = Some(self.node.unexpected(&what));
@@ -172,6 +180,7 @@ impl Transfer<'_> {
         }
     }
 
+    /// Writes the page's new records to one encrypted file.
     fn save_records(
         &mut self,
         objects: &[&Object],
@@ -196,6 +205,7 @@ impl Transfer<'_> {
             }
             new.push(object);
         }
+
         let Some((first, last)) = new.first().zip(new.last()) else { return Ok(()) };
         let ids: Vec<_> = new.iter().map(|object| object.id()).collect();
         let file = SpanFile::new(
@@ -206,6 +216,7 @@ impl Transfer<'_> {
         let path = self.fetcher.folder.records(&file.name);
         cipher::write(&path, &self.fetcher.recipient, &plain, encrypted)
             .map_err(ArchiveError::io(&path))?;
+
         ids.into_iter().for_each(|id| self.saved.add_content(id, &file));
         Ok(())
     }
@@ -236,11 +247,13 @@ impl Transfer<'_> {
             ArchivedContent::Refused => self.denials.refused.extend([id]),
             _ => {}
         }
+
         for (index, download) in downloads.into_iter().enumerate() {
             let path = self.fetcher.folder.attachment(&id, index);
             if path.exists() {
                 continue;
             }
+
             match self
                 .node
                 .within(NodeClient::TRANSFER, self.download(&id, index, download, &path))

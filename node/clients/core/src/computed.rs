@@ -1,6 +1,12 @@
-//! A node computes fields, because it has the referenced records. Its value is signed only if the
-//! row leaves the field open, and the ledger would refuse any other. Only a node of the user's
-//! organisation is believed about the latter.
+//! Checks the values that a node proposes for computed fields.
+//!
+//! A node computes them because it has the referenced records. The client signs such a value only
+//! if the row leaves the field open, and the ledger would refuse any other value. The second
+//! condition depends on the type's formulas, which only a node of the user's organisation is
+//! trusted to provide.
+//!
+//! A *verdict* is the node's comparison of a row with its record. In a *match*, a party's row
+//! confirms the record of another party.
 
 use std::collections::{BTreeMap, btree_map::Entry};
 
@@ -26,11 +32,11 @@ struct Sources {
     has_refs: bool,
 }
 
-/// By computed field.
+/// The sources of each computed field, by the field's name.
 type Inputs = BTreeMap<String, Sources>;
 
-/// Checks the computed values of the new and changed rows. The rows are the user's own, not
-/// completed by their records.
+/// Checks the computed values of the new and changed rows. The rows must be as the user wrote them,
+/// without fields filled in from their records.
 pub(crate) async fn verify<H: Host>(
     host: &H,
     record_type: &Name,
@@ -43,6 +49,7 @@ pub(crate) async fn verify<H: Host>(
         if verdict.computed().is_empty() || replaced(verdict).is_none() {
             continue;
         }
+
         let contents = Contents::of(row, verdict);
         let is_match = takes_step(verdict.matching);
         if !is_match
@@ -50,12 +57,14 @@ pub(crate) async fn verify<H: Host>(
         {
             continue;
         }
+
         let inputs = match versions.entry(consented_version(verdict)) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
                 new.insert(fetch_inputs(host, record_type, consented_version(verdict)).await?)
             }
         };
+
         let is_open = |field| {
             inputs.contains_key(field) && compute.is_open(field, &contents.row, &contents.record)
         };
@@ -67,6 +76,7 @@ pub(crate) async fn verify<H: Host>(
                 "a new value for a computed field whose inputs have not changed",
             ));
         }
+
         if is_match && let Some(reason) = contents.unstated_input(verdict, inputs) {
             verdict.status = RowStatus::Refused;
             verdict.refusal = Some(reason.into_objection());
@@ -101,8 +111,9 @@ impl Contents {
         self.row.get(field).or(kept) == value.as_ref()
     }
 
-    /// Once a referenced record has changed, the ledger takes both the stored value and a new one.
-    /// The node must not choose.
+    /// Whether the node has changed a computed value that reads a referenced record, although its
+    /// input fields are unchanged. Once the referenced record has changed, the ledger accepts both
+    /// the stored value and a new one, and the node must not choose between them.
     fn is_repriced(
         &self,
         verdict: &ComparedRow,
@@ -117,6 +128,7 @@ impl Contents {
         {
             return false;
         }
+
         let changes = |field: &String| match verdict
             .computed()
             .iter()
@@ -132,12 +144,14 @@ impl Contents {
             }
             None => self.row[field] != self.record[field],
         };
+
         verdict.computed().iter().any(|ComputedValue { field, .. }| {
             inputs[field].has_refs && changes(field) && !inputs[field].fields.iter().any(changes)
         })
     }
 
-    /// A match must not consent to an amount whose inputs only the other party wrote.
+    /// Returns a refusal if the row omits an input of a computed field. A match must not consent to
+    /// an amount whose inputs only the other party wrote.
     fn unstated_input(&self, verdict: &ComparedRow, inputs: &Inputs) -> Option<Reason> {
         let is_computed =
             |input: &String| verdict.computed().iter().any(|value| value.field == *input);
@@ -153,7 +167,7 @@ impl Contents {
     }
 }
 
-/// Whether a row has a value for each part of a stored one.
+/// Whether a row's value states each part of the stored value.
 fn states(given: &Value, stored: &Value) -> bool {
     match stored {
         Value::Array(items) => match given.as_array() {
@@ -165,7 +179,8 @@ fn states(given: &Value, stored: &Value) -> bool {
     }
 }
 
-/// An edit that names no version is judged by the current one.
+/// Fetches the sources of a type's computed fields. Without `version`, it uses the current version,
+/// which applies to an edit that names none.
 async fn fetch_inputs<H: Host>(
     host: &H,
     name: &Name,
@@ -181,6 +196,7 @@ async fn fetch_inputs<H: Host>(
             types.find(|listed| listed["name"] == name.as_str()).cloned().unwrap_or_default()
         }
     };
+
     let checks = Vec::<Check>::deserialize(&definition["checks"]).unwrap_or_default();
     let entry = |field: ComputedField<'_>| {
         let inputs = field.inputs().ok()?;

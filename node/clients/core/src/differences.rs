@@ -1,4 +1,7 @@
-//! What differs between a proposal and the one that it replaces, by the signed bytes of both.
+//! Finds the differences between a proposal and the one that it replaces, from the signed bytes of
+//! both.
+//!
+//! *Terms* here means everything besides record contents and files, such as the holders.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -22,7 +25,7 @@ pub struct Differences {
     pub records: Vec<RecordDifference>,
     /// Files by name, each with `bytes` and `sha256`.
     pub files: Vec<FieldChange>,
-    /// All the rest, by paths such as `private.holders`.
+    /// All other changes, named by paths such as `private.holders`.
     pub terms: Vec<FieldChange>,
 }
 
@@ -39,12 +42,14 @@ pub struct RecordDifference {
 }
 
 impl Differences {
-    /// The rows of a type in `keys` are paired by key, and others with the most similar row.
+    /// Compares two proposals. Rows of a type in `keys` are paired by key. Any other row is paired
+    /// with the most similar one.
     pub fn of(before: &Draft, after: &Draft, keys: &KeyFields) -> Self {
         let by_row =
             [before, after].iter().any(|draft| matches!(draft.body.operation, Operation::Batch(_)));
         let (old, old_files, old_rest) = parts(before, by_row);
         let (new, files, rest) = parts(after, by_row);
+
         let record = |(from, to): (Option<usize>, Option<usize>)| {
             let before = from.map(|at| old[at].clone());
             let after = to.map(|at| new[at].clone());
@@ -56,10 +61,12 @@ impl Differences {
                 }
                 content => content.unwrap_or_default(),
             });
+
             let fields = changes(&was, &is);
             let terms = nested_changes("", &one, &other);
             RecordDifference { row: to.or(from).unwrap_or(0), before, after, fields, terms }
         };
+
         let records = pairs(&old, &new, keys).into_iter().map(record).collect();
         Self {
             records,
@@ -68,12 +75,13 @@ impl Differences {
         }
     }
 
-    /// As one list, in the form that the client libraries return.
+    /// Returns all differences as one list, in the form that the client libraries return.
     pub fn to_json(&self) -> Value {
         let rows = self
             .records
             .iter()
             .map(|one| (Some(one.row), [("record", &one.fields), ("operation", &one.terms)]));
+
         let mut all = Vec::new();
         for (row, parts) in
             rows.chain([(None, [("attachment", &self.files), ("operation", &self.terms)])])
@@ -103,14 +111,15 @@ pub fn files<'a>(
         .collect()
 }
 
-/// The records, each as an edit; the files; and the rest. `by_row`: whether each private record has
-/// its own terms.
+/// Splits a proposal into its records (each as an edit), its files, and the rest. With `by_row`,
+/// the terms of each private record go into its row instead of the rest.
 fn parts(draft: &Draft, by_row: bool) -> (Vec<Value>, Value, Value) {
     let mut rest = draft.operation();
     let mut take = |kind: &str, name| remove(rest.get_mut(kind)?, name);
-    // Roots always differ, because their seeds do.
+    // The root is left out: roots always differ, because their seeds do.
     let [contents, ..] =
         [take("record", "contents"), take("record", "documents"), take("private", "root")];
+
     let items = |list| if let Some(Value::Array(items)) = list { items } else { Vec::new() };
     let records = items(contents).into_iter().map(|content| json!({ "content": content }));
     let edits =
@@ -127,6 +136,7 @@ fn parts(draft: &Draft, by_row: bool) -> (Vec<Value>, Value, Value) {
     if by_row {
         remove(&mut rest, "private");
     }
+
     let file =
         |Attachment { name, bytes, sha256 }| (name, json!({ "bytes": bytes, "sha256": sha256 }));
     (rows, files(&draft.body.operation, draft.contents()).into_iter().map(file).collect(), rest)
@@ -158,6 +168,7 @@ fn pairs(old: &[Value], new: &[Value], keys: &KeyFields) -> Vec<(Option<usize>, 
     };
     let added: Vec<usize> = (0..new.len()).filter(is_new).collect();
     let mut removed: BTreeSet<usize> = unpaired.into_values().flatten().collect();
+
     let identity = |edit: &Value| {
         let fields = edit["type"].as_str().and_then(|name| keys.get(name)).into_iter().flatten();
         let key: Vec<_> =
@@ -167,6 +178,7 @@ fn pairs(old: &[Value], new: &[Value], keys: &KeyFields) -> Vec<(Option<usize>, 
     let mut candidates = BTreeMap::<_, Vec<usize>>::new();
     let mut ranked = BTreeSet::new();
     removed.iter().for_each(|at| candidates.entry(identity(&old[*at])).or_default().push(*at));
+
     for &to in &added {
         let alike = candidates.entry(identity(&new[to])).or_default();
         let most = COMPARED_PAIRS / added.len();
@@ -176,10 +188,12 @@ fn pairs(old: &[Value], new: &[Value], keys: &KeyFields) -> Vec<(Option<usize>, 
             .take(most);
         ranked.extend(nearby.filter_map(|&from| Some((distance(&old[from], &new[to])?, to, from))));
     }
+
     let mut origins = vec![None; new.len()];
     for (_, to, from) in ranked {
         origins[to] = origins[to].or_else(|| removed.take(&from));
     }
+
     added
         .iter()
         .map(|to| (origins[*to], Some(*to)))
@@ -187,15 +201,15 @@ fn pairs(old: &[Value], new: &[Value], keys: &KeyFields) -> Vec<(Option<usize>, 
         .collect()
 }
 
-/// In how many fields two edits differ. `None` if they cannot be of one record: a revision has only
-/// one content.
+/// Counts the fields in which two edits differ. Returns `None` if they replace different contents
+/// under the same revision number, and so cannot belong to one record.
 fn distance(one: &Value, other: &Value) -> Option<usize> {
     let count = |part: &str| changes(&one[part], &other[part]).len();
     let before = count("before");
     (before == 0 || one["replaces"] != other["replaces"]).then(|| before + count("content"))
 }
 
-/// The same for equal values, whichever client encoded them: 5 equals 5.0.
+/// Returns a hash that is the same for equal values, whichever client encoded them: 5 equals 5.0.
 pub(crate) fn fingerprint(value: &Value) -> [u8; 32] {
     fn normal(value: &Value) -> Value {
         match value {
@@ -210,5 +224,6 @@ pub(crate) fn fingerprint(value: &Value) -> [u8; 32] {
             value => value.clone(),
         }
     }
+
     Sha256::digest(normal(value).to_string()).into()
 }

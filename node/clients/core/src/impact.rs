@@ -1,5 +1,6 @@
 //! Counts the open records that would no longer fit after a change of their type. The caller
-//! fetches the pages: this needs the schema engine, so it cannot be among the verifier's tasks.
+//! fetches the pages, because this module needs the schema engine and so cannot be one of the
+//! verifier's tasks.
 
 use minidlt_core::types::{Name, Timestamp};
 use minidlt_rules::{
@@ -17,7 +18,7 @@ const MAX_EXAMPLES: usize = 5;
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Report {
     pub read: u64,
-    /// Neither cancelled nor in a final state.
+    /// The number of records that are neither cancelled nor in a final state.
     pub open: u64,
     pub unfit: u64,
     pub summary: String,
@@ -34,7 +35,7 @@ pub struct Example {
 }
 
 pub struct Impact {
-    /// Before and after the change.
+    /// The type before and after the change.
     types: [RecordType; 2],
     deadline: Timestamp,
     already_unfit: u64,
@@ -44,7 +45,8 @@ pub struct Impact {
 }
 
 impl Impact {
-    /// `None` if the change cannot affect existing records. The error is that of an invalid check.
+    /// Starts a count. Returns `None` if the change cannot affect existing records, and an error if
+    /// a check is invalid.
     pub fn new(
         before: &RecordType,
         after: &RecordType,
@@ -53,7 +55,9 @@ impl Impact {
         Self::of_change(before, after, false, now)
     }
 
-    /// The same, but for a new version it always counts the open records, which keep theirs.
+    /// Starts a count for a change that may create a new version of the type. Returns `None` if the
+    /// change cannot affect existing records. But for a new version of a keyed type, it always
+    /// counts the open records, which keep their version.
     pub fn of_change(
         before: &RecordType,
         after: &RecordType,
@@ -64,6 +68,7 @@ impl Impact {
         if before.keyed.is_none() || (terms[0] == terms[1] && !is_new_version) {
             return Ok(None);
         }
+
         let (old, known) = without_context(before)?;
         let (new, skipped) = without_context(after)?;
         let added =
@@ -71,6 +76,7 @@ impl Impact {
         let notes = added.map(|(name, _)| {
             format!("check {name} was not run: it depends on more than the record")
         });
+
         let report = Report { notes: notes.collect(), ..Report::default() };
         let deadline = now.plus_millis(MAX_MILLIS);
         Ok(Some(Self {
@@ -97,6 +103,7 @@ impl Impact {
             .iter()
             .filter(|one| !one.cancelled && one.superseded_by.is_none())
             .for_each(|one| self.examine(one));
+
         let is_within_limits = self.report.read < MAX_RECORDS && now < self.deadline;
         if has_next && !is_within_limits {
             self.report
@@ -114,6 +121,7 @@ impl Impact {
             "{} of {} open {records} that you can see would no longer fit",
             report.unfit, report.open
         );
+
         if self.is_new_version && report.open > 0 {
             let keep = if report.open == 1 { "keeps its" } else { "keep their" };
             report.notes.push(format!(
@@ -130,6 +138,7 @@ impl Impact {
         report
     }
 
+    /// Counts a record if it is open, and notes whether the change would make it unfit.
     fn examine(&mut self, record: &Record) {
         let content = record.content.to_json().unwrap_or_default();
         let [before, after] = &self.types;
@@ -141,6 +150,7 @@ impl Impact {
         if is_closed {
             return;
         }
+
         self.report.open += 1;
         let mismatch =
             |of: &RecordType| of.check_content(None, &record.content, record.created).err();
@@ -155,6 +165,7 @@ impl Impact {
                 return;
             }
         };
+
         self.report.unfit += 1;
         if self.report.examples.len() < MAX_EXAMPLES {
             self.report.examples.push(Example {
@@ -166,7 +177,8 @@ impl Impact {
     }
 }
 
-/// If no step leaves a record's state: whether the type knows that state, and the state.
+/// Returns `Some((is_known, state))` if no step leaves the record's state. `is_known` says whether
+/// the type has that state.
 fn dead_end<'a>(
     States { field, first, steps, .. }: &States,
     content: &'a Value,
@@ -175,8 +187,8 @@ fn dead_end<'a>(
     Some((first.iter().chain(steps.iter().map(|step| &step.to)).any(|known| state == known), state))
 }
 
-/// The type with only the checks that a content alone decides, and the name and rule of each other
-/// check.
+/// Returns the type with only the checks that depend on the content alone. Also returns the name
+/// and rule of each skipped check.
 fn without_context(of: &RecordType) -> Result<(RecordType, Vec<(String, String)>), String> {
     let mut checks = of.checks.clone();
     let mut skipped = Vec::new();
@@ -184,12 +196,13 @@ fn without_context(of: &RecordType) -> Result<(RecordType, Vec<(String, String)>
         let uses = one.rule.uses();
         if uses.old || uses.now || !uses.refs.is_empty() || at >= checks.len() {
             skipped.push((one.name.clone(), one.check.rule.clone()));
-            // Removing it would change the numbers of the others.
+            // Removing the check would renumber the others.
             if let Some(Check { rule, .. }) = checks.get_mut(at) {
                 *rule = "true".into();
             }
         }
     }
+
     Ok((
         RecordType { checks, keyed: of.keyed.clone(), ..RecordType::new(of.schema.clone()) },
         skipped,

@@ -1,5 +1,10 @@
-//! Finds the waiting proposals that do what the user's own rows do, and breaks. Only their signed
-//! bytes count.
+//! Finds the waiting proposals that make the same edits as the user's own rows, and lists breaks.
+//! Only the signed bytes of a proposal count.
+//!
+//! An *offer* is a proposal whose edits are all among the user's rows, so that the user can sign it
+//! instead. In a *match step*, a party's row confirms another party's record. A *break* is such a
+//! row that differs from the record in its *terms*, the compared values, and waits as a proposal. A
+//! *tag* stands for a private record's key on the ledger.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,9 +47,10 @@ type Forms = Vec<[u8; 32]>;
 #[derive(Debug, Clone, Serialize)]
 pub struct Offer {
     pub proposal: Hash,
-    /// Never empty.
+    /// The user's rows that equal the proposal's edits. Never empty.
     pub rows: Vec<usize>,
-    /// If not, the user's organisation has signed it already.
+    /// Whether the proposal asks for the user's signature. If not, the user's organisation has
+    /// signed it already.
     pub asks_you: bool,
     /// Its edits that take a match step, by row. Such an edit may pay at once, where the row alone
     /// would not.
@@ -52,7 +58,7 @@ pub struct Offer {
     pub matches: BTreeMap<usize, Edit>,
 }
 
-/// What it takes to compare contents by value.
+/// The definitions that are needed to compare contents by value.
 struct Definitions<'a> {
     types: &'a TypeCatalog,
     /// The type that `formats` describes.
@@ -61,8 +67,8 @@ struct Definitions<'a> {
 }
 
 impl Definitions<'_> {
-    /// Something that equal edits share: the tag of a private one, or the texts in the key of a
-    /// public amendment.
+    /// Returns a cheap identifier that equal edits share: the tag of a private edit, or the texts
+    /// in the key of a public amendment.
     fn subject(&self, keyed: Option<PrivateEdit>, before: Option<&Content>) -> Vec<u8> {
         let fields = self.types.get(&self.of).into_iter().flat_map(|rules| &rules.key);
         let texts =
@@ -79,7 +85,8 @@ impl Definitions<'_> {
         public.chain(private).chain(unkeyed).collect()
     }
 
-    /// Keys keep their spelling: another one names another record.
+    /// Normalises the values of a content. Key fields stay unchanged, because another spelling
+    /// names another record.
     fn normal(&self, of: &Name, mut content: Value) -> Value {
         for (field, value) in content.as_object_mut().into_iter().flatten() {
             if *of == self.of && self.types.get(of).is_none_or(|rules| !rules.key.contains(field)) {
@@ -95,11 +102,13 @@ pub(crate) struct Inbox<'a> {
     own: &'a Name,
     proposals: Vec<(Offer, Vec<Forms>)>,
     rows: BTreeMap<[u8; 32], Vec<usize>>,
-    /// Those of all proposed edits.
+    /// The subjects of all proposed edits.
     subjects: BTreeSet<Vec<u8>>,
 }
 
 impl<'a> Inbox<'a> {
+    /// Reads the proposals for type `of` that ask for the user's signature, or that organisation
+    /// `own` has endorsed for another.
     pub async fn read<H: Host>(
         host: &H,
         of: &Name,
@@ -116,6 +125,7 @@ impl<'a> Inbox<'a> {
             Err(error) if error.is("not-found") || error.is("forbidden") => Vec::new(),
             found => found?,
         };
+
         let found = if listed.is_empty() {
             Ok(Value::Null)
         } else {
@@ -128,11 +138,12 @@ impl<'a> Inbox<'a> {
         };
         let known =
             Definitions { types, of: of.clone(), formats: Formats::of(&found["value"]["schema"]) };
+
         let is_match =
             |edit: &Edit| types.of_edit(edit).is_some_and(|it| takes_step(matching_of(it, edit)));
         let read = |draft: Draft, edits: Vec<Option<Edit>>, asks_you| {
             let forms = forms(&draft, &edits, &known);
-            // By their positions, until the rows are known.
+            // The matches are keyed by their position in the proposal until the rows are known.
             let matches = edits
                 .into_iter()
                 .enumerate()
@@ -143,6 +154,7 @@ impl<'a> Inbox<'a> {
         };
         let (proposals, subjects): (Vec<_>, Vec<_>) =
             drafts((host, types), listed, read).await?.into_iter().unzip();
+
         let rows = proposals
             .iter()
             .flat_map(|(_, edits)| edits)
@@ -163,6 +175,7 @@ impl<'a> Inbox<'a> {
         if !self.may_have(edit, private) {
             return false;
         }
+
         let record =
             (!private.holders.is_empty()).then(|| private.record(&edit.record_type, Hash::ZERO));
         let files = attachments(private, &edit.documents);
@@ -174,22 +187,26 @@ impl<'a> Inbox<'a> {
                 Some(record) => held(record, content_of(edit).as_ref(), &files, &self.known),
             });
         }
+
         forms.iter().filter_map(|form| self.rows.get_mut(form).map(|rows| rows.push(*row))).count()
             > 0
     }
 
-    /// Fingerprints are costly, and few rows of a large sheet have a proposal for their record.
+    /// Whether any proposal may have this edit. This quick test comes first because fingerprints
+    /// are costly, and few rows of a large sheet have a proposal for their record.
     fn may_have(&self, edit: &Edit, private: &PrivateFields) -> bool {
         let keyed = private.keyed.filter(|_| !private.holders.is_empty());
         let before = edit.before.as_ref().filter(|_| private.holders.is_empty());
         !self.subjects.is_empty() && self.subjects.contains(&self.known.subject(keyed, before))
     }
 
-    /// No row is in two of them.
+    /// Returns the proposals whose edits are all among the added rows. No row is in two offers.
     pub fn offers(mut self) -> Vec<Offer> {
-        // A row that has signed one proposal must not sign its twin.
+        // Signed proposals take their rows first, so that such a row does not sign an identical
+        // proposal, too.
         self.proposals.sort_by_key(|(offer, _)| offer.asks_you);
         let mut used = BTreeSet::<usize>::new();
+
         let fill = |(mut offer, edits): (Offer, Vec<Forms>)| {
             let mut rows = BTreeSet::<usize>::new();
             let mut matches = std::mem::take(&mut offer.matches);
@@ -200,10 +217,12 @@ impl<'a> Inbox<'a> {
                     .find(|row| !used.contains(*row) && rows.insert(**row))?;
                 offer.matches.extend(matches.remove(&at).map(|edit| (*row, edit)));
             }
+
             offer.rows.extend(&rows);
             used.extend(rows);
             Some(offer).filter(|offer| !offer.rows.is_empty())
         };
+
         self.proposals.into_iter().filter_map(fill).collect()
     }
 }
@@ -231,9 +250,11 @@ pub async fn equal<H: Host>(
         .find(|offer| offer.asks_you && offer.rows.len() == changes.len()))
 }
 
-/// Takes out the records without a key that sign a proposal. Their changes do not tell holders,
-/// retention and files, so a sheet with those signs nothing. `with_signed` includes the proposals
-/// that were signed before.
+/// Removes from `changes` the unkeyed records that would sign a proposal, and returns those
+/// proposals. `with_signed` includes the proposals that were signed before.
+///
+/// The changes of unkeyed records do not state holders, retention or files, so a sheet with any of
+/// these signs nothing.
 pub async fn take_offered<H: Host>(
     (host, sheet, own): (&H, &Sheet, &Name),
     changes: &mut Vec<Change>,
@@ -243,13 +264,14 @@ pub async fn take_offered<H: Host>(
     let waiting = changes.iter().filter(|change| is_plain && !change.waits_for.is_empty());
     let mut found = offers((host, &TypeCatalog::default(), own), waiting).await?;
     found.retain(|offer| offer.asks_you || with_signed);
+
     let taken: BTreeSet<_> = found.iter().flat_map(|offer| offer.rows.clone()).collect();
     changes.retain(|change| !taken.contains(&change.row));
     Ok(found)
 }
 
-/// Signs what others proposed at the same moment as these keyed changes. If both sides do, only one
-/// takes effect.
+/// Signs equal proposals that others made at the same moment as the user proposed these keyed
+/// changes. If both sides sign, only one proposal takes effect.
 pub async fn sign_crossed<H: Host>(
     of @ (host, types, _): (&H, &TypeCatalog, &Name),
     proposed: &[Vec<Change>],
@@ -270,7 +292,8 @@ pub async fn sign_crossed<H: Host>(
     Ok(())
 }
 
-/// Those of each edit of a proposal. Empty if it does anything that rows cannot.
+/// Returns the fingerprints of each edit of a proposal. Empty if the proposal does anything that
+/// rows cannot.
 fn forms(
     draft: &Draft,
     edits: &[Option<Edit>],
@@ -289,6 +312,7 @@ fn forms(
             .map(|rules| as_row(rules, false));
         row.map(|row| agreed(edit, row, kept, known))
     };
+
     let of_edit = |edit: &Edit| {
         Forms::from_iter(
             of_match(edit, (None, &edit.documents))
@@ -296,6 +320,7 @@ fn forms(
                 .chain([public(edit, author, known)]),
         )
     };
+
     match operation {
         Operation::Record { record_type: Some(name), contents, documents }
             if documents.is_empty() =>
@@ -325,6 +350,7 @@ fn forms(
     }
 }
 
+/// Returns the fingerprint of a public edit.
 fn public(
     edit: &Edit,
     author: &Name,
@@ -338,7 +364,8 @@ fn public(
     fingerprint(&json!([rest, known.normal(&edit.record_type, json!(edit.content))]))
 }
 
-/// A corrected row takes no match step, and yet equals the break that has its terms.
+/// Returns the fingerprint of the terms that an edit agrees to. A corrected row takes no match
+/// step, but shares this fingerprint with the break that has the same terms.
 fn agreed(
     edit: &Edit,
     row: Value,
@@ -352,7 +379,8 @@ fn agreed(
     fingerprint(&json!([edit.record_type, edit.replaces, edit.before, files, terms, row, private]))
 }
 
-/// The holders check `needs` and `deadline`, which depend on the author and the time.
+/// Returns the fingerprint of a private edit. It leaves out `needs` and `deadline`, which depend on
+/// the author and the time, and which the holders check.
 fn held(
     record: PrivateRecord,
     content: Option<&Content>,
@@ -394,15 +422,17 @@ async fn drafts<H: Host, T>(
             whole => whole?,
         };
         let Some(draft) = draft_of(&whole).filter(|it| it.id == id) else { return Ok(None) };
+
         let private = edits_of((host, &matching), &draft.body.operation, draft.contents()).await?;
         let edits = draft.body.operation.edits().iter().cloned().map(Some).chain(private).collect();
         Ok(Some(read(draft, edits, listed["asks_you"] == true)))
     };
+
     let all: Vec<_> = stream::iter(listed).map(&fetch).buffered(UNDER_WAY).try_collect().await?;
     Ok(all.into_iter().flatten().collect())
 }
 
-/// The id covers the network, which whoever signs must check.
+/// Decodes a fetched proposal. Its id covers the network, which the signer must still check.
 fn draft_of(whole: &Value) -> Option<Draft> {
     let bytes = STANDARD.decode(whole["transaction"]["body"].as_str()?).ok()?;
     let body: Body = codec::decode(&bytes, bytes.len()).ok()?;
@@ -419,10 +449,12 @@ pub struct Break {
     pub name: String,
     pub author: Identity,
     pub asks_you: bool,
-    /// From the ledger's terms to the proposed ones.
+    /// The changes from the ledger's terms to the proposed ones.
     pub changes: Vec<FieldChange>,
 }
 
+/// Lists the breaks of a type. Fails if the node still lacks private contents that may be among
+/// them.
 pub async fn breaks<H: Host>(
     host: &H,
     of: &Name,
@@ -441,6 +473,7 @@ pub async fn breaks<H: Host>(
         };
         edits.iter().flatten().filter_map(describe).collect::<Vec<_>>()
     };
+
     let is_private = types.get(of).is_some_and(|rules| rules.private.is_some());
     let mut listed = Vec::new();
     let add = |proposal: &Value| {
@@ -448,12 +481,14 @@ pub async fn breaks<H: Host>(
         Ok(())
     };
     let gaps = for_each_proposal(host, "/v1/proposals", add).await?;
+
     let has_unnamed = gaps.awaited().count() < gaps.missing;
     if gaps.awaited().any(|gap| gap.record_type.as_ref() == Some(of))
         || (is_private && (gaps.hidden || has_unnamed))
     {
         return Err(Error::refused(NOT_HERE, gaps));
     }
+
     Ok(drafts((host, &types.with_only(|name| name == of)), listed, read).await?.concat())
 }
 
@@ -466,6 +501,7 @@ pub async fn outdated_breaks<H: Host>(
     let record = |edit: &Edit| fingerprint(&json!([edit.record_type, edit.replaces, edit.before]));
     let content = |edit: &Edit| fingerprint(&json!(edit.content));
     let reports = changes.iter().filter(|change| takes_step(change.matching));
+
     // By its tag, a private break is found even while the node refuses its terms, as during a
     // suspension.
     let tagged: BTreeMap<_, _> = reports
@@ -481,9 +517,11 @@ pub async fn outdated_breaks<H: Host>(
             ..Edit::clone(report)
         })
     };
+
     let reports: BTreeMap<_, _> =
         reports.map(|change| (record(&change.edit), &change.edit)).collect();
     let Some(first) = reports.values().next() else { return Ok(vec![]) };
+
     let read = |draft: Draft, edits: Vec<Option<Edit>>, _: bool| {
         let [edit] = &edits[..] else { return None };
         let edit = &edit.clone().or_else(|| private_edit(&draft))?;
@@ -498,6 +536,7 @@ pub async fn outdated_breaks<H: Host>(
             user: body.author,
         })
     };
+
     let is_own =
         |proposal: &Value| proposal["author"]["organisation"] == user.organisation.as_str();
     let listed = waiting(host, &first.record_type, is_own).await?;
@@ -520,7 +559,7 @@ pub fn explain_withdrawal<E>(
     Error::refused(NOT_PERMITTED, detail)
 }
 
-/// A condition for each state in which records wait for a match.
+/// Returns a query condition for each state in which records wait for a match.
 pub fn unmatched(rules: &KeyRules) -> Vec<String> {
     let all = rules
         .match_steps()

@@ -1,5 +1,8 @@
-//! Private keyed records. A node of the user's own organisation provides their tags, and says who
-//! must sign.
+//! Builds and reads the edits of private keyed records.
+//!
+//! On the ledger, a *tag* stands for the key of such a record. It is an HMAC under a *secret* that
+//! the holders share for the record's type. A node of the user's own organisation provides the
+//! tags, and says who must sign.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,8 +37,9 @@ pub fn holders(own: &Name, others: &[Name]) -> Vec<Name> {
     others.iter().chain([own]).collect::<BTreeSet<_>>().into_iter().cloned().collect()
 }
 
-/// Commits a secret for the tags of a type, unless the holders have one. Of several at once, the
-/// first counts. Returns the one that it has sent, unless that is known to have lost.
+/// Commits a secret for the tags of a type, unless the holders have one. If several are submitted
+/// at once, the first counts. Returns the secret that this call sent, unless it is known to have
+/// lost or the host provides no seed.
 pub async fn agree_on_secret<H: Host, T>(
     host: &H,
     (record_type, holders): (&Name, &[Name]),
@@ -46,6 +50,7 @@ pub async fn agree_on_secret<H: Host, T>(
     if !compared.secret_missing {
         return Ok(None);
     }
+
     let needs = compared.secret_needs().cloned();
     let private = PrivateFields {
         keyed: Some(PrivateEdit::Secret),
@@ -60,6 +65,7 @@ pub async fn agree_on_secret<H: Host, T>(
     let sent =
         seed.filter(|_| outcome.is_ok()).and_then(|seed| tag_secret(&seed, holders.first()?));
     outcome.err().filter(|error| !error.is_conflict()).map_or(Ok(()), Err)?;
+
     for _ in 0..TRIES {
         if !host.compare(record_type, &no_rows).await?.secret_missing {
             return Ok(sent);
@@ -69,7 +75,8 @@ pub async fn agree_on_secret<H: Host, T>(
     Err(Error::Node("no secret of the holders yet; try again"))
 }
 
-/// The content's random seed is the secret.
+/// Returns the fixed content of a secret's record. The secret itself comes from the content's
+/// random seed.
 fn secret() -> Content {
     Content::from_json(&json!({"secret": true}))
 }
@@ -100,6 +107,7 @@ pub(crate) fn check_holders<E>(changes: &[Change]) -> Result<(), E> {
         changes.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
     let Some(first) = all.next() else { return Ok(()) };
     let Some(other) = all.find(|other| *other != first) else { return Ok(()) };
+
     let first = listed(first);
     let other = listed(other);
     let detail = format!(
@@ -116,6 +124,7 @@ pub fn build<E>(
     seed: &Hash,
 ) -> Result<(Operation, Vec<PrivateContent>), E> {
     check_holders::<E>(changes)?;
+
     let mut records = Vec::new();
     let mut contents = Vec::new();
     for (change, at) in changes.iter().filter(|change| change.is_private()).zip(0..) {
@@ -125,20 +134,22 @@ pub fn build<E>(
         if let Some(label) = label {
             label.write_into(&mut seed);
         }
+
         let content = PrivateContent::new(author.clone(), seed, record);
         let content = content.with_attachments(attachments(private, &edit.documents));
         let record = private.record(&edit.record_type, content.root().map_err(Error::unfit)?);
         records.push(PrivateRecord { deadline: deadline(private, changes), ..record });
         contents.push(content);
     }
+
     let edits =
         changes.iter().filter(|change| !change.is_private()).map(|change| change.edit.clone());
     Ok((Operation::revising(edits.collect(), records), contents))
 }
 
-/// Each private record of an operation as an edit, with the content that it replaces. `None` if it
-/// has no key or no content, or the node cannot compare it. The node gets the contents, so it must
-/// be the user's own.
+/// Returns each private record of an operation as an edit, with the content that it replaces. An
+/// item is `None` if the record has no key or no content, or the node cannot compare it. The node
+/// receives the contents, so it must belong to the user's organisation.
 pub async fn edits_of<'a, H: Host>(
     (host, types): (&H, &KeyedTypes),
     operation: &Operation,
@@ -154,6 +165,7 @@ pub async fn edits_of<'a, H: Host>(
         let (Some(rules), revision @ Some(_)) = (types.get(name), keyed.replaces()) else {
             continue;
         };
+
         // The tag does not tell whose record it is, so each holder is tried.
         let owners = if private.first_holders.is_empty() {
             &private.holders
@@ -164,9 +176,10 @@ pub async fn edits_of<'a, H: Host>(
             [None].into_iter().chain(owners.iter().filter(|_| !rules.common).cloned().map(Some));
         let rows =
             owners.map(|owner| (at, SheetRow { content: content.record.clone(), revision, owner }));
+
         let cancel = matches!(keyed, PrivateEdit::Cancel { .. });
-        // Nor does it tell the version before. If the record's own one refuses the content, it may
-        // be an upgrade.
+        // The record's previous type version is unknown, too. If that version refuses the content,
+        // the edit may be an upgrade, so the version in its consent is tried next.
         let named = private
             .consent
             .as_ref()
@@ -177,6 +190,7 @@ pub async fn edits_of<'a, H: Host>(
             groups.entry(group).or_default().extend(rows.clone());
         }
     }
+
     for ((version, name, holders, cancel, private), mut tried) in groups {
         tried.retain(|(at, _)| edits[*at].is_none());
         let rows: Vec<_> = tried.iter().map(|(_, row)| row.clone()).collect();
@@ -193,6 +207,7 @@ pub async fn edits_of<'a, H: Host>(
             ..Rows::default()
         };
         let verdicts = compare_all_under(host, name, version, asked).await?;
+
         for (verdict, (at, row)) in verdicts.into_iter().zip(tried) {
             let is_it = verdict.private.is_some_and(|fields| fields.keyed == records[at].keyed);
             let Some(current) = verdict.current.filter(|_| is_it) else { continue };
@@ -208,10 +223,11 @@ pub async fn edits_of<'a, H: Host>(
             });
         }
     }
+
     Ok(edits)
 }
 
-/// A private record as an edit, if it is a creation. That needs no node.
+/// Returns a private record as an edit, if it is a creation. This needs no node.
 pub fn creation(private: &PrivateRecord, content: &PrivateContent) -> Option<Edit> {
     let name = private
         .record_type
@@ -221,14 +237,15 @@ pub fn creation(private: &PrivateRecord, content: &PrivateContent) -> Option<Edi
     Some(Edit { consent, ..Edit::create(name, content.record.clone()) })
 }
 
-/// All members see a deadline, so a far one is signed only if the transaction may wait for people.
-/// That is not known of public edits.
+/// Chooses the deadline to sign. All members see it, so the distant deadline for proposals is used
+/// only if the transaction may wait for people. For a public edit that is unknown, so it is
+/// assumed.
 pub(crate) fn deadline(fields: &PrivateFields, changes: &[Change]) -> Option<Timestamp> {
     let may_wait = |change: &Change| !change.waits_for.is_empty() || !change.is_private();
     fields.proposal_deadline.filter(|_| changes.iter().any(may_wait)).or(fields.deadline)
 }
 
-/// A seed that reveals neither its origin nor the others.
+/// Derives a seed that reveals neither `seed` nor the other seeds derived from it.
 pub(crate) fn derived(seed: &Hash, number: u64) -> Hash {
     Hash::from_bytes(Sha256::digest([&seed.as_bytes()[..], &number.to_be_bytes()].concat()).into())
 }
@@ -239,8 +256,8 @@ pub(crate) fn attachments(fields: &PrivateFields, new: &[Attachment]) -> Vec<Att
     kept.chain(new).cloned().collect()
 }
 
-/// The record to sign for an edit. `None` unless the fields, which come from a node, do the same as
-/// the edit.
+/// Returns the content to sign for an edit. `None` unless `fields`, which come from a node,
+/// describe the same change as the edit.
 fn record_of(edit: &Edit, fields: &PrivateFields) -> Option<Content> {
     let keyed = fields
         .keyed
@@ -250,7 +267,8 @@ fn record_of(edit: &Edit, fields: &PrivateFields) -> Option<Content> {
         .filter(|_| matches!(keyed, PrivateEdit::Cancel { .. }) == edit.content.is_none())
 }
 
-/// A cancellation repeats the content that it replaces.
+/// Returns the content of an edit's private record. A cancellation repeats the content that it
+/// replaces.
 pub(crate) fn content_of(edit: &Edit) -> Option<Content> {
     edit.content.clone().or_else(|| edit.before.clone())
 }

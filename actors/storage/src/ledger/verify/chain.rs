@@ -1,5 +1,8 @@
-//! Executes the blocks of a ledger in scratch space, and compares what each leads to with what is
-//! stored.
+//! Executes the blocks of a ledger in scratch space, and compares the result of each block with the
+//! stored data.
+//!
+//! The scratch space can keep a *checkpoint*: the state and position from which a later run
+//! resumes.
 
 use std::sync::Arc;
 
@@ -40,7 +43,7 @@ struct Position {
     network: Hash,
     head: Head,
     digests: Digests,
-    /// `None` after a complete run.
+    /// The tally of the pruning check that is still to be compared. `None` after a complete run.
     open: Option<Tally>,
 }
 
@@ -57,12 +60,12 @@ pub struct Chain<'a> {
     stored: StoredState<'a>,
     pruned: PrunedVersions<'a>,
     engine: Engine,
-    /// All transactions of the ledger, about.
+    /// The approximate number of transactions in the ledger.
     transactions: u64,
 }
 
 impl<'a> Chain<'a> {
-    /// At the checkpoint, if the scratch space has one. Otherwise at genesis.
+    /// Starts at the checkpoint if the scratch space has one, and otherwise at genesis.
     pub fn open(
         rows: &'a Rows<'a>,
         database: &'a Arc<Database>,
@@ -72,6 +75,7 @@ impl<'a> Chain<'a> {
     ) -> Result<Self, VerifyError> {
         let lineage = database.lineage.clone();
         let mut state = Scratch::open(database.clone(), options)?;
+
         let (at, registry, stored, pruned) = match checkpoint(&state, database, meta)? {
             Some(at) => {
                 options.tell(Progress::Resumed(at.head.height))?;
@@ -96,6 +100,7 @@ impl<'a> Chain<'a> {
                 (at, lineage.founding().registry(), stored, pruned)
             }
         };
+
         let registry = going_on(&lineage, &at.head, registry.into())?;
         let state = Arc::new(state);
         let engine = Engine::default();
@@ -125,13 +130,14 @@ impl<'a> Chain<'a> {
         Ok(self.stored.end(self.at.head.height)?)
     }
 
-    /// Whether the indexes have exactly the rows of the blocks so far. Unless these are `all`,
-    /// later rows do not count.
+    /// Whether the indexes have exactly the rows of the blocks verified so far. Rows of later
+    /// blocks are ignored unless `all` is set.
     pub fn indexes_agree(&self, all: bool) -> Result<bool, VerifyError> {
         self.at.digests.agree(self.rows, self.at.head.height, all, self.options)
     }
 
-    /// Compares what only the end of the chain tells.
+    /// Runs the checks that need the whole chain: of the current state, the head, the rules, the
+    /// pruning and the balances.
     pub fn finish(mut self) -> Result<Summary, VerifyError> {
         let head = self.head();
         let rules = self.registry.rules;
@@ -140,6 +146,7 @@ impl<'a> Chain<'a> {
             .current()
             .map(|row| row.map_err(|error| failed(&self.state, head.height, error)));
         compare_current(self.rows, current, head.height, self.options)?;
+
         if self.stage == Stage::Search {
             let network_at = |height| self.network_at(height);
             indexes::check_nothing_more(
@@ -150,6 +157,7 @@ impl<'a> Chain<'a> {
                 self.options,
             )?;
         }
+
         if head != self.meta.head {
             return Err(bad(head.height, "the entry 'head' is not what the blocks lead to").into());
         }
@@ -160,10 +168,12 @@ impl<'a> Chain<'a> {
             )
             .into());
         }
+
         self.pruned.compare(self.rows, self.meta, self.options)?;
         let unreadable = |error| failed(&self.state, head.height, error);
         let balances =
             balances::check(&self.state, &self.registry, head.height, self.options, unreadable)?;
+
         self.at.open = None;
         if self.has_checkpoint() {
             self.write_position()?;
@@ -186,8 +196,8 @@ impl<'a> Chain<'a> {
         matches!(self.options.scratch, ScratchSpace::Checkpoint(_))
     }
 
-    /// A later run does not look back. So nothing up to the head may be left unjudged, unless the
-    /// position has it.
+    /// Saves the state and the position to the scratch space. A later run does not look back, so
+    /// every check up to the head must be either complete or recorded in the position.
     fn spill(&mut self) -> Result<(), VerifyError> {
         self.stored.end_up_to(&self.at.head)?;
         self.at.open = Some(self.pruned.tally.clone());
@@ -228,11 +238,12 @@ impl Replica for Chain<'_> {
         if self.has_checkpoint() { self.spill() } else { Ok(()) }
     }
 
-    /// The step from one block to the next.
+    /// Executes the next block, compares the result with the stored rows, and advances the head.
     fn commit(&mut self, block: &DecidedBlock) -> Result<(), VerifyError> {
         if self.state.bytes() > self.options.memory_bytes {
             self.spill()?;
         }
+
         let before = &self.at.head;
         let header = &block.header;
         let height = block.header.height;
@@ -240,6 +251,7 @@ impl Replica for Chain<'_> {
         let allowed = check_against_state(&block.transactions, &self.state, &self.registry)
             .map_err(failed)?;
         allowed.map_err(|error| bad(height, error))?;
+
         let transactions = block.transactions.iter().map(|transaction| &***transaction);
         let execution =
             state::execute(&self.state, &self.registry, before, header, transactions, &self.engine);
@@ -268,12 +280,14 @@ impl Replica for Chain<'_> {
                 .partition(|row| row.0 == Family::History);
         self.stored.compare(height, &update, &versions, |page| self.pruned.may_lack(page))?;
         self.pruned.add(&self.state, [before, &head], block, &update).map_err(failed)?;
+
         for row in indexes::rows_of(block, &execution.outcomes, history) {
             if self.stage == Stage::Search {
                 indexes::look_up(self.rows, height, &row)?;
             }
             self.at.digests.add(&row);
         }
+
         self.state_mut()?.apply(update);
         self.at.head = head;
         self.registry = going_on(&self.lineage, &self.at.head, execution.registry)?;
@@ -292,7 +306,8 @@ fn going_on(
     })
 }
 
-/// Where an earlier run ended, if that was after a block of this chain.
+/// Returns the position at which an earlier run ended, or `None` if no run got past genesis. A
+/// checkpoint of another chain is an error.
 fn checkpoint(
     state: &Scratch,
     database: &Database,
@@ -304,10 +319,12 @@ fn checkpoint(
     if at.network != database.lineage.network() {
         return Err(VerifyError::checkpoint(path, format_args!("it is of network {}", at.network)));
     }
+
     let height = at.head.height;
     if height == Height::GENESIS {
         return Ok(None);
     }
+
     let outline = blocks::outline(&database.db, height).map_err(|error| bad(height, error))?;
     let network = database.lineage.network_at(height);
     match outline
@@ -328,6 +345,7 @@ fn checkpoint(
     }
 }
 
+/// Converts a state error. If the scratch space itself has failed, the ledger is not blamed.
 fn failed(state: &Scratch, height: Height, error: StateError) -> VerifyError {
     state.failure().unwrap_or_else(|| bad(height, error).into())
 }

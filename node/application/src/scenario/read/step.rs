@@ -1,5 +1,5 @@
-//! Reads one step. Each function reads all its keywords before it gives up, so that no mistake
-//! hides another.
+//! Reads one step of a scenario. Each function reads all its keywords before it gives up, so that
+//! no mistake hides another.
 
 use std::{collections::BTreeSet, path::Path};
 
@@ -58,6 +58,8 @@ impl StepReader<'_> {
         }
     }
 
+    /// Reads a step in which users act: the action, its author and signers, and the expected
+    /// outcome.
     fn act(&mut self, kind: &str, step: &mut Mapping<'_>) -> Option<Act> {
         let action = match kind {
             "load" => self.load(step),
@@ -71,10 +73,12 @@ impl StepReader<'_> {
             "close" => self.close(step),
             _ => self.apply(step),
         };
+
         let users = step.required("as", |value| list(value, |user| self.names.user(text(user)?)));
         let refusal = step.optional("refused", |value| list(value, parsed)).map(Outcome::Refusal);
         let wait = step.optional("waits_for", |value| list(value, parsed)).map(Outcome::Wait);
         step.exclude("refused", "waits_for");
+
         let (author, signers) = users.as_ref()?.split_first()?;
         if matches!(action, Some(Action::Step { .. })) && (wait.is_some() || !signers.is_empty()) {
             step.report(
@@ -82,6 +86,7 @@ impl StepReader<'_> {
                 "a step for many records cannot be proposed to others; name one record by its key",
             );
         }
+
         let expected = refusal.or(wait).unwrap_or(Outcome::Success);
         Some(Act { author: author.clone(), signers: signers.to_vec(), action: action?, expected })
     }
@@ -93,6 +98,7 @@ impl StepReader<'_> {
         let rows = step.optional("rows", |value| list(value, |row| members(row).cloned()));
         step.require_any(&["file", "rows"]);
         step.exclude("file", "rows");
+
         if let Some(file) = &file {
             self.check_sheet(step, record_type.as_ref(), file);
         }
@@ -104,6 +110,7 @@ impl StepReader<'_> {
             }
             self.check_cells(step, &format!("rows.{at}"), record_type.as_ref(), &row);
         }
+
         let rows = file.map(RowSource::File).or(rows.map(RowSource::Inline))?;
         Some(Action::Load { record_type: record_type?, rows, amend })
     }
@@ -126,6 +133,7 @@ impl StepReader<'_> {
         let state =
             step.required("to", |value| self.names.state(record_type.as_ref(), text(value)?));
         let fields = self.cells(step, "fields", record_type.as_ref());
+
         Some(match record {
             Some(record) => Action::Set { record, state, fields },
             None => Action::Step {
@@ -174,6 +182,7 @@ impl StepReader<'_> {
         let book = step.required("book", |value| self.names.book(text(value)?));
         let account = step.required("account", |value| self.names.account(text(value)?));
         let asset = step.required("asset", parsed);
+
         step.require_any(&["balance", "reserved", "available", "frozen"]);
         for undated in ["reserved", "available", "frozen"] {
             step.exclude("value_date", undated);
@@ -185,6 +194,7 @@ impl StepReader<'_> {
                 "value_date: the book has no value dates; give it `dated: true`",
             );
         }
+
         Some(BalanceExpectation {
             value_date: step.optional("value_date", parsed),
             balance: step.optional("balance", parsed),
@@ -201,7 +211,7 @@ impl StepReader<'_> {
         let mut conditions = Vec::new();
         for (field, value) in self.cells(step, "where", record_type.as_ref()) {
             match text(&value) {
-                // Only the index of a real node finds all its spellings.
+                // Only the index of a real node finds all spellings of a reference.
                 _ if self.names.is_reference(record_type.as_ref(), &field) => {
                     step.report(
                         "where",
@@ -278,7 +288,7 @@ pub fn other_folder(
 
 pub fn time(value: &Value) -> Result<Timestamp, String> {
     let text = text(value)?;
-    // A year would pass for milliseconds.
+    // Without a dash, a bare year would be read as milliseconds.
     let time = parse_time(text).ok().filter(|_| text.contains('-'));
     time.ok_or_else(|| format!("{text:?} is not a time such as 2026-03-01 or 2026-03-01T09:30:00Z"))
 }

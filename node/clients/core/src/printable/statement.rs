@@ -1,4 +1,5 @@
-//! The page for a statement: of an account, of a record's revisions, or of the records of a period.
+//! Renders a statement as a printable page. A statement is a proof of an account, of a record's
+//! revisions, or of the records of a period.
 
 use minidlt_core::{decimal::Decimal, types::Timestamp};
 use minidlt_proofs::{
@@ -17,6 +18,7 @@ const OF_RECOVERIES: &str = "Anything that a recovery of the network lost is mis
 /// A private book names records by their ids, of which the end is enough.
 const OMITTED_DIGITS: usize = 56;
 
+/// Verifies a statement against the genesis, and returns its page.
 pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
     let mut verifier = Verifier::new(genesis.clone());
     let mut entries = Vec::new();
@@ -27,6 +29,7 @@ pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
     };
     verifier.read_lines(proof, take).map_err(|error| error.to_string())?;
     let summary = verifier.finish().map_err(|error| error.to_string())?;
+
     let basis = Basis { network: summary.network, height: summary.height, time: summary.created };
     let record_type = &summary.record_type;
     let title = match &summary.subject {
@@ -47,6 +50,7 @@ pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
             )
         }
     };
+
     let mut page = Page::new(&title);
     page.paragraph(match summary.subject {
         Subject::Period { .. } => {
@@ -59,6 +63,7 @@ pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
              key."
         }
     });
+
     if entries.is_empty() {
         page.paragraph("There are none.");
     }
@@ -72,6 +77,7 @@ fn start(since: Timestamp) -> String {
 
 fn add_entry(page: &mut Page, entry: &Entry) -> Result<(), String> {
     page.heading(&format!("{}, by {}", time(entry.created), entry.author));
+
     let mut facts = Facts::default();
     facts.add("Transaction", entry.transaction);
     if let Some(private) = &entry.private {
@@ -83,6 +89,7 @@ fn add_entry(page: &mut Page, entry: &Entry) -> Result<(), String> {
     }
     entry.documents.iter().for_each(|document| facts.add_attachment(document));
     page.facts(facts);
+
     for record in &entry.records {
         let mut text = String::from(match record.action {
             Action::Create => "Created",
@@ -104,6 +111,8 @@ fn add_entry(page: &mut Page, entry: &Entry) -> Result<(), String> {
     Ok(())
 }
 
+/// Builds the page for an account's balance, credit limit or freezes, with a table of its
+/// movements.
 fn account(summary: &BalanceSummary, movements: &[AccountMovement], basis: &Basis) -> Page {
     let BalanceSummary { span, opening, closing, dated, .. } = summary;
     let (title, figure, decimals) = match summary.control {
@@ -113,6 +122,7 @@ fn account(summary: &BalanceSummary, movements: &[AccountMovement], basis: &Basi
     };
     let account = if span.account.is_empty() { "all accounts together" } else { &span.account };
     let mut page = Page::new(&format!("{title}: {account}"));
+
     let mut facts = Facts::default();
     facts.add("Book", &span.book);
     facts.add_names("Vouched for by its keeper", summary.keeper.as_slice());
@@ -135,6 +145,7 @@ fn account(summary: &BalanceSummary, movements: &[AccountMovement], basis: &Basi
         facts.add("Of which reserved", amount(closing.reserved, decimals));
     }
     page.facts(facts);
+
     if summary.control == Some(Control::Freeze) {
         page.paragraph(
             "Only freezes that name this account are counted. An organisation's also stops its \
@@ -149,6 +160,7 @@ fn account(summary: &BalanceSummary, movements: &[AccountMovement], basis: &Basi
             "There never was an entry for \"{account}\" and \"{asset}\": check their spelling."
         ));
     }
+
     if !movements.is_empty() {
         let texts = ["Committed (UTC)", "Record", "Counterparty"]
             .map(|heading| Column { heading, is_number: false });
@@ -160,6 +172,7 @@ fn account(summary: &BalanceSummary, movements: &[AccountMovement], basis: &Basi
             movements.iter().map(|line| row(line, summary, decimals)),
         );
     }
+
     page
 }
 
@@ -172,11 +185,13 @@ fn row(
     let mut when = format!("{:.16}", time(*created));
     when.extend(movement.date.map(|day| format!("\nvalue date {day}")));
     when.extend(movement.forced.then_some("\nforced by the authority"));
+
     let mut record = match movement.key.get(OMITTED_DIGITS..).filter(|_| summary.keeper.is_some()) {
         Some(end) => format!("{} …{end}", movement.record_type),
         None => format!("{} {}", movement.record_type, movement.key),
     };
     record.extend(movement.owner.as_ref().map(|owner| format!("@{owner}")));
+
     let counterparty = movement.counterparty.clone().unwrap_or_default();
     vec![
         when,

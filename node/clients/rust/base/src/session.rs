@@ -47,8 +47,8 @@ pub struct Session {
     pub notices: Notices,
 }
 
-/// A node trusts a CA a moment after it has the block that brings it. So a refused certificate is
-/// shown once more.
+/// Asks a node for its status, and retries once if it refuses the user's certificate. A node trusts
+/// a new CA only a moment after it has the block that adds the CA.
 async fn status_once_trusted(node: &NodeClient) -> Result<Status, ClientError> {
     match node.status().await {
         Err(ClientError::RefusesUs { .. }) => {
@@ -71,6 +71,7 @@ impl Session {
     ) -> Result<Self, ClientError> {
         let user = user::load(directory)?;
         user.warnings.iter().for_each(|warning| notices.warn(warning));
+
         let urls = if urls.is_empty() { &user.nodes } else { urls };
         let urls: Vec<NodeUrl> = urls.iter().map(|url| url.parse()).collect::<Result<_, _>>()?;
         let tls = Rc::new(Tls::new(&user, ca)?);
@@ -82,6 +83,7 @@ impl Session {
             .into_iter()
             .map(|url| connect(&tls, url).map(|node| node.asked_by(asker.clone(), notices.clone())))
             .collect::<Result<_, _>>()?;
+
         Ok(Self { user: Rc::new(user), nodes, notices })
     }
 
@@ -91,31 +93,34 @@ impl Session {
         if let Some(lack) = lag(&node, &status) {
             self.notices.warn(format_args!("{lack}; use --node to try another one"));
         }
+
         // The others come first: they are asked when this node has failed.
         self.nodes.sort_by_key(|other| other.url() == node.url());
         Ok(node.or_at(move || {
             let mut session = self.clone();
-            // `only_of` may have excluded one since, whose connection is still open.
+            // `only_of` may since have excluded a node whose connection is still open.
             session.nodes.retain(|node| !node.verdict().is_excluded());
             async move { session.first_alive().await.map(|(another, _)| another) }.boxed_local()
         }))
     }
 
-    /// The first node that answers, and its status. One that is connected with no other node comes
-    /// last.
+    /// Returns the first node that answers, and its status. A node that is cut off from all its
+    /// peers is chosen last.
     pub async fn first_alive(&self) -> Result<(NodeClient, Status), ClientError> {
         self.first(|status| !is_apart(status)).await
     }
 
-    /// The first node that answers, however it is, and its status.
+    /// Returns the first node that answers, even if it is cut off from its peers, and its status.
     pub async fn first_answering(&self) -> Result<(NodeClient, Status), ClientError> {
         self.first(|_| true).await
     }
 
-    /// The first node that answers and is good, else the first that answers, and its status. After
-    /// an error that may be one node's fault, the next node is asked. Any other error ends the
-    /// search. A node that is not trusted is always named, because somebody may answer at its
-    /// address who should not.
+    /// Returns the first node whose status passes `is_good`, or else the first that answers, with
+    /// its status.
+    ///
+    /// After an error that may be one node's fault, the next node is asked. Any other error ends
+    /// the search, unless a node was already found. A node with an untrusted certificate is
+    /// reported, because an impostor may be answering at its address.
     async fn first(
         &self,
         is_good: fn(&Status) -> bool,
@@ -128,13 +133,15 @@ impl Session {
                 Ok(status) => {
                     distrusted.drain(..).for_each(|error| self.notices.warn(error));
                     match self.check_network(node, &status) {
-                        // One that was found before is of the user's network.
+                        // A node that was found earlier serves the user's network, so it can still
+                        // be used.
                         Err(error) if error.may_be_this_nodes() || second.is_some() => {
                             last = error;
                             continue;
                         }
                         checked => checked?,
                     }
+
                     if is_good(&status) {
                         return Ok((node.clone(), status));
                     }
@@ -145,11 +152,13 @@ impl Session {
                 Err(error) => return Err(error),
             }
         }
+
         if let Some((node, status)) = second {
             distrusted.iter().for_each(|error| self.notices.warn(error));
             self.notices.tell(Notice::Isolation(node.url().to_string()));
             return Ok((node, status));
         }
+
         let untrusted = distrusted.pop();
         distrusted.iter().for_each(|error| self.notices.warn(error));
         Err(untrusted.unwrap_or_else(|| ClientError::none_answers(self.nodes.len(), last)))
@@ -195,18 +204,21 @@ impl Session {
             .map(|one| if one == own { home } else { one })
             .cloned()
             .collect::<Vec<_>>();
+
         let answers = join_all(self.nodes.iter().map(status_once_trusted)).await;
         let unproven = self.prove(organisations, &answers).await;
         let failed = answers.into_iter().find_map(Result::err).or(unproven);
+
         let has_any = self.nodes.iter().any(|node| node.accept_only(organisations) == Some(true));
-        // One that does not answer now may do so later, and then its certificate is checked.
+        // A node that does not answer now may do so later, and its certificate is checked then.
         self.nodes.retain(|node| node.accept_only(organisations) != Some(false));
         if has_any {
             return Ok(());
         }
+
         let of = organisations.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let because = match failed {
-            // It may be theirs, and only not answer now.
+            // A remaining node may belong to these organisations, and just not be answering now.
             Some(error) if !self.nodes.is_empty() => {
                 return Err(ClientError::none_answers(self.nodes.len(), error));
             }
@@ -226,14 +238,14 @@ impl Session {
         self.clone().into_node().await
     }
 
-    /// Computes the fields of a type, if it has any. Another organisation's node could invent
-    /// formulas, so none is asked.
+    /// Returns the calculator for a type's computed fields, if it has any. Only a node of the
+    /// user's organisation is asked, because another could invent formulas.
     pub async fn calculator(&self, record_type: &Name) -> Result<Option<Calculator>, ClientError> {
         Ok(Calculator::new(&existing_type(&self.clone().own_node().await?, record_type).await?))
     }
 
-    /// A node that may learn keys of these types: this one or, if a type is private,
-    /// [`Self::own_node`].
+    /// Returns a node that may see the keys of these types: `node`, or [`Self::own_node`] if any
+    /// type is private.
     pub async fn node_for(
         &mut self,
         node: NodeClient,
@@ -246,8 +258,8 @@ impl Session {
         }
     }
 
-    /// Keeps only the nodes that show the user this book. For a private one, those are of the
-    /// user's organisation.
+    /// Keeps only the nodes that show the user this book. Only the nodes of the user's organisation
+    /// show a private book.
     pub async fn for_book(mut self, book: &Name) -> Result<Self, ClientError> {
         // The request that follows explains why a book cannot be read.
         if self
@@ -263,9 +275,8 @@ impl Session {
         Ok(self)
     }
 
-    /// Asks the nodes that have answered for the CAs of these organisations, where a node's
-    /// certificate leaves a doubt or is not known yet. Returns an error that kept one from proving
-    /// them.
+    /// Asks the nodes that have answered to prove the CAs of these organisations, if a node's
+    /// certificate is in doubt or not known yet. Returns the last error that prevented a proof.
     async fn prove(
         &self,
         organisations: &[Name],
@@ -298,6 +309,7 @@ impl Session {
         let (node, status) = self.first_alive().await?;
         let seconds = node.clock_ahead();
         let url = node.url().to_string();
+
         if seconds > CLOCK_WINDOW_S + WORTH_WAITING_S {
             return Err(ClientError::Clock { url, seconds });
         }
@@ -315,11 +327,13 @@ impl Session {
                  expire that much earlier"
             ));
         }
+
         Ok((node, status))
     }
 }
 
-/// Each node has a client of its own, so that a refused certificate is reported for the right node.
+/// Creates the client for a node. Each node has its own, so that a refused certificate is reported
+/// for the right node.
 fn connect(tls: &Rc<Tls>, url: NodeUrl) -> Result<NodeClient, ClientError> {
     url.check_proxy()?;
     let verdict = Verdict::default();

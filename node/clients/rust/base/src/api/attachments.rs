@@ -1,5 +1,5 @@
-//! Files that belong to records: read before they are signed for, sent to a node, and fetched from
-//! one.
+//! Reads the files that belong to a record before it is signed, sends them to a node, and fetches
+//! them from one.
 
 use std::{
     ffi::OsStr,
@@ -34,8 +34,8 @@ pub struct AttachmentFile {
 }
 
 impl AttachmentFile {
-    /// Reads the files that `--attach` names. Commas separate them, unless only the whole is the
-    /// name of a file.
+    /// Reads the files that `--attach` names. Commas separate the paths, unless one of the parts
+    /// does not exist and the whole argument does.
     pub fn read_all(lists: &[PathBuf]) -> Result<Vec<Self>, ClientError> {
         let mut attached = Vec::new();
         for list in lists {
@@ -58,7 +58,7 @@ impl AttachmentFile {
         Ok(attached)
     }
 
-    /// What is signed of these files.
+    /// Returns the signed description of each file: its name, size and digest.
     pub fn named(files: &[Self]) -> Vec<Attachment> {
         files.iter().map(|one| one.attachment.clone()).collect()
     }
@@ -69,6 +69,7 @@ impl AttachmentFile {
         let name = path.file_name().and_then(|name| name.to_str());
         let name =
             name.ok_or_else(|| unreadable(io::ErrorKind::InvalidFilename.into()))?.to_owned();
+
         let mut file = File::open(path).map_err(unreadable)?;
         let mut hasher = Sha256::new();
         let mut bytes = 0;
@@ -111,7 +112,7 @@ fn path_of<'a>(owner: impl Into<FileOwner<'a>>, name: &str) -> String {
 }
 
 impl NodeClient {
-    /// Sends an attachment of a record that the node has and that waits for it.
+    /// Sends an attachment to a node that already has its record and is waiting for the file.
     pub async fn send_attachment(
         &self,
         record: &Hash,
@@ -131,12 +132,14 @@ impl NodeClient {
                 Err(error) => Some((Err(error), file)),
             }
         });
+
         let request = self.http()?.put(self.address(&path_of(record, &attachment.name)));
         let request = request
             .insert_header((CONTENT_TYPE, "application/octet-stream"))
             .timeout(Self::TRANSFER);
         let mut response =
             request.send_stream(Box::pin(chunks)).await.map_err(|error| self.unreachable(error))?;
+
         let body = response.body().await.map_err(|error| self.unreachable(error))?;
         if response.status().is_success() { Ok(()) } else { Err(self.refusal(&response, &body)) }
     }
@@ -162,7 +165,8 @@ impl NodeClient {
             );
             return Err(ClientError::Usage(what));
         }
-        // It is removed when it is dropped, and only its owner can read it.
+
+        // The temporary file is removed when it is dropped, and only its owner can read it.
         let mut part = NamedTempFile::new_in(directory).map_err(failed)?;
         self.write_attachment(record, attachment, part.as_file_mut()).await?;
         part.as_file().sync_all().map_err(failed)?;
@@ -170,7 +174,7 @@ impl NodeClient {
         Ok(path)
     }
 
-    /// Asks for something large, and returns its pieces.
+    /// Requests a large response, and returns its body as a stream of chunks.
     pub(crate) async fn download(
         &self,
         path: &str,
@@ -187,7 +191,8 @@ impl NodeClient {
         Ok(response)
     }
 
-    /// What was written is checked only at the end.
+    /// Downloads an attachment into `file`. The digest is checked only at the end, so after an
+    /// error `file` may hold false bytes.
     #[doc(hidden)]
     pub async fn write_attachment<'a>(
         &self,
@@ -201,6 +206,7 @@ impl NodeClient {
             reason,
         };
         let mut response = self.download(&path_of(record, &attachment.name)).await?;
+
         let mut hasher = Sha256::new();
         let mut bytes = 0;
         while let Some(chunk) = response.next().await {
@@ -212,6 +218,7 @@ impl NodeClient {
             hasher.update(&chunk);
             file.write_all(&chunk).map_err(failed)?;
         }
+
         if (bytes, Hash::from_bytes(hasher.finish())) != (attachment.bytes, attachment.sha256) {
             return Err(self.unexpected("an attachment that is not the one in the record"));
         }

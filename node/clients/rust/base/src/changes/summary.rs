@@ -32,7 +32,8 @@ const OLD_CERTIFICATES: &str = "From rules version 5 on, this revokes the admins
                                 certificates; before that, they still read until the new admin \
                                 runs minidlt user revoke-certificates";
 
-/// What its signers should know before they sign, and the JSON of the operation does not tell.
+/// Returns the consequences of an operation that its signers should know, and that its JSON does
+/// not show.
 pub fn advice(operation: &Operation) -> Option<String> {
     match operation {
         Operation::Contract(change) => match &**change {
@@ -142,6 +143,7 @@ fn book_terms(set: &SetBook) -> Vec<String> {
              it"
         ));
     }
+
     if let Some(authority) = set.authority() {
         terms.push(powers(name, authority));
         terms.extend(
@@ -224,6 +226,7 @@ impl From<&[Edit]> for Summary {
         });
         let what =
             kinds.next().filter(|first| kinds.all(|kind| kind == *first)).unwrap_or("changed");
+
         let whom = match edits {
             [one] => format!("the {}", one.record_type),
             all => format!("the batch of {} records", all.len()),
@@ -318,6 +321,7 @@ impl From<&Change> for Summary {
                 (format!("record type {name}"), what)
             }
         };
+
         Self { whom, what }
     }
 }
@@ -332,6 +336,8 @@ fn changed(standing: Option<MemberStatus>, has_new_key: bool) -> &'static str {
     }
 }
 
+/// Describes how an organisation joins or moves, and names the fingerprint that signers must
+/// confirm.
 fn terms(
     request @ JoinRequest { organisation, host, first_node, votes, moves, .. }: &JoinRequest,
 ) -> String {
@@ -348,6 +354,7 @@ fn terms(
         (_, Some(node)) if node.validator => "with its own node, which becomes a validator".into(),
         _ => "with its own node".into(),
     };
+
     format!(
         "{organisation} {what}, {place}; sign only if it has told you the fingerprint {}",
         request.fingerprint()

@@ -5,13 +5,14 @@
 //! their root, and the results. It does not verify the signatures of transactions, or execute them:
 //! a quorum has.
 //!
-//! **The last block.** Results are certified by the next header. So a block is held back until that
-//! comes, which takes at most 500 ms in a running network. One with nothing but plain records is
-//! not, because these cannot fail.
+//! **The last block.** A block's results are certified by the next header. So the block is held
+//! back until that header arrives, which takes at most 500 ms in a running network. A block with
+//! only plain records is not held back, because plain records cannot fail.
 //!
-//! **Nodes.** It reads from one node, which announces new blocks by an event. Every ten seconds it
-//! asks all nodes for their heights. A node that fails, lies or lags is left until then. It holds
-//! at most two pages of blocks: the next one arrives while the last one is checked.
+//! **Nodes.** The follower reads from one node, which announces new blocks by an event. Every ten
+//! seconds, a *survey* asks all nodes for their heights. A node that fails, lies or lags is left
+//! until the next survey. The follower holds at most two pages of blocks: the next page arrives
+//! while the previous one is checked.
 
 mod chain;
 mod error;
@@ -64,7 +65,8 @@ pub enum Step {
     Block(Box<CheckedBlock>),
     /// Comes before the first block of the recovered network.
     Recovery(Recovery),
-    /// All blocks were handed out that the nodes had at this time of this machine's clock.
+    /// The follower has handed out all blocks that the nodes had at this time, by this machine's
+    /// clock.
     Current(Timestamp),
 }
 
@@ -73,7 +75,7 @@ pub struct Follower {
     chain: Chain,
     ready: VecDeque<Step>,
     survey: Survey,
-    /// Whether the caller was told that it has all that the survey found.
+    /// Whether the caller was told that it has all blocks that the survey found.
     is_current: bool,
     next_survey: Task<Survey>,
     source: Source,
@@ -83,7 +85,7 @@ pub struct Follower {
     warnings: Vec<String>,
 }
 
-/// The node that is read from, and what is under way from there.
+/// The node that the follower reads from, with its pending blocks and requests.
 #[derive(Default)]
 struct Source {
     node: usize,
@@ -95,8 +97,9 @@ struct Source {
 }
 
 impl Follower {
-    /// Follows the network of the user's genesis at the session's nodes: after a block that it
-    /// handed out earlier, or from the first one. Must be called within a runtime.
+    /// Follows the network of the user's genesis through the session's nodes. Starts after the
+    /// position of a block that was handed out earlier, or else at the first block. Must be called
+    /// within a runtime.
     pub fn new(session: Session, after: Option<Position>) -> Result<Self, FollowError> {
         if session.nodes.is_empty() {
             return Err(ClientError::no_node().into());
@@ -125,8 +128,9 @@ impl Follower {
         self.survey.highest().unwrap_or_default().max(read)
     }
 
-    /// The next step; it waits for new blocks. Nothing is lost if the future is dropped. After an
-    /// error that [may pass](FollowError::may_pass), just call it again: it pauses by itself.
+    /// Returns the next step, waiting for new blocks if necessary. Nothing is lost if the future is
+    /// dropped. After an error that [may pass](FollowError::may_pass), just call it again: it
+    /// pauses by itself.
     pub async fn next(&mut self) -> Result<Step, FollowError> {
         loop {
             if let Some(step) = self.ready.pop_front() {
@@ -146,35 +150,41 @@ impl Follower {
         }
     }
 
+    /// Acts on a finished survey, and schedules the next one.
     fn adopt(&mut self, survey: Survey) -> Result<(), FollowError> {
         let position = self.chain.position();
         let tip = self.chain.tip().height;
         self.next_survey = Survey::start(&self.session, position, SURVEY_EVERY);
         let before = replace(&mut self.survey, survey);
+
         let is_stuck = !take(&mut self.is_current)
             && tip > position.height
             && self.survey.still_ends_at(tip, &before);
         if let Some(outdated) = self.survey.outdated(is_stuck) {
             return Err(outdated);
         }
+
         for (node, error) in self.survey.suspects() {
             warn(&self.session, &mut self.warnings[node], error);
         }
         match self.survey.height_of(self.source.node) {
             None => self.leave()?,
-            // Its events may have stopped without a word.
+            // The node has later blocks, so its event stream may have stopped silently.
             Some(height) if height > tip => self.source.events = None,
             Some(_) => {}
         }
+
         if is_stuck { Err(FollowError::Uncertified(tip)) } else { Ok(()) }
     }
 
-    /// Does the next thing on the way to `goal`, or waits for a block after it.
+    /// Takes one step towards `goal`: checks a block, changes node, or fetches a page. With nothing
+    /// to fetch, waits for a new block or the next survey.
     async fn advance(&mut self, goal: Height) -> Result<(), FollowError> {
         let at = self.source.node;
         let tip = self.chain.tip().height;
         let node = self.session.nodes[at].clone();
         let has = self.survey.height_of(at).unwrap_or_default().max(self.source.announced);
+
         let done = if !self.source.page.is_empty() {
             self.check(&node).await
         } else if let Some(other) = self.better_node(has, goal) {
@@ -192,6 +202,7 @@ impl Follower {
                 survey = self.next_survey.output() => return self.adopt(survey),
             }
         };
+
         done.or_else(|error| self.blame(error))
     }
 
@@ -211,6 +222,7 @@ impl Follower {
             source.next_page.get_or_insert_with(|| page_from(node, from, has)).output().await;
         source.next_page = None;
         source.page = page?.into();
+
         let last = source.page.back().map_or(has, |last| last.block.header.height);
         source.is_slow = began.elapsed() > SLOW_PAGE;
         source.next_page = (last < has).then(|| page_from(node, last.next(), has));
@@ -221,6 +233,7 @@ impl Follower {
     async fn check(&mut self, node: &NodeClient) -> Result<(), FollowError> {
         // Lets the next page arrive.
         yield_now().await;
+
         let url = || node.url().to_string();
         let height = self.chain.tip().height.next();
         if self.chain.lacks_validators() {
@@ -232,6 +245,7 @@ impl Follower {
                 reason: reason.into(),
             })?;
         }
+
         let Some(block) = self.source.page.pop_front() else { return Ok(()) };
         self.chain.check(block, &mut self.ready).map_err(|flaw| match flaw {
             Flaw::Link => FollowError::OtherChain(self.chain.tip().height),
@@ -242,17 +256,19 @@ impl Follower {
             }
             flaw => FollowError::BadBlock { url: url(), height, flaw },
         })?;
+
         self.giver = self.source.node;
         Ok(())
     }
 
-    /// Goes on without the node that was read from. An error if none is left, or no other could
-    /// help.
+    /// Continues without the current node, which has failed. Returns an error if no node is left,
+    /// or no other node could help.
     fn blame(&mut self, error: FollowError) -> Result<(), FollowError> {
         if matches!(error, FollowError::OtherChain(_)) {
             self.turn_to(self.source.node);
             return Err(error);
         }
+
         let at = self.source.node;
         let said = error.to_string();
         self.survey.strike(at, error);
@@ -277,8 +293,8 @@ impl Follower {
     }
 }
 
-/// A page is full, or reaches the height that the node `has` by its own word. So no node can give
-/// blocks drop by drop.
+/// Starts fetching a page of blocks. The page must be full, or reach `has`, the height that the
+/// node claims. So no node can slow the follower down with tiny pages.
 fn page_from(
     node: &NodeClient,
     from: Height,
@@ -288,6 +304,7 @@ fn page_from(
     let query = CertifiedBlocksQuery { from: from.get(), limit: Some(PAGE_BLOCKS) };
     Task::spawn(async move {
         let page = node.within(ANSWER_TIME, node.certified_blocks(&query)).await?;
+
         let count = page.len() as u64;
         let bytes = page.iter().map(|block| codec::encode(block).len());
         let height = Height::new(from.get() + count);

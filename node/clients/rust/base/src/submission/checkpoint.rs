@@ -1,4 +1,8 @@
 //! Finds out whether a file was submitted before, and what is left to do.
+//!
+//! The *journal* beside the file keeps its signed transactions, so that an interrupted submission
+//! can send the same bytes again. A transaction is identified by its offset in the journal. A
+//! *misfit* is an earlier transaction with records that the file no longer has.
 
 use std::{
     fs::File,
@@ -27,16 +31,16 @@ use crate::{
 /// Most characters of a record that are shown.
 const SHOWN: usize = 200;
 
-/// What is to be submitted, as far as it tells whether it was submitted before.
+/// The facts about a submission that show whether it was made before.
 pub struct Submission<'a> {
     pub file: &'a Path,
     pub header: Header,
     /// The digest of each record.
     pub records: Vec<Hash>,
-    /// The ids that the chain has had. Records are signed for the last.
+    /// The network ids that the chain has had. Records are signed for the last one.
     pub networks: Vec<Hash>,
     pub author: Identity,
-    /// What opens the hidden fields, if there are any.
+    /// The file that opens the hidden fields, if there are any.
     pub openings: Option<PathBuf>,
 }
 
@@ -54,13 +58,14 @@ struct JournalFile {
     path: PathBuf,
     file: PathBuf,
     header: Header,
-    /// That of an earlier submission which was complete. It stays in the journal until something is
+    /// The header of an earlier, completed submission. It stays in the journal until something is
     /// signed.
     finished: Option<Header>,
     networks: Vec<Hash>,
     /// How often the file has each record.
     records: Counts,
-    /// Whether the earlier run had the same author, and options that make the same of a record.
+    /// Whether the earlier run had the same author, and options that treat each record the same
+    /// way.
     is_alike: bool,
     /// How many records a transaction may have now, if an earlier run put more into one.
     fewer: Option<usize>,
@@ -77,9 +82,11 @@ impl Checkpoint {
                 "--hash and --attach list too many items for one submission".into(),
             ));
         }
+
         let Some(path) = path_for(file, &networks) else { return Ok(Self::default()) };
         let Some(journal) = lock(file, &path, &notices)? else { return Ok(Self::default()) };
         let unusable = |reason| unusable(file, &path, &reason);
+
         let mut finished = None;
         let mut is_alike = match Header::read(&journal).map_err(unusable)? {
             Some((earlier, true)) if earlier.finished.is_none() => earlier.is_alike(&header),
@@ -94,6 +101,7 @@ impl Checkpoint {
                 true
             }
         };
+
         let openings = match openings.filter(|path| path.exists()) {
             Some(path) => {
                 Openings::read(&path).map_err(|reason| ClientError::Unreadable { path, reason })?
@@ -111,11 +119,14 @@ impl Checkpoint {
                 "resuming an interrupted submission: {signed} of {of} records were signed"
             ));
         }
+
         is_alike &= left.authors.iter().all(|one| *one == author);
-        // The header tells only how many the first run put into each.
+        // The journal's header has only the first run's number of records per transaction, so the
+        // transactions themselves are checked.
         let is_exceeded =
             |most: &usize| left.transactions.values().any(|earlier| earlier.records.len() > *most);
         let fewer = header.records_each().filter(is_exceeded);
+
         let file = file.to_owned();
         let records = count(records);
         let of = JournalFile {
@@ -135,7 +146,7 @@ impl Checkpoint {
     /// Whether each earlier transaction can simply be sent again, because the file still has its
     /// records.
     pub fn is_as_it_was(&self) -> bool {
-        // The journal of another submission is begun anew, also if nothing of it is left.
+        // The journal of a different submission must be reset, even if it has no transactions left.
         let fits = |of: &JournalFile| {
             self.left.transactions.is_empty()
                 || self.left.misfits(&of.records) == Mismatches::default()
@@ -143,12 +154,13 @@ impl Checkpoint {
         self.of.as_ref().is_none_or(|of| of.is_alike && of.fewer.is_none() && fits(of))
     }
 
-    /// Forgets the earlier transactions that the file has other records for now, if no node has
-    /// them. Otherwise, nothing more may be sent: a record that is merely read or written in
-    /// another way would be there twice.
+    /// Forgets the earlier transactions whose records have changed in the file, provided that no
+    /// node has them. Otherwise it fails, and nothing more may be sent: a record that is merely
+    /// read or written differently would be on the ledger twice.
     pub fn forget_misfits(&mut self) -> Result<(), ClientError> {
         let Some(of) = &self.of else { return Ok(()) };
         let refused = |what| Err(ClientError::Content { path: of.file.clone(), what });
+
         if !of.is_alike {
             let held =
                 self.left.transactions.values().filter(|earlier| earlier.fate != Fate::Unknown);
@@ -163,19 +175,22 @@ impl Checkpoint {
                     authors.join(", ")
                 ));
             }
+
             self.left.transactions.clear();
             return of
                 .header
                 .write(&of.journal)
                 .map_err(|reason| unusable(&of.file, &of.path, &reason));
         }
+
         if let Some(most) = of.fewer {
-            // They may have been refused because they hold too many records. All others are sent
-            // again unchanged.
+            // Oversized transactions that no node is known to have may have been refused for their
+            // size. All others are sent again unchanged.
             self.left.transactions.retain(|_, earlier| {
                 earlier.fate != Fate::Unknown || earlier.records.len() <= most
             });
         }
+
         let Mismatches { gone, loose } = self.left.misfits(&of.records);
         if let Some((at, number)) = gone.first() {
             let record = self.left.record(*at, *number);
@@ -191,11 +206,12 @@ impl Checkpoint {
                 if gone.len() > 1 { ", …" } else { "" },
             ));
         }
+
         loose.iter().for_each(|at| drop(self.left.transactions.remove(at)));
         Ok(())
     }
 
-    /// The transactions that another key than this one signed.
+    /// Returns the earlier transactions that were not signed with `key`.
     pub fn signed_otherwise(&self, key: &PublicKey) -> Result<Vec<u64>, ClientError> {
         let Some(of) = &self.of else { return Ok(Vec::new()) };
         let mut found = Vec::new();
@@ -216,7 +232,8 @@ impl Checkpoint {
         old.map(|(at, _)| *at).collect()
     }
 
-    /// Forgets transactions that no block can hold any more, so that their records are signed anew.
+    /// Forgets transactions that can no longer be committed, so that their records are signed
+    /// again.
     pub fn withdraw(&mut self, transactions: &[u64]) -> Result<(), ClientError> {
         let (Some(of), Some(journal)) = (&self.of, &mut self.journal) else { return Ok(()) };
         journal.withdraw(transactions).map_err(|reason| unusable(&of.file, &of.path, &reason))?;
@@ -224,8 +241,8 @@ impl Checkpoint {
         Ok(())
     }
 
-    /// Begins the journal anew if an earlier submission was complete. This must happen before
-    /// anything is signed: what follows the header of a complete one is not taken up.
+    /// Resets the journal if an earlier submission was complete. Call this before signing anything:
+    /// transactions after the header of a completed submission are never resumed.
     pub fn begin(&self) -> Result<(), ClientError> {
         let Some(of) = self.of.as_ref().filter(|of| of.finished.is_some()) else { return Ok(()) };
         of.header.write(&of.journal).map_err(|reason| unusable(&of.file, &of.path, &reason))
@@ -241,7 +258,8 @@ impl Checkpoint {
         }
     }
 
-    /// Empties the journal, because no node took anything. So the next run may have other options.
+    /// Empties the journal after no node has accepted anything, so that the next run may use other
+    /// options.
     pub fn begin_anew(self) {
         if let Some(of) = self.of
             && let Err(reason) = of.finished.as_ref().unwrap_or(&of.header).write(&of.journal)
@@ -274,7 +292,7 @@ fn lock(file: &Path, path: &Path, notices: &Notices) -> Result<Option<File>, Cli
         }
         Err(reason) if was_there => Err(unusable(file, path, &reason)),
         Err(reason) => {
-            // The next run would take an empty one for a journal that it cannot use.
+            // The next run would mistake an empty file for an unusable journal.
             let _is_removed = std::fs::remove_file(path);
             notices.warn(format_args!(
                 "{}: {reason}; if this is interrupted, it cannot be resumed",
@@ -295,8 +313,9 @@ fn unusable(file: &Path, journal: &Path, reason: &io::Error) -> ClientError {
     ClientError::Content { path: file.into(), what }
 }
 
-/// Refuses a file of which a part may be on a former chain, after which this one began anew at
-/// height 0. Nodes do not know its transactions, so all would be submitted once more.
+/// Refuses a file that may be partly on a former chain, from before the network restarted at
+/// height 0. Nodes do not know the former chain's transactions, so every record would be submitted
+/// again.
 pub fn check_old_networks(file: &Path, genesis: &Genesis) -> Result<(), ClientError> {
     let founding = genesis.at(Height::GENESIS);
     let mut old =
@@ -304,6 +323,7 @@ pub fn check_old_networks(file: &Path, genesis: &Genesis) -> Result<(), ClientEr
     let Some(journal) = old.find_map(|one| interrupted(file, &one.genesis.id())) else {
         return Ok(());
     };
+
     let what = format!(
         "part of it may have been committed by an interrupted run before the network was \
          recovered; nothing was sent now. Check what is missing, and submit that from another \
@@ -313,7 +333,7 @@ pub fn check_old_networks(file: &Path, genesis: &Genesis) -> Result<(), ClientEr
     Err(ClientError::Content { path: file.into(), what })
 }
 
-/// Warns like [`Checkpoint::open`] if a file was submitted before, and changes nothing.
+/// Warns if a file was submitted completely before. Leaves the journal unchanged.
 pub fn warn_if_submitted(
     Submission { file, header, networks, .. }: &Submission,
     notices: &Notices,
@@ -324,8 +344,8 @@ pub fn warn_if_submitted(
     }
 }
 
-/// Warns if the file, or what it held before, was submitted completely. `are` or `would be` tells
-/// whether it happens again.
+/// Warns if the file was submitted completely before, with its current or earlier contents. `are`
+/// is the verb for the warning: "are" if the records are submitted again, and otherwise "would be".
 fn warn_of(earlier: &Header, header: &Header, file: &Path, are: &str, notices: &Notices) {
     let Some(then) = earlier.finished.map(rfc3339) else { return };
     let file = file.display();

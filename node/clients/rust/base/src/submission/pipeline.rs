@@ -1,5 +1,8 @@
 //! The loop between the signing thread and the nodes.
 //!
+//! A transaction is *dumped* if it expires without being committed. It is *undecided* if the loop
+//! stops waiting for it while a node may still have it.
+//!
 //! | input | effect |
 //! |---|---|
 //! | signed transactions | are sent in batches, while few enough are under way |
@@ -88,14 +91,14 @@ pub struct Outcome {
     pub error: Option<ClientError>,
     /// Whether the caller ended the submission early. The tally is still correct.
     pub is_interrupted: bool,
-    /// Whether a node may have taken something without an answer.
+    /// Whether a node may have accepted a transaction without answering.
     pub is_doubtful: bool,
     /// The first transaction that was refused for lack of signatures.
     pub unendorsed: Option<TransactionBytes>,
 }
 
 impl Outcome {
-    /// Whether nodes have refused all, and none can have any of it.
+    /// Whether every transaction was refused, so that no node can have any of them.
     pub fn is_all_refused(&self) -> bool {
         let Tally { signed, accepted, rejected, .. } = self.tally;
         let ended_early = self.error.is_some() || self.input_error.is_some() || self.is_interrupted;
@@ -122,7 +125,7 @@ pub struct Pipeline<'a> {
     nodes: Vec<NodeClient>,
     /// Index of the node to send to.
     at: usize,
-    /// The indexes of nodes that are no gateways of the user.
+    /// The indexes of the nodes that are not gateways of the user.
     strangers: BTreeSet<usize>,
     progress: &'a mut dyn Progress,
     outcome: Outcome,
@@ -148,9 +151,9 @@ pub struct Pipeline<'a> {
     last_not_yet: String,
 }
 
-/// Submits everything from `source` to the first of `nodes` that answers. There must be at least
-/// one. `head` is a height that the chain had before anything was sent. It ends early when
-/// `interruption` does.
+/// Submits everything from `source` to the first of `nodes` that answers. `nodes` must not be
+/// empty. `head` is a height that the chain had before anything was sent. The submission ends early
+/// when `interruption` completes.
 pub async fn submit_all(
     nodes: Vec<NodeClient>,
     head: Height,
@@ -167,6 +170,7 @@ pub async fn submit_all(
     let mut tick = interval(TICK);
     let mut interruption = pin!(interruption);
     let mut source_open = true;
+
     while (source_open || !pipeline.waiting.is_empty()) && !pipeline.is_ended() {
         pipeline.send_ready();
         let may_send = !pipeline.ready.is_empty() && pipeline.posts.len() < MAX_POSTS;
@@ -185,6 +189,7 @@ pub async fn submit_all(
             _ = &mut interruption => pipeline.outcome.is_interrupted = true,
         }
     }
+
     pipeline.finish()
 }
 
@@ -244,26 +249,31 @@ impl<'a> Pipeline<'a> {
         }
     }
 
+    /// Posts the ready transactions in batches, unless sending is paused or too many requests are
+    /// under way.
     fn send_ready(&mut self) {
         while self.posts.len() < MAX_POSTS && Instant::now() >= self.not_before {
             let mut ids = Vec::new();
             let mut sequence = Vec::new();
             while let Some(waiting) = self.ready.front().map(|id| self.waiting.get(id)) {
-                // It was committed while it waited to be sent again.
+                // A transaction may have been committed while it waited to be sent again.
                 let Some(Slot { prepared, .. }) = waiting else {
                     self.ready.pop_front();
                     continue;
                 };
+
                 let bytes = prepared.bytes.as_slice();
                 let full = ids.len() >= MAX_BATCH_TRANSACTIONS
                     || sequence.len() + bytes.len() > MAX_BATCH_BYTES;
                 if full && !ids.is_empty() {
                     break;
                 }
+
                 sequence.extend_from_slice(bytes);
                 ids.push(prepared.id);
                 self.ready.pop_front();
             }
+
             let (false, Some(node)) = (ids.is_empty(), self.nodes.get(self.at).cloned()) else {
                 return;
             };
@@ -279,6 +289,7 @@ impl<'a> Pipeline<'a> {
         }
     }
 
+    /// Handles the answer of node `at` to a batch.
     fn on_answer(&mut self, ids: &[Hash], at: usize, answer: Result<SequenceStatus, ClientError>) {
         match answer {
             Ok(submitted) if submitted.transactions.len() == ids.len() => {
@@ -293,7 +304,9 @@ impl<'a> Pipeline<'a> {
                     self.failures = 0;
                 }
                 let others_may = is_stranger && self.leave(at);
-                // It also tells what is on the ledger already.
+
+                // Even a node that is not a gateway reports which transactions are already on the
+                // ledger.
                 let (elsewhere, told): (Vec<_>, Vec<_>) = ids
                     .iter()
                     .zip(submitted.transactions)
@@ -318,23 +331,29 @@ impl<'a> Pipeline<'a> {
         }
     }
 
+    /// Queues a failed batch again and pauses. Changes to the next node if this one is unreachable
+    /// or not ready.
     fn send_again(&mut self, ids: &[Hash], error: ClientError) {
         self.outcome.is_doubtful = true;
         ids.iter().rev().for_each(|id| self.ready.push_front(*id));
+
         // Requests that fail together count as one failure.
         let first = Instant::now() >= self.not_before;
         let unreachable =
             matches!(error, ClientError::Unreachable { .. } | ClientError::Certificate { .. });
         let pause = FIRST_PAUSE.saturating_mul(1 << self.failures.min(5)).min(LONGEST_PAUSE);
         self.pause(error.retry_after().unwrap_or(pause));
+
         if let ClientError::Refused { problem, .. } = &error
             && problem.is(ProblemKind::NotReady)
             && first
         {
-            // It may be catching up, which can take hours. Another node takes the same at once.
+            // The node may be catching up, which can take hours. Another node can accept the batch
+            // at once.
             self.say_not_yet(problem);
             self.go_on();
         }
+
         if !unreachable || !first {
             return;
         }
@@ -347,16 +366,15 @@ impl<'a> Pipeline<'a> {
         }
     }
 
-    /// Sends to the next node from now on. Passes over those that are no gateways of the user, if
-    /// there are others.
+    /// Sends to the next node from now on, skipping the nodes that are not gateways of the user.
     fn go_on(&mut self) {
         let count = self.nodes.len();
         let mut others = (1..=count).map(|step| (self.at + step) % count);
         self.at = others.find(|at| !self.strangers.contains(at)).unwrap_or(self.at);
     }
 
-    /// Sends nothing more to a node that is no gateway of the user. Returns whether there are other
-    /// nodes.
+    /// Stops sending to a node that is not a gateway of the user. Returns whether any other node is
+    /// left.
     fn leave(&mut self, stranger: usize) -> bool {
         self.strangers.insert(stranger);
         if self.at == stranger {
@@ -375,6 +393,7 @@ impl<'a> Pipeline<'a> {
             ItemStatus::Pending(_) => return self.accepted(id),
             ItemStatus::Refused(RefusedTransaction { problem, .. }) => problem,
         };
+
         if problem.is(ProblemKind::AlreadyPending) {
             self.accepted(id);
         } else if problem.is(ProblemKind::AlreadyCommitted) {
@@ -382,8 +401,8 @@ impl<'a> Pipeline<'a> {
         } else if problem.is(ProblemKind::AttachmentMissing) && !problem.missing.is_empty() {
             self.upload(*id, &problem);
         } else if problem.is(ProblemKind::WrongNetwork) {
-            // The network was recovered meanwhile. It may be committed, which the next run finds
-            // out.
+            // The network was recovered meanwhile. The transaction may be committed, which the next
+            // run finds out.
             self.outcome.error =
                 Some(ClientError::Refused { url: self.node_name(), problem, retry_after: None });
         } else if problem.is_transient() {
@@ -406,6 +425,7 @@ impl<'a> Pipeline<'a> {
         if !again {
             self.outcome.tally.accepted += waiting.prepared.records as u64;
         }
+
         if !self.options.wait {
             self.outcome.tally.pending +=
                 self.remove(id).map_or(0, |waiting| waiting.prepared.records as u64);
@@ -489,6 +509,7 @@ impl<'a> Pipeline<'a> {
 
     fn finish(mut self) -> Outcome {
         self.progress.finish();
+
         let left: Vec<Hash> = self.waiting.keys().copied().collect();
         let mut undecided = 0;
         for id in left {
@@ -503,6 +524,7 @@ impl<'a> Pipeline<'a> {
             self.progress
                 .note(&format!("… and {} more undecided transactions", undecided - MAX_REPORTED));
         }
+
         self.outcome
     }
 }

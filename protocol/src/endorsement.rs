@@ -39,7 +39,7 @@ use crate::{
 pub enum EndorsementContent {
     /// Asks a node to endorse these transactions, each encoded.
     Propose(Vec<TransactionBytes>),
-    /// The same for private records, which the node is to hold.
+    /// Asks a node to endorse these transactions with private records, and to hold their contents.
     ProposePrivate(Vec<WithContent>),
     /// Answers, each sent as soon as it is known. So one request may get several messages.
     Answers(Vec<Answer>),
@@ -81,7 +81,7 @@ impl Reason {
 impl From<&Refusal> for Reason {
     fn from(refusal: &Refusal) -> Self {
         match refusal {
-            // The gateway may not be a holder's.
+            // The reason is redacted, because the gateway may not belong to a holder.
             Refusal::Private(refused) => Self::new(refusal.kind(), &refused.redacted()),
             _ => Self::new(refusal.kind(), &refusal.to_string()),
         }
@@ -110,6 +110,7 @@ impl EndorsementContent {
         if !(1..=MAX_PROPOSED).contains(&count) {
             return Err(EndorsementError::Count(count));
         }
+
         match &self {
             Self::Propose(transactions) => {
                 let bytes = transactions.iter().map(|one| one.as_slice().len()).sum();
@@ -153,7 +154,7 @@ enum PeerState {
     Refused(Reason),
     Lost,
     /// The node seems to lack the last block: it signed with its former key, or refused for a
-    /// reason that its ledger gave it. It may be asked once more.
+    /// reason that depends on its ledger. It may be asked once more.
     Behind(Reason),
 }
 
@@ -202,8 +203,8 @@ pub enum Next {
 /// The collection of endorsements for one transaction.
 pub struct Collection {
     submitted: SharedTransaction,
-    /// The same with the endorsements collected so far. Only for asking the policies: its `bytes`
-    /// lack them.
+    /// The submitted transaction with the endorsements collected so far. Use it only to evaluate
+    /// policies: its `bytes` lack those endorsements.
     transaction: Transaction,
     asked: BTreeMap<Identity, PeerState>,
     /// Nodes that were asked a second time, because they seemed to lack the last block.
@@ -280,8 +281,9 @@ impl Collection {
                 }
             },
         };
-        // The time of a late answer is over already. Nothing else would have this node asked once
-        // more.
+
+        // The timeout of a late answer has passed already. Without this call, a node that is behind
+        // would never be asked again.
         if self.asked.insert(peer.clone(), asked) == Some(PeerState::Silent) {
             self.silent(peer);
         }
@@ -299,6 +301,7 @@ impl Collection {
         if registry.key_of(peer).is_some_and(made_by) {
             return Ok(());
         }
+
         let former = registry.active_node(peer).and_then(|node| node.former_key);
         if former.is_some_and(|former| made_by(former.public_key)) {
             Err(BadEndorsement::FormerKey)
@@ -319,8 +322,8 @@ impl Collection {
     pub fn merge(&mut self, again: &SharedTransaction, registry: &Registry) -> bool {
         let mut missing = self.transaction.missing_signers(registry);
         let before = self.transaction.endorsements.len();
-        // The others are left out: the number of endorsements is limited, and they could displace
-        // needed ones.
+        // Unneeded endorsements are left out: the number of endorsements is limited, and they could
+        // displace needed ones.
         for Endorsement { endorser, signature } in &again.endorsements {
             let is_asked = |(of, role): &(Name, _)| {
                 endorser.organisation == *of && registry.has_role(endorser, *role)
@@ -372,7 +375,9 @@ impl Collection {
             return endorsed
                 .map_or_else(Next::Unsatisfiable, |endorsed| Next::Complete(endorsed.into()));
         }
+
         let mut ask = Vec::new();
+        // The best case: a peer endorses for each organisation that can still answer.
         let mut hoped = self.transaction.clone();
         for organisation in &peers_wanted(&self.transaction, registry) {
             let being = |is: fn(&PeerState) -> bool| {
@@ -390,9 +395,11 @@ impl Collection {
             };
             hoped.endorsements.extend(hope.map(as_if_signed));
         }
+
         if let Err(refusal) = hoped.check_collected(registry) {
             return Next::Unsatisfiable(refusal);
         }
+
         ask.extend(self.invite(registry, me, &can_be_asked));
         self.asked.extend(ask.iter().map(|peer| (peer.clone(), PeerState::Waiting)));
         Next::Ask(ask)
@@ -441,6 +448,7 @@ impl Collection {
             };
             Some(PeerRefusal { peer: peer.clone(), reason })
         });
+
         let wanted = peers_wanted(&self.transaction, registry);
         let wanted = wanted.iter().flat_map(|organisation| peers_of(registry, organisation));
         let not_asked = wanted.filter(|peer| !self.asked.contains_key(peer) && !can_be_asked(peer));
@@ -454,6 +462,7 @@ impl Collection {
         };
         let not_asked = not_asked
             .map(|peer| PeerRefusal { reason: Reason::new("not-connected", why(&peer)), peer });
+
         asked.chain(not_asked).collect()
     }
 }
@@ -471,8 +480,8 @@ pub fn lacks_only_peers(transaction: &Transaction, registry: &Registry) -> bool 
     hoped.explain(registry).iter().all(|(_, policy)| policy.met)
 }
 
-/// Removes its withdrawn endorsements. If it needs them it stays as it is, so that the refusal
-/// names the cause.
+/// Removes a transaction's withdrawn endorsements. A transaction that needs them is returned
+/// unchanged, so that its refusal names the cause.
 pub fn without_withdrawn(
     transaction: SharedTransaction,
     state: &dyn StateReader,
@@ -502,6 +511,7 @@ pub fn is_meetable_without(
         }) && !declined.contains(user)
             && transaction.signed_by().all(|signer| signer != *user)
     };
+
     hoped.endorsements.extend(registry.users.keys().filter(helps).cloned().map(as_if_signed));
     lacks_only_peers(&hoped, registry)
 }
@@ -519,8 +529,9 @@ pub fn with_peers(
             .flat_map(|(_, policy)| policy.missing_signers())
             .collect()
     };
+
     for wanted in missing(&signers) {
-        // The collection ends, too, as soon as the policies are met.
+        // Like a real collection, this adds no more peers once the policies are met.
         if wanted.1 == NodeRole::Peer.into() && missing(&signers).contains(&wanted) {
             signers.extend(peers_of(registry, &wanted.0).next());
         }
@@ -555,7 +566,7 @@ fn as_if_signed(endorser: Identity) -> Endorsement {
     Endorsement { endorser, signature: Signature::from_bytes([0; 64]) }
 }
 
-/// Whether a node may refuse for this reason only because it lacks a block that the gateway has.
+/// Whether a refusal of this kind may merely mean that the node lacks a block that the gateway has.
 fn is_by_ledger(kind: &str) -> bool {
     const KINDS: [&str; 22] = [
         "bad-endorsement",

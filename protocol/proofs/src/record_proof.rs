@@ -5,7 +5,8 @@
 //! revision → path → root of the records → ICS-23 proof → header(h).state_root   header(h) ← certificate(h)
 //! ```
 //!
-//! As with a state proof, it is the state after block h - 1. The file has one canonical text.
+//! As with a state proof, header h certifies the state after block h - 1. The file has one
+//! canonical text.
 
 mod private;
 
@@ -98,15 +99,17 @@ impl OwnerPath {
 /// What a record proof shows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProvenRecord {
-    /// The block after which it was so.
+    /// The block whose resulting state is proven.
     pub height: Height,
-    /// The time of the next block, until which it stayed so.
+    /// The time of the next block. The proven state lasted until then.
     pub until: Timestamp,
-    /// The record, or all that are absent.
+    /// The id of the record, or the ids of all records that are proven absent.
     pub ids: Vec<RecordId>,
-    /// `None` if they are absent. That says nothing of other organisations, or of private records.
+    /// `None` if the records in `ids` are absent. Their absence says nothing about the records of
+    /// other organisations, or about private records.
     pub revision: Option<Revision>,
-    /// With this, the revision has only the disclosed fields and attachments, and no links.
+    /// Set for a private record. `revision` then has only the disclosed fields and attachments, and
+    /// no links.
     pub private: Option<ProvenPrivacy>,
 }
 
@@ -139,6 +142,7 @@ impl RecordProof {
         let revision = RecordTable::at(reader, moment)
             .get(first)?
             .map(|revision| Base64(codec::encode(&revision)));
+
         let path = |id: &RecordId| {
             let RecordPath { beside, other } = RecordPath::of(reader, version, &id.state_key())?;
             Ok(OwnerPath { owner: id.owner.clone(), beside, other })
@@ -147,6 +151,7 @@ impl RecordProof {
         let definition = revision
             .is_none()
             .then(|| proven(&EntryKey::RecordType(record_type.clone()).to_string()));
+
         Ok(Some(Self {
             minidlt_record_proof: RECORD_PROOF_VERSION,
             network,
@@ -179,8 +184,10 @@ impl RecordProof {
             return Err(RecordProofError::Version(self.minidlt_record_proof));
         }
         check_key(&self.key)?;
+
         let (height, root) = self.verify_root(genesis)?;
         let until = self.header.header.created;
+
         if let Some(part) = &self.private {
             let (id, revision, private) = self.verify_private(part, &root)?;
             return Ok(ProvenRecord {
@@ -191,6 +198,7 @@ impl RecordProof {
                 private: Some(private),
             });
         }
+
         self.check_owners()?;
         let encoded = self.revision.as_ref().map(|Base64(bytes)| bytes.as_slice());
         let revision = encoded.map(Revision::decode).transpose();
@@ -199,6 +207,7 @@ impl RecordProof {
         let entry =
             revision.as_ref().zip(encoded).map(|(revision, encoded)| entry_of(revision, encoded));
         let value = entry.as_deref();
+
         let follow = |path: &OwnerPath| {
             let id = RecordId {
                 record_type: self.record_type.clone(),
@@ -214,6 +223,7 @@ impl RecordProof {
         Ok(ProvenRecord { height, until, ids, revision, private: None })
     }
 
+    /// Verifies the state proof of the records' root. Returns the proven height and that root.
     fn verify_root(&self, genesis: &Genesis) -> Result<(Height, Hash), RecordProofError> {
         let of_root = StateProof {
             minidlt_state_proof: STATE_PROOF_VERSION,
@@ -230,7 +240,8 @@ impl RecordProof {
         ))
     }
 
-    /// Without the type, anybody could prove a record absent from a place where it would never be.
+    /// Checks that the paths fit the record's possible owners. A proof of absence must include the
+    /// type: otherwise anybody could prove a record absent from a place where it would never be.
     fn check_owners(&self) -> Result<(), RecordProofError> {
         let fits = match (&self.revision, &self.definition) {
             (Some(_), None) => self.paths.len() == 1,
@@ -247,6 +258,7 @@ impl RecordProof {
                 ));
             }
         };
+
         if fits {
             Ok(())
         } else {
@@ -263,7 +275,8 @@ impl RecordProof {
     }
 }
 
-/// Not a `RecordType`, which takes the engine for schemas.
+/// The fields of a record type that a proof needs. Decoding a whole `RecordType` would require the
+/// schema engine.
 #[derive(Deserialize)]
 struct Definition {
     schema: Content,

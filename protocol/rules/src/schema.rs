@@ -7,6 +7,8 @@
 //!
 //! Only its bytes decide which of the two a schema is. So a type keeps its meaning and its cost
 //! when the rules change, and the registry can be read without knowing their version.
+//!
+//! Costs are counted in *looks*. One look applies one part of a schema to one value.
 
 mod automaton;
 mod basic;
@@ -112,7 +114,7 @@ struct CompiledSchema {
 
 enum Engine {
     Basic(Box<BasicSchema>),
-    /// With the reason why it is not basic.
+    /// An extended schema, with the reason why it is not basic.
     Extended(ExtendedSchema, SchemaError),
 }
 
@@ -167,11 +169,13 @@ impl Schema {
         Self::compile_in(Mode::Accepted, content, true)
     }
 
-    /// Compiles a schema as this version of the rules does, and refuses it in that version's words.
+    /// Compiles a schema as this version of the rules does, with that version's error messages.
     pub fn compile_by(content: &Content, rules: RulesVersion) -> Result<Self, SchemaError> {
         Self::compile_in(rules.into(), content, rules >= RulesVersion::THIRD)
     }
 
+    /// Compiles a schema as a basic one. If that fails and `may_be_extended` is set, compiles it as
+    /// an extended one.
     fn compile_in(
         mode: Mode,
         content: &Content,
@@ -182,6 +186,7 @@ impl Schema {
             let looks = budget::structure_cost(&decode(content, MAX_SCHEMA_BYTES)?, 0);
             patterns.budget.spend(looks).map_err(|_| SchemaError::TooCostly)?;
         }
+
         let basic = decode(content, MAX_BASIC_SCHEMA_BYTES)
             .and_then(|json| BasicSchema::compile(json, &mut patterns));
         let engine = match basic {
@@ -194,6 +199,7 @@ impl Schema {
         };
         let engine =
             if patterns.budget.is_exceeded() { Err(SchemaError::TooCostly) } else { engine }?;
+
         let content = content.clone();
         let compile_cost = patterns.budget.spent;
         let (shape, as_extended) = Default::default();
@@ -210,7 +216,7 @@ impl Schema {
         self.0.compile_cost
     }
 
-    /// Checks that this version of the rules takes it.
+    /// Checks that this version of the rules accepts the schema.
     pub fn check_rules(&self, in_force: RulesVersion) -> Result<(), SchemaError> {
         match &self.0.engine {
             Engine::Extended(_, reason) if in_force < RulesVersion::THIRD => {
@@ -220,14 +226,15 @@ impl Schema {
         }
     }
 
-    /// Checks that the engine can apply all bounds exactly. This is no rule of blocks, because
-    /// older types may fail it.
+    /// Checks that the engine can apply all bounds exactly. The validity of a block does not depend
+    /// on this check, because older types may fail it.
     pub fn check_bounds(&self) -> Result<(), SchemaError> {
         let Engine::Basic(basic) = &self.0.engine else { return Ok(()) };
         basic.inexact.clone().map_or(Ok(()), |inexact| Err(inexact.into()))
     }
 
-    /// The same without compiling it.
+    /// Checks that the engine can apply all bounds of a schema exactly, without compiling the
+    /// schema.
     pub fn check_bounds_of(content: &Content) -> Result<(), SchemaError> {
         let walked = basic::walk(
             &decode(content, MAX_SCHEMA_BYTES)?,
@@ -255,13 +262,14 @@ impl Schema {
         self.check_with(false, records)
     }
 
-    /// The same as [`Self::check`], but with all bounds exact.
+    /// Checks the records of one transaction like [`Self::check`], but applies all bounds exactly.
     pub fn check_exactly(&self, records: &[Content]) -> Result<(), (usize, SchemaMismatch)> {
         self.check_with(true, records)
     }
 
-    /// Checks only some fields at the top level of a content. `None` if all of it must be checked:
-    /// `before` fits, or one of them is too large.
+    /// Checks only these top-level fields of a content, for a record that may no longer fit the
+    /// schema. Returns `None` if the whole content must be checked instead: `before` fits the
+    /// schema, or either content is too large.
     pub(crate) fn check_outdated(
         &self,
         before: Option<&Content>,
@@ -279,11 +287,13 @@ impl Schema {
             Engine::Extended(extended, _) => extended,
             Engine::Basic(_) => self.0.as_extended.get_or_init(compile).as_ref()?,
         };
+
         let ValidationCost { checks, patterns } = self.load();
         let is_affordable = |record: &Json<'_>| {
             patterns.saturating_mul(record.as_bytes().len() as u64) <= MAX_PATTERN_READS
                 && checks.saturating_mul(record.cursor().values() as u64) <= MAX_CHECKS
         };
+
         if let Some(before) = before
             && extended.fits(before.in_place().ok().filter(is_affordable)?)
         {
@@ -292,23 +302,28 @@ impl Schema {
         Some(extended.check(content.in_place().ok().filter(is_affordable)?, Some(fields)))
     }
 
+    /// Checks records within the cost limits of one transaction. If `exactly` is set, all bounds
+    /// are applied exactly.
     pub(crate) fn check_with<'a>(
         &self,
         exactly: bool,
         records: impl IntoIterator<Item = &'a Content>,
     ) -> Result<(), (usize, SchemaMismatch)> {
         let ValidationCost { checks, patterns } = self.load();
-        // `boon` keeps all misfits of a record in memory.
+        // `boon` keeps all errors of a record in memory, so a basic schema has its own limit per
+        // record.
         let per_record = if matches!(self.0.engine, Engine::Basic(_)) {
             MAX_CHECKS_PER_RECORD
         } else {
             MAX_CHECKS
         };
+
         let mut validation_cost = 0u64;
         let mut reads = 0u64;
         for (at, record) in records.into_iter().enumerate() {
             let unreadable = |error| (at, SchemaMismatch::unreadable(error));
             let value = record.in_place().map_err(unreadable)?;
+
             let takes = checks.saturating_mul(value.cursor().values() as u64);
             validation_cost = validation_cost.saturating_add(takes);
             reads = reads.saturating_add(patterns.saturating_mul(record.as_bytes().len() as u64));
@@ -321,6 +336,7 @@ impl Schema {
             if reads > MAX_PATTERN_READS {
                 return Err((at, SchemaMismatch::PatternReads));
             }
+
             let fits = match &self.0.engine {
                 Engine::Basic(basic) => basic.check(
                     record,

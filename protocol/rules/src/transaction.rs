@@ -13,7 +13,10 @@
 //! | [`Transaction::verify`] | the registry | on arrival, once on each node |
 //!
 //! A user needs a role for most operations. Evidence needs none, so that anybody can submit it. A
-//! node may author only that, because nodes report what they see, and the decisions of a keeper.
+//! node may author only evidence, because nodes report what they see, the decisions of a keeper,
+//! and its own promotion.
+//!
+//! A *rule of blocks* is a check that a block must pass to be valid.
 //!
 //! | module | holds |
 //! |---|---|
@@ -99,7 +102,7 @@ pub struct Transaction {
     network: Hash,
     pub author: Identity,
     pub created: Timestamp,
-    /// That of its body, or the earlier `deadline` of a private record.
+    /// The expiry in its body, or the `deadline` of a private record if that is earlier.
     pub expires: Timestamp,
     pub effect: Effect,
     documents: Box<[Attachment]>,
@@ -115,17 +118,18 @@ pub struct Transaction {
     fits: Option<records::KnownFit>,
     /// The rules by which the records were found to fit.
     fits_by: RulesVersion,
-    /// The rules that were found to take the new schema that it sets. That is not kept compiled: it
-    /// would take thousands of times its size.
+    /// The version of the rules that was found to accept the new schema that the transaction sets.
+    /// The compiled schema is not kept: it would take thousands of times the schema's size.
     schema_taken_by: Option<RulesVersion>,
     /// What is ambiguous in the checks that it sets, once they are known to compile.
     ambiguities: Vec<Ambiguities>,
     /// What is known about the module that it contains, and the first rules that allow it. `None`
     /// before [`Self::verify`], and if it contains none.
     module: Option<(contract::Module, RulesVersion)>,
-    /// What its edits need. `None` before [`Self::verify`], and if it has none.
+    /// The signatures that its edits need. `None` before [`Self::verify`], and if it has no edits.
     consent: Option<Arc<Consent>>,
-    /// It was derived with `consent`, and holds as long as that does.
+    /// The plan of its edits. It was derived together with `consent`, and stays valid as long as
+    /// `consent` does.
     plan: Option<Arc<KeptPlan>>,
     versions: versions::NamedVersions,
     /// Whether the types of its private records are known to have no moves. That never changes.
@@ -152,6 +156,7 @@ impl Transaction {
                 "the private record would be destroyed before its transaction expires".into(),
             ));
         }
+
         let deadlines =
             body.operation.private_records().iter().filter_map(|private| private.deadline);
         let expires = deadlines.fold(body.expires, Timestamp::min);
@@ -198,8 +203,9 @@ impl Transaction {
         Ok(())
     }
 
-    /// Checks the author's standing and role, and that the accused in evidence is a validator.
-    /// `gateway` is the node that the author submitted it to; other nodes do not know it.
+    /// Checks that the rules in force allow the operation, the author's standing and role, and that
+    /// the accused in evidence is a validator. `gateway` is the node that the author submitted the
+    /// transaction to; other nodes do not know it.
     pub fn authorise(
         &self,
         registry: &Registry,
@@ -216,6 +222,7 @@ impl Transaction {
         if self.endorsements.len() > most {
             return Err(Refusal::Malformed(format!("more than {most} endorsements")));
         }
+
         if self.has_documents() && registry.rules < DOCUMENTS_SINCE {
             return Err(Refusal::DocumentsTooEarly(registry.rules));
         }
@@ -228,6 +235,7 @@ impl Transaction {
         if let Effect::Change(change) = &self.effect {
             change.check_options_known(registry.rules)?;
         }
+
         match &self.effect {
             Effect::Evidence(accusation) => drop(accusation.voter_key(registry)?),
             Effect::Revise { .. } => {
@@ -271,10 +279,12 @@ impl Transaction {
             Effect::Withdraw(withdrawal) => withdrawal.permit(&self.author, registry)?,
             Effect::Records { .. } | Effect::Contract(_) | Effect::Invoke(_) => {}
         }
+
         let Some(user) = registry.active_user(&self.author) else {
             // A node needs no gateway.
             return self.author_key(registry).map(|_| ());
         };
+
         let roles = self.effect.roles(&self.author, registry);
         if let Some(role) =
             roles.first().filter(|_| !roles.iter().any(|role| user.roles.contains(role)))
@@ -285,7 +295,7 @@ impl Transaction {
     }
 
     /// Checks that the rules allow the kind of the key that a member gets. Programs that know only
-    /// the first version cannot read others.
+    /// the first version of the rules cannot read the later kinds.
     fn check_kind_of_key(&self, registry: &Registry) -> Result<(), Refusal> {
         let key = if let Effect::Change(change) = &self.effect { change.new_key() } else { None };
         match key.map(PublicKey::kind).filter(|kind| kind.since() > registry.rules) {
@@ -325,16 +335,19 @@ impl Transaction {
         let any_will_do = has_none_left
             || self.effect.may_mend_a_gateway()
             || matches!(self.effect, Effect::Withdraw(_));
+
         let host = registry.host_of(&user.organisation);
         let is_at_home = registry.rules >= JoinRequest::SINCE
             && gateway.organisation == *host
             && (*host != user.organisation
                 || user.gateways.iter().any(|named| named.organisation == *host));
+
         if registry.active_node(gateway).is_some()
             && (any_will_do || is_at_home || usable.contains(&gateway))
         {
             return Ok(());
         }
+
         let allowed = usable.into_iter().map(Identity::to_string).collect::<Vec<_>>().join(", ");
         let allowed = match (any_will_do, allowed.is_empty()) {
             (true, _) => "any node in good standing".to_owned(),
@@ -383,8 +396,8 @@ impl Transaction {
         self.verified(keys, registry)
     }
 
-    /// Verifies several transactions, with the same results. The signatures are checked together,
-    /// which takes less time for those of Ed25519.
+    /// Verifies several transactions, with the same results as [`Self::verify`]. The signatures are
+    /// checked together, which is faster for Ed25519.
     pub fn verify_each(
         transactions: Vec<Self>,
         registry: &Registry,
@@ -399,7 +412,7 @@ impl Transaction {
                         transaction.verify_effect(registry)?;
                         transaction.verified(keys, registry)
                     }
-                    // This finds the reason.
+                    // Verifying the transaction alone finds the reason for its refusal.
                     _ => transaction.verify(registry),
                 }
             };
@@ -420,6 +433,7 @@ impl Transaction {
                 owners.push(at);
             }
         }
+
         let mut signed = vec![true; transactions.len()];
         for (at, result) in owners.into_iter().zip(crypto::verify_each(&claims)) {
             signed[at] &= result.is_ok();
@@ -442,13 +456,14 @@ impl Transaction {
         self.moves_nothing = self.has_only_types_without_moves(registry);
         self.module = self.check_module(registry.rules)?;
         self.derive_edits(registry)?;
+
         #[expect(clippy::disallowed_methods, reason = "its signatures were checked just now")]
         let verified = Verified::new_unchecked(self);
         Ok(verified)
     }
 
-    /// A verified transaction with these endorsements instead of its own, without those of signers
-    /// that are not active. Verifies only the signatures that it did not have before.
+    /// Returns a copy of a verified transaction with these endorsements instead of its own.
+    /// Endorsements of inactive signers are dropped. Only new signatures are verified.
     pub fn endorsed(
         verified: &Verified<Self>,
         endorsements: &[Endorsement],
@@ -458,6 +473,7 @@ impl Transaction {
             verified.endorsements.iter().zip(verified.keys.iter().skip(1)).collect();
         let mut all = Vec::new();
         let mut keys = verified.keys.iter().take(1).copied().collect::<Vec<_>>();
+
         for endorsement in endorsements {
             let Some(current) = registry.key_of(&endorsement.endorser) else { continue };
             keys.push(match before.iter().find(|(known, _)| *known == endorsement) {
@@ -472,6 +488,7 @@ impl Transaction {
             });
             all.push(endorsement.clone());
         }
+
         let signed = SignedTransaction::new(
             signed::body_in(verified.bytes.as_slice()).to_vec(),
             verified.signature,
@@ -479,6 +496,7 @@ impl Transaction {
         let bytes = TransactionBytes::from(&SignedTransaction { endorsements: all, ..signed });
         // Endorsements make it larger, so its form is checked again.
         let parsed = Self::parse(bytes, &verified.network)?;
+
         #[expect(
             clippy::disallowed_methods,
             reason = "its signatures were checked, each by the key that is kept here"
@@ -492,12 +510,13 @@ impl Transaction {
         Ok(endorsed)
     }
 
-    /// Takes over what was found about the same body by the same rules. Then only a changed type is
-    /// checked again.
+    /// Reuses the results of the checks of `earlier`, if it has the same body and was checked by
+    /// the same rules. Then only a changed type is checked again.
     pub fn with_checks_of(self, earlier: &Self, registry: &Registry) -> Self {
         if earlier.id != self.id || earlier.fits_by != registry.rules {
             return self;
         }
+
         let fits = earlier.fits.clone();
         let module = earlier.module.clone();
         let consent = earlier.consent.clone();
@@ -529,6 +548,7 @@ impl Transaction {
             keys.split_first().ok_or_else(|| Refusal::UnknownAuthor(self.author.clone()))?;
         let statement = self.statement();
         author.verify(&statement, &self.signature).map_err(Refusal::BadSignature)?;
+
         for (at, Endorsement { endorser, signature }) in self.endorsements.iter().enumerate() {
             let key = endorsers
                 .get(at)
@@ -566,13 +586,13 @@ impl Transaction {
         [&self.author].into_iter().chain(self.endorsements.iter().map(|one| &one.endorser))
     }
 
-    /// Makes all checks of a rule of blocks that need the registry, which is the one after the
-    /// previous block. They hold for any block up to its [deadline](Self::deadline).
+    /// Checks all rules of blocks that need the registry, as it is after the previous block. The
+    /// result holds for any block up to the transaction's [deadline](Self::deadline).
     pub fn check_rules(&self, registry: &Registry) -> Result<(), Refusal> {
         self.check_rules_at(registry, self.deadline())
     }
 
-    /// The same for a block with this time.
+    /// Checks all rules of blocks that need the registry, for a block created at `now`.
     pub fn check_rules_at(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         self.authorise(registry, None)?;
         self.check_keys(registry)?;
@@ -588,8 +608,9 @@ impl Transaction {
         Ok(self.check_module(RulesVersion::LATEST)?.map(|(module, _)| module))
     }
 
-    /// A block with a module that is not acceptable by its rules is invalid. The result is kept by
-    /// [`Self::verify`].
+    /// Checks the contract module that the transaction contains, and returns it with the first
+    /// version of the rules that allows it. A block with a module that its rules do not accept is
+    /// invalid. [`Self::verify`] caches the result.
     fn check_module(
         &self,
         in_force: RulesVersion,
@@ -605,6 +626,7 @@ impl Transaction {
                 (contract::Module { hash: brought.hash(), bytes, work, functions }, since)
             }
         };
+
         if since > in_force {
             Err(ContractRefused::Rules { since, in_force })
         } else {
@@ -631,6 +653,7 @@ impl Transaction {
         {
             return Err(Refusal::KeyReplaced(signer.clone()));
         }
+
         match &self.effect {
             Effect::Evidence(accusation)
                 if self.accused.is_some() && self.accused_key(registry)? != self.accused =>
@@ -671,6 +694,7 @@ impl Transaction {
         self.try_on(registry, now)
     }
 
+    /// Tries the operation without changing the registry. Missing endorsements are ignored.
     fn try_on(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         match &self.effect {
             Effect::Records { .. } => self.check_records_at(registry, now),

@@ -1,4 +1,9 @@
 //! What a committed [restatement](crate::restatement) means for a node's books.
+//!
+//! An *extract* holds the movements of one organisation's accounts in one book, for one decision of
+//! the keeper. A *restatement* either replaces lost extracts or is a *release*, which frees what a
+//! lost record reserves and lifts its *controls* (credit limits and freezes). A *difference* is an
+//! error that the node's audit has found in a decision.
 
 use std::collections::BTreeMap;
 
@@ -69,8 +74,8 @@ pub(super) fn note_skipped_root(
     })
 }
 
-/// The row with the first difference of a book that a restatement has caused, and that another can
-/// correct.
+/// The row with a book's first difference, if a restatement has caused it and another restatement
+/// can correct it.
 pub(super) fn correctable_key(book: &Name) -> Vec<u8> {
     key("correctable", book)
 }
@@ -90,6 +95,7 @@ pub(super) fn begun_key(keeper: &Name) -> Vec<u8> {
     key("begun", keeper)
 }
 
+/// Records a committed restatement, and the record that it releases, if any.
 pub(super) fn note_restatement(
     rows: &mut Rows<'_>,
     restatement @ Restatement { book, organisation, .. }: &Restatement<'_>,
@@ -101,6 +107,7 @@ pub(super) fn note_restatement(
             &Some(private_id(&transaction, Some(0))),
         );
     }
+
     rows.change(AccountsRow::key(book, organisation), |accounts: &mut AccountsRow| {
         accounts.root = Some(transaction)
     })?;
@@ -114,7 +121,7 @@ pub(super) fn note_restatement(
 }
 
 impl Bookkeeping<'_> {
-    /// The latest first.
+    /// Returns the recent restatements of a book that the view includes, the latest first.
     pub fn restatements(
         &self,
         book: &Name,
@@ -143,9 +150,9 @@ impl Bookkeeping<'_> {
             .any(|restated| Some(restated.transaction) == root))
     }
 
-    /// Whether the restatement with this number replaces something that this node has posted, or
-    /// may correct a difference that it has found. It must then reset that keeper's books before it
-    /// goes on.
+    /// Whether the restatement with this number replaces an extract that this node has posted, or
+    /// may correct a difference that the node has found. The node must then reset that keeper's
+    /// books before it continues.
     pub fn is_superseded(
         &self,
         restatement: &Restatement<'_>,
@@ -158,6 +165,7 @@ impl Bookkeeping<'_> {
         {
             return Ok(false);
         }
+
         let is_correctable = rows.get::<Option<Difference>>(&correctable_key(book))?.is_some();
         if is_correctable || self.false_restatements(book)?.contains_key(organisation) {
             return Ok(true);
@@ -165,6 +173,7 @@ impl Bookkeeping<'_> {
         if !self.tenants().contains(organisation) && self.audit(book)?.is_partial {
             return Ok(false);
         }
+
         for lost in restatement.replaced() {
             match rows.get(&Source::key(&lost))? {
                 Source::Nothing | Source::Mark => {}
@@ -175,8 +184,8 @@ impl Bookkeeping<'_> {
         Ok(false)
     }
 
-    /// For each organisation, a restatement that this node knows to be false. Its balances are
-    /// wrong until that is corrected.
+    /// Returns, by organisation, a restatement that this node knows to be false. The organisation's
+    /// balances are wrong until the restatement is corrected.
     pub fn false_restatements(
         &self,
         book: &Name,
@@ -184,8 +193,9 @@ impl Bookkeeping<'_> {
         Rows::new(self.books).get(&misstated_key(book))
     }
 
-    /// What rebuilt books begin with: the differences that were found, because their evidence may
-    /// be gone. Those of restatements are left out, so that a later one can correct them.
+    /// Returns the rows that rebuilt books begin with. They preserve the differences that were
+    /// found, because the evidence may be gone. Differences caused by restatements are left out, so
+    /// that a later restatement can correct them.
     pub fn findings(&self) -> Result<BookUpdate, StateError> {
         let mut rows = Rows::new(self.books);
         for book in self.registry.books.keys() {
@@ -202,7 +212,7 @@ impl Bookkeeping<'_> {
         Ok(BookUpdate { writes: rows.writes, ..BookUpdate::default() })
     }
 
-    /// What a committed release must say.
+    /// Computes the extract that a committed release must contain.
     pub(super) fn released_by(
         &self,
         restatement: &Restatement<'_>,
@@ -214,8 +224,8 @@ impl Bookkeeping<'_> {
         self.release(book, organisation, &release)
     }
 
-    /// The extract that releases what a record reserves in an organisation's accounts, and lifts
-    /// its controls, by their postings.
+    /// Builds the extract that releases what a record reserves in an organisation's accounts, and
+    /// lifts the record's controls. The amounts come from the accounts' postings.
     pub(super) fn release(
         &self,
         book: &Name,
@@ -230,6 +240,7 @@ impl Bookkeeping<'_> {
         {
             revisions.push(entry);
         }
+
         let table = BookTable::at(self.books, Moment::LATEST);
         let mut moves = Vec::new();
         let mut after = None;
@@ -246,6 +257,7 @@ impl Bookkeeping<'_> {
                 )?);
             }
         }
+
         let record = revisions.last().map(|last| StatedRecord {
             id: last.content().record,
             record_type: scope.record_type,
@@ -258,7 +270,8 @@ impl Bookkeeping<'_> {
         Ok(StatedExtract { replaces: None, readers: vec![], records: record.into_iter().collect() })
     }
 
-    /// `count` is the number of the balance's postings.
+    /// Returns the moves that undo the reservations or the control that these revisions put on one
+    /// balance. `count` is the number of the balance's postings.
     fn releasing_moves(
         &self,
         id: &BalanceId,
@@ -285,6 +298,7 @@ impl Bookkeeping<'_> {
             }
         }
         sums.retain(|_, sum| *sum != Decimal::ZERO);
+
         let transfer = |(to, change)| {
             let BalanceId { book, account, asset } = id.clone();
             if is_control {

@@ -1,5 +1,10 @@
-//! One proposal: its endorsements, its notes, and whether it still waits. Each change makes a new
-//! value.
+//! One proposal: a signed transaction that waits for the endorsements of people. Each change makes
+//! a new value.
+//!
+//! A *note* is a signed remark, decline or notice of replacement. A *bare* transaction has no
+//! endorsements. A node's *tenants* are its own organisation and those that it hosts. A *share*
+//! gives a private record to a further organisation. A *secret* is the value with which holders
+//! hash the keys of their private records.
 
 use std::{slice, sync::Arc};
 
@@ -32,28 +37,29 @@ pub struct Proposal {
     notes: Vec<SignedNote>,
     /// Whom the policies ask for besides the author, whether they have signed or not.
     asked: People,
-    /// The room that it took when it came or was loaded. It stays the same, so that no later change
-    /// lacks room.
+    /// The size that was charged when the proposal arrived or was loaded. It stays the same, so
+    /// that no later change fails for lack of room.
     bytes: usize,
 }
 
 #[derive(Debug, Clone)]
 enum State {
     Waiting(Waiting),
-    /// It does not hold by this ledger, and may again: its author may be suspended, or the ledger
-    /// an old copy.
+    /// The transaction is invalid on this ledger, but may become valid again: its author may be
+    /// suspended, or the ledger may be an old copy.
     Dormant(Arc<Transaction>),
-    /// Its signatures held when it came, and may hold no more.
+    /// The proposal has ended. Its signatures were valid when it arrived, but may no longer be.
     Ended(Arc<Transaction>, Ending),
 }
 
-/// A list of thousands must not evaluate their policies, so the results are kept.
+/// A waiting transaction with the results of its policies. The results are cached, so that listing
+/// thousands of proposals evaluates no policy.
 #[derive(Debug, Clone)]
 struct Waiting {
     transaction: SharedTransaction,
     missing: People,
     is_complete: bool,
-    /// By which all this was found.
+    /// The registry against which the transaction was verified.
     registry: Arc<Registry>,
 }
 
@@ -68,7 +74,8 @@ pub struct StoredProposal {
 }
 
 impl Proposal {
-    /// `transaction` has no endorsements.
+    /// Creates a proposal from a transaction without endorsements. Refuses a transaction that needs
+    /// no further person's signature, or that cannot be proposed.
     pub fn new(transaction: SharedTransaction, registry: &Arc<Registry>) -> Result<Self, NotKept> {
         let private = transaction.private_records().first();
         if private.is_some() && registry.rules < SINCE {
@@ -79,12 +86,14 @@ impl Proposal {
                         the signers";
             return Err(Refusal::Malformed(what.into()).into());
         }
+
         // A share never waits for people, not even where the new holder has no peer now. Nobody may
         // see a secret.
         let is_for_nodes = transaction.is_share() || private.is_some_and(PrivateRecord::is_secret);
         if is_for_nodes || lacks_only_peers(&transaction, registry) {
             return Err(NotKept::NotNeeded);
         }
+
         if let Some(holders) =
             transaction.holders().filter(|_| transaction.effect.edits().is_some())
         {
@@ -97,11 +106,13 @@ impl Proposal {
                 return Err(Refusal::from(PrivateRefused::Outsiders).into());
             }
         }
+
         Ok(Self::merged(&transaction, Vec::new(), Vec::new(), registry))
     }
 
-    /// With those of these endorsements that a policy asks for and whose signatures hold now.
-    /// `bare` has none itself. The result does not depend on the order in which endorsements come.
+    /// Builds a waiting proposal from `bare`, which has no endorsements. Adds the endorsements that
+    /// a policy asks for and whose signatures are valid now. The result does not depend on their
+    /// order.
     fn merged(
         bare: &SharedTransaction,
         mut endorsements: Vec<Endorsement>,
@@ -112,8 +123,9 @@ impl Proposal {
         let asked = missing_people(bare, registry);
         let mut transaction = bare.clone();
         let mut missing = asked.clone();
+
         for endorsement in endorsements {
-            // What nobody asks for would only take the room of others.
+            // An endorsement that no policy asks for would only take the room of needed ones.
             if is_among(&endorsement.endorser, &missing, registry)
                 && !has_signed(&endorsement.endorser, &transaction)
             {
@@ -126,6 +138,7 @@ impl Proposal {
                 }
             }
         }
+
         let is_complete = lacks_only_peers(&transaction, registry);
         let state = State::Waiting(Waiting {
             transaction,
@@ -136,8 +149,8 @@ impl Proposal {
         Self { state, notes, asked, bytes: bare.proposal_size(registry) }
     }
 
-    /// Reads what was stored. One that waited is verified again. It does not end here, for the
-    /// ledger may not have caught up.
+    /// Restores a stored proposal, and verifies it again unless it had ended. Loading never ends a
+    /// proposal, because the ledger may not have caught up.
     pub fn load(
         stored: StoredProposal,
         network: &Hash,
@@ -145,7 +158,7 @@ impl Proposal {
         now: Timestamp,
     ) -> Result<Self, Refusal> {
         let StoredProposal { transaction, notes, asked, ending } = stored;
-        // It may be from before a recovery.
+        // A proposal from before a recovery has the id of the former network.
         let made_for = open(transaction.as_slice())?.1.network;
         let transaction = Transaction::parse(transaction, &made_for)?.with_schema_taken(registry);
         let dormant = Self {
@@ -154,9 +167,11 @@ impl Proposal {
             notes,
             asked,
         };
+
         if let Some(ending) = ending {
             return Ok(dormant.ended(ending));
         }
+
         let verified = dormant.verified_again(network, registry, now);
         let bytes = verified.transaction().proposal_size(registry);
         Ok(if verified.ending().is_none() { Self { bytes, ..verified } } else { dormant })
@@ -169,8 +184,8 @@ impl Proposal {
         StoredProposal { transaction: self.transaction().bytes.clone(), notes, asked, ending }
     }
 
-    /// Judges it by another registry. Endorsements that hold no more are dropped, so their signers
-    /// are asked again.
+    /// Verifies the proposal against another registry. Endorsements that are no longer valid are
+    /// dropped, so their signers are asked again.
     pub fn verified_again(&self, network: &Hash, registry: &Arc<Registry>, now: Timestamp) -> Self {
         let author = &self.transaction().author;
         let verified = divide(&self.transaction().bytes).and_then(|(bare, endorsements)| {
@@ -184,6 +199,7 @@ impl Proposal {
                 .filter(is_final)
                 .map_or(Ok((bare, endorsements)), Err)
         });
+
         let reason = match (verified, registry.users.get(author)) {
             (Ok((bare, endorsements)), _) => {
                 let merged = Self::merged(&bare.into(), endorsements, self.notes.clone(), registry);
@@ -204,7 +220,8 @@ impl Proposal {
         self.ended(Ending::new(Outcome::Failed, now, reason))
     }
 
-    /// With further endorsements, as far as they count. One that has ended takes none.
+    /// Returns the proposal with those of these endorsements added that count. A proposal that is
+    /// not waiting stays unchanged.
     pub fn endorsed(
         &self,
         endorsements: &[Endorsement],
@@ -225,15 +242,16 @@ impl Proposal {
     ) -> Result<Self, Refusal> {
         let bare = Transaction::endorsed(known, &[], registry)?;
         let mut merged = Self::merged(&bare.into(), all, self.notes.clone(), registry);
-        // Its author's signature and its records were not verified by this registry.
+        // The author's signature and the records were not verified against `registry`, so the
+        // earlier registry is kept.
         if let (State::Waiting(merged), State::Waiting(before)) = (&mut merged.state, &self.state) {
             merged.registry = before.registry.clone();
         }
         Ok(Self { bytes: self.bytes, ..merged })
     }
 
-    /// Refuses a note that a person may not make now. One that another node passes on was made
-    /// earlier, when other signatures may have been missing.
+    /// Refuses a note that a person may not make now. This does not apply to a note that another
+    /// node passes on: it was made earlier, when other signatures may have been missing.
     pub fn check_new_note(&self, signed: &SignedNote, registry: &Registry) -> Result<(), NotKept> {
         let SignedNote { note, .. } = signed;
         match (note.kind, self.ending()) {
@@ -251,7 +269,8 @@ impl Proposal {
         }
     }
 
-    /// With one more note, at a node of organisation `own`.
+    /// Checks a note, and returns the proposal with the note added. `own` is this node's
+    /// organisation.
     pub fn noted(
         &self,
         signed: &SignedNote,
@@ -264,11 +283,13 @@ impl Proposal {
         if self.notes.iter().any(|known| known.note == *note) {
             return Ok(self.clone());
         }
+
         if registry.rules < SINCE {
             return Err(NoteRefused::Rules(registry.rules));
         }
         note.check_form(&transaction.id)?;
         note.check_time(transaction.created, now)?;
+
         let by = &note.by;
         let organisation = &note.by.organisation;
         match note.kind {
@@ -290,22 +311,26 @@ impl Proposal {
             }
             _ => {}
         }
+
         let alike =
             self.notes_of(note.kind).filter(|one| one.note.by.organisation == *organisation);
         if alike.count() >= MAX_NOTES_OF_ORGANISATION || self.notes.len() >= MAX_NOTES {
             return Err(NoteRefused::TooMany(organisation.clone()));
         }
+
         let user = registry.active_user(by);
         if !user.is_some_and(|user| signed.is_signed_by(&user.public_key, network, &transaction.id))
         {
             return Err(NoteRefused::Signature(by.clone()));
         }
+
         let mut noted = self.clone();
         noted.notes.insert(self.notes.partition_point(|known| known < signed), signed.clone());
         Ok(noted.settled(registry, now))
     }
 
-    /// Ends it if its notes say so.
+    /// Ends the proposal if a note replaces it, or if its policies cannot be met without the people
+    /// who declined.
     fn settled(self, registry: &Registry, now: Timestamp) -> Self {
         if let Some(replacement) = self.replacements().next().filter(|_| self.can_be_withdrawn()) {
             let reason = format!("replaced by proposal {replacement}");
@@ -316,6 +341,7 @@ impl Proposal {
                 self.ended(Ending::new(Outcome::Replaced, now, reason))
             };
         }
+
         let Some(transaction) = self.waiting() else { return self };
         // A decline takes back no signature.
         let declined: Vec<&Identity> =
@@ -323,13 +349,15 @@ impl Proposal {
         if declined.is_empty() || is_meetable_without(transaction, &declined, registry) {
             return self;
         }
+
         let names = declined.iter().map(|one| one.to_string()).collect::<Vec<_>>().join(", ");
         self.ended(Ending::new(Outcome::Declined, now, format!("declined by {names}")))
     }
 
-    /// Whether it waits, and the word of this organisation's node that it was declined is to be
-    /// believed. Its notes may hold no more, since keys and roles change. The author's
-    /// organisation, and one that must sign, could stop it anyway.
+    /// Whether the proposal is waiting, and a node of this organisation is to be believed when it
+    /// reports a decline. The notes themselves may no longer be valid, because keys and roles
+    /// change. The author's organisation and any that must sign are believed, because they could
+    /// stop the proposal anyway.
     pub fn can_be_stopped_by(&self, organisation: &Name, registry: &Registry) -> bool {
         let tenants = registry.tenants(organisation);
         let people: Vec<&Identity> =
@@ -352,7 +380,8 @@ impl Proposal {
         }
     }
 
-    /// Ends it as the ledger has it. `None` if it has ended so already.
+    /// Ends the proposal with the result that the ledger has for it. `None` if it has already ended
+    /// with that result.
     pub fn committed(
         &self,
         height: Height,
@@ -370,7 +399,7 @@ impl Proposal {
         self.ending().is_none_or(|known| known.reason != ending.reason).then(|| self.ended(ending))
     }
 
-    /// Ends it if it has waited beyond its time.
+    /// Ends the proposal if its transaction has expired. `None` if nothing changes.
     pub fn expired(&self, now: Timestamp) -> Option<Self> {
         let expires = self.transaction().expires;
         (self.ending().is_none() && expires < now).then(|| {
@@ -378,8 +407,8 @@ impl Proposal {
         })
     }
 
-    /// One that was declined or replaced, too: that destroys a content which waited for its
-    /// correction.
+    /// Whether the proposal can be withdrawn. A declined or replaced proposal can, too: the
+    /// withdrawal destroys a content that was kept for its correction.
     pub fn can_be_withdrawn(&self) -> bool {
         matches!(self.outcome(), None | Some(Outcome::Declined | Outcome::Replaced))
     }
@@ -395,8 +424,8 @@ impl Proposal {
         }
     }
 
-    /// Ends it if the ledger has its author's signature as withdrawn, and drops withdrawn
-    /// endorsements. `None` if it stays as it is.
+    /// Ends the proposal if the ledger marks its author's signature as withdrawn, and otherwise
+    /// drops withdrawn endorsements. `None` if nothing changes.
     pub fn after_withdrawals(
         &self,
         reader: &(impl StateReader + ?Sized),
@@ -406,6 +435,7 @@ impl Proposal {
         if !self.can_be_withdrawn() {
             return Ok(None);
         }
+
         let transaction = self.transaction();
         Ok(
             match (
@@ -434,7 +464,7 @@ impl Proposal {
         )
     }
 
-    /// With the endorsements that it has.
+    /// Returns the transaction with the endorsements collected so far.
     pub fn transaction(&self) -> &Transaction {
         match &self.state {
             State::Waiting(waiting) => &waiting.transaction,
@@ -446,7 +476,7 @@ impl Proposal {
         self.transaction().id
     }
 
-    /// Those of its private records. `None` if it is public.
+    /// Returns the holders of its private records. `None` if the transaction is public.
     pub fn holders(&self) -> Option<&[Name]> {
         self.transaction().holders()
     }
@@ -484,7 +514,7 @@ impl Proposal {
         }
     }
 
-    /// Whether it waits, and for no person any more.
+    /// Whether the proposal is waiting, but needs no further person's signature.
     pub fn is_complete(&self) -> bool {
         matches!(&self.state, State::Waiting(waiting) if waiting.is_complete)
     }
@@ -521,7 +551,7 @@ impl Proposal {
         self.notes.iter().rev().filter_map(|one| one.note.replacement)
     }
 
-    /// Whether nodes of this organisation may know of it.
+    /// Whether nodes with these tenants may know of the proposal.
     pub fn is_for<'a>(&self, tenants: impl Into<Tenants<'a>>) -> bool {
         self.holders().is_none_or(|holders| tenants.into().contains_any(holders))
     }
@@ -545,12 +575,12 @@ impl Proposal {
         self.notes.iter().filter(move |one| is_party || one.note.kind != NoteKind::Remark)
     }
 
-    /// What a node of this organisation compares with its own.
+    /// Returns the digest that a node with these tenants compares with the digest of its own copy.
     pub fn digest_for<'a>(&self, tenants: impl Into<Tenants<'a>>) -> ProposalDigest {
         let endorsers = self.ending().is_none().then(|| self.endorsers().collect::<Vec<_>>());
         let notes: Vec<_> = self.notes_for(tenants).map(|one| &one.note).collect();
         let encoded = match endorsers {
-            // As release 0.2.0 has it.
+            // This is the encoding of release 0.2.0.
             Some(endorsers) if notes.is_empty() => codec::encode(&endorsers),
             endorsers => codec::encode(&(endorsers, notes)),
         };
@@ -559,8 +589,8 @@ impl Proposal {
         ProposalDigest { id: self.id(), endorsers }
     }
 
-    /// Whether nodes of this organisation are told of it. What the ledger has ended, each node
-    /// finds out by itself.
+    /// Whether nodes with these tenants are told of the proposal. Each node finds out by itself
+    /// which proposals the ledger has ended.
     pub fn is_told_to<'a>(&self, tenants: impl Into<Tenants<'a>> + Copy) -> bool {
         let is_open = matches!(self.outcome(), None | Some(Outcome::Withdrawn));
         self.is_for(tenants) && (is_open || self.notes_for(tenants).next().is_some())
@@ -574,13 +604,15 @@ impl Proposal {
             || (self.missing(), self.is_complete()) != (other.missing(), other.is_complete())
     }
 
-    /// Who takes how much room: the author one place, and each the bytes that he brought.
+    /// Returns the room that each member uses, as (member, proposals, bytes). The author is charged
+    /// for the proposal, and the writer of each note for the note's bytes.
     pub(super) fn charges(&self) -> impl Iterator<Item = (&Identity, usize, usize)> {
         let notes = self.notes.iter().map(|one| (&one.note.by, 0, one.note.size()));
         [(&self.transaction().author, 1, self.bytes)].into_iter().chain(notes)
     }
 
-    /// Whether it has ended, and no node that has not heard of that could bring it back.
+    /// Whether the proposal has ended for good, so that a node that has not heard of its end cannot
+    /// bring it back.
     pub fn is_closed(&self, now: Timestamp) -> bool {
         match self.outcome() {
             None => false,
@@ -592,7 +624,8 @@ impl Proposal {
     }
 }
 
-/// Divides a proposal, so that a bad endorsement does not spoil the rest.
+/// Splits a proposal into the bare transaction and its endorsements, so that a bad endorsement does
+/// not spoil the rest.
 pub fn divide(
     proposal: &TransactionBytes,
 ) -> Result<(TransactionBytes, Vec<Endorsement>), Refusal> {

@@ -2,7 +2,8 @@
 //! machine. It may import the host interface and nothing else. Its limits keep the time to compile
 //! it and the memory of a call small.
 //!
-//! A node checks a module once, when it gets the transaction. The check is also a rule of blocks.
+//! A node checks a module once, when it gets the transaction. A block with a module that fails the
+//! check is invalid.
 
 use std::collections::BTreeSet;
 
@@ -93,7 +94,7 @@ pub struct AcceptedModule {
     pub work: u64,
     /// The frame of each of its own functions, in bytes.
     pub frames: Vec<u32>,
-    /// The first version of the rules that has all that it imports.
+    /// The first version of the rules that provides all the functions that the module imports.
     pub since: RulesVersion,
 }
 
@@ -102,11 +103,13 @@ pub fn accept(bytes: &[u8]) -> Result<AcceptedModule, ModuleRefused> {
     if bytes.len() > MAX_MODULE_BYTES {
         return Err(ModuleRefused::Oversized { size: bytes.len() });
     }
+
     let mut parser = Parser::new(0);
     parser.set_features(FEATURES);
     let mut validator = Validator::new_with_features(FEATURES);
     let mut allocations = FuncValidatorAllocations::default();
     let mut module = Inspection::default();
+
     for payload in parser.parse_all(bytes) {
         let payload = payload.map_err(invalid)?;
         module.look_at(&payload)?;
@@ -148,6 +151,7 @@ struct Inspection {
 }
 
 impl Inspection {
+    /// Checks one section against the limits, and records what later checks need.
     fn look_at(&mut self, payload: &Payload<'_>) -> Result<(), ModuleRefused> {
         match payload {
             Payload::TypeSection(types) => {
@@ -246,9 +250,9 @@ impl Inspection {
         at_most("data and element segments", self.segments, MAX_SEGMENTS.into())
     }
 
-    /// Checks an element segment. Accepted are segments as toolchains write them, which the engine
-    /// copies into the table. For any other, the compiler would create instructions for each
-    /// element, which would run at every call.
+    /// Checks an element segment. Only active segments of functions are accepted: toolchains write
+    /// these, and the engine copies them into the table. For any other segment, the compiler would
+    /// create instructions for each element, which would run at every call.
     fn element(&mut self, Element { kind, items, .. }: &Element<'_>) -> Result<(), ModuleRefused> {
         let (ElementKind::Active { offset_expr, .. }, ElementItems::Functions(functions)) =
             (kind, items)
@@ -262,6 +266,7 @@ impl Inspection {
         within(offset_expr, functions.count().into(), self.table, "table")
     }
 
+    /// Checks that an import is a function of the host interface, with the right signature.
     fn import(&mut self, imports: &Imports<'_>) -> Result<(), ModuleRefused> {
         let Imports::Single(_, import) = imports else {
             return Err(ModuleRefused::Feature("compact imports"));
@@ -271,6 +276,7 @@ impl Inspection {
             name: codec::clip(import.name),
         };
         let TypeRef::Func(at) = import.ty else { return Err(refused()) };
+
         let signature = usize::try_from(at).ok().and_then(|at| self.types.get(at));
         let known =
             (import.module == INTERFACE).then(|| interface::signature(import.name)).flatten();
@@ -284,6 +290,7 @@ impl Inspection {
         }
     }
 
+    /// Validates a function's body, and measures its stack frame and the work to compile it.
     fn body<R: wasmparser::WasmModuleResources>(
         &mut self,
         body: &FunctionBody<'_>,
@@ -294,17 +301,20 @@ impl Inspection {
         let mut locals = body.get_binary_reader();
         validator.read_locals(&mut locals).map_err(invalid)?;
         at_most("locals of a function", validator.len_locals().into(), MAX_LOCALS.into())?;
+
         let signature =
             |of: u32| self.types.get(of as usize).map(Signature::of).unwrap_or_default();
         let called = |function: u32| {
             self.functions.get(function as usize).copied().map(signature).unwrap_or_default()
         };
+
         let own = called(validator.index());
         let mut frame = Frame::new(validator.len_locals(), own);
         for local in (0..validator.len_locals()).filter_map(|at| validator.get_local_type(at)) {
             number(local)?;
             frame.see(local);
         }
+
         let mut work = Work::new(validator.len_locals(), own);
         let mut paths = Paths::new(validator.len_locals(), own.results);
         let mut operators = body.get_operators_reader().map_err(invalid)?;
@@ -314,6 +324,7 @@ impl Inspection {
             let is_reachable =
                 validator.get_control_frame(0).is_some_and(|within| !within.unreachable);
             validator.op(at, &operator).map_err(invalid)?;
+
             let height = validator.operand_stack_height();
             at_most("operands of a function at once", height.into(), MAX_OPERANDS.into())?;
             frame.add(&operator, height, &called, &signature);
@@ -326,6 +337,7 @@ impl Inspection {
             at_most("loops within each other", paths.loops().into(), MAX_LOOPS.into())?;
         }
         operators.finish().map_err(invalid)?;
+
         at_most("bytes of one function's frame", frame.bytes(), MAX_DEPTH_BYTES.into())?;
         self.frames.push(frame.bytes() as u32);
         self.work += work.sum();
@@ -333,10 +345,12 @@ impl Inspection {
         Ok(())
     }
 
+    /// Makes the checks that need the whole module.
     fn finish(self) -> Result<AcceptedModule, ModuleRefused> {
         if !self.has_memory {
             return Err(ModuleRefused::NoMemory);
         }
+
         let callable = |function: &u32| {
             let of =
                 self.functions.get(*function as usize).and_then(|of| self.types.get(*of as usize));
@@ -348,10 +362,12 @@ impl Inspection {
         if functions.is_empty() {
             return Err(ModuleRefused::NothingToCall);
         }
+
         if self.work > MAX_WORK {
             let (own, function) = self.dearest;
             return Err(ModuleRefused::TooDear { work: self.work, function, own });
         }
+
         Ok(AcceptedModule {
             functions,
             pages: self.pages,
@@ -376,6 +392,7 @@ fn within(
     }
 }
 
+/// Refuses every value type except the four numeric ones.
 fn number(of: ValType) -> Result<(), ModuleRefused> {
     match of {
         ValType::I32 | ValType::I64 | ValType::F32 | ValType::F64 => Ok(()),

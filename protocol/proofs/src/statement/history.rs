@@ -1,6 +1,7 @@
-//! Checks the statement of one record. A public revision has the hash of the one before, and the
-//! last one is in the state. Each private one is in the state under its number, and the next number
-//! is free.
+//! Checks a statement that lists all revisions of one record.
+//!
+//! Each public revision has the hash of the previous one, and the last one is in the state. Each
+//! private revision is in the state under its number, and the next number is unused.
 
 use std::collections::BTreeSet;
 
@@ -23,8 +24,11 @@ use minidlt_rules::{
 use minidlt_state::RecordPath;
 
 enum Target {
-    /// With the digest of the last revision, and what the state has while that is current.
+    /// A public record. Once a revision was read, this includes the digest of the last one, and the
+    /// value that the state has while that revision is current.
     Public(RecordId, Option<(Hash, Vec<u8>)>),
+    /// A private record, identified by its scope (type and first holders) and its tag (a keyed hash
+    /// of its key).
     Private(Scope, Hash),
 }
 
@@ -34,7 +38,7 @@ pub(super) struct HistoryCheck {
     first: Roots,
     count: u64,
     owner: Option<Name>,
-    /// Those after the last revision so far.
+    /// The holders after the last revision that was read.
     holders: Vec<Name>,
 }
 
@@ -62,6 +66,7 @@ impl HistoryCheck {
         }
     }
 
+    /// Checks the next revision, and returns it as an entry of the statement.
     pub fn add(
         &mut self,
         part: Part,
@@ -92,13 +97,16 @@ impl HistoryCheck {
             }
             _ => return Err(OUT_OF_PLACE),
         };
+
         self.owner.get_or_insert_with(|| entry.author.organisation.clone());
         ensure(entry.height <= self.first.moment.height, "a revision is later than the statement")?;
         Ok(entry)
     }
 
+    /// Checks that the last revision read was the current one, and returns the statement's subject.
     pub fn end(self) -> Result<Subject, StatementError> {
         let owner = self.owner.ok_or(StatementError::Records)?;
+
         let (key, value, subject) = match self.target {
             Target::Public(id, last) => (
                 id.state_key(),
@@ -113,11 +121,14 @@ impl HistoryCheck {
                 (key, None, Subject::Record { name, owner, holders: self.holders, first_holders })
             }
         };
+
         let is_whole = self.path.leads(&key, value.as_deref(), &self.first.records);
         if is_whole { Ok(subject) } else { Err(StatementError::Records) }
     }
 }
 
+/// Builds the entry for a public revision. It lists only the documents from that revision's
+/// transaction.
 fn public(id: &RecordId, revision: Revision) -> Result<Entry, StatementError> {
     let Revision {
         revision,
@@ -132,6 +143,7 @@ fn public(id: &RecordId, revision: Revision) -> Result<Entry, StatementError> {
         ..
     } = revision;
     content.in_place()?;
+
     let documents = documents
         .iter()
         .filter(|one| one.transaction == transaction)
@@ -145,6 +157,7 @@ fn public(id: &RecordId, revision: Revision) -> Result<Entry, StatementError> {
         content,
         before: None,
     }];
+
     Ok(Entry {
         transaction,
         height,
@@ -158,6 +171,7 @@ fn public(id: &RecordId, revision: Revision) -> Result<Entry, StatementError> {
     })
 }
 
+/// Builds the entry for a private revision, and sets `current` to the holders after it.
 fn private(
     (scope, tag): (&Scope, &Hash),
     current: &mut Vec<Name>,
@@ -166,6 +180,7 @@ fn private(
     disclosed: &[String],
 ) -> Result<Entry, StatementError> {
     let entry: TagEntry = codec::decode(bytes, MAX_TRANSACTION_BYTES)?;
+
     let before: BTreeSet<_> =
         (if current.is_empty() { scope.holders.clone() } else { current.clone() })
             .into_iter()
@@ -174,17 +189,20 @@ fn private(
     let after: BTreeSet<_> = current.clone().into_iter().collect();
     let [holders, joining, leaving] =
         [&before | &after, &after - &before, &before - &after].map(Vec::from_iter);
+
     let TagEntry {
         revision, standing, root, author, transaction, height, created, readers, ..
     } = entry;
     let Selection { content, documents, lacks } =
         Selection::of(fields, disclosed, (&author, &root))?;
+
     let destroyed = standing == Standing::Purged;
     let action = if destroyed {
         Action::Purge
     } else {
         Action::of(revision, standing == Standing::Cancelled)
     };
+
     let name = Some(scope.record(tag).to_string());
     let records = vec![Record { action, name, revision: Some(revision), content, before: None }];
     let private = Some(Privacy { holders, readers, joining, leaving, destroyed, lacks });

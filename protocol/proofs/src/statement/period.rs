@@ -1,5 +1,11 @@
-//! Checks the statement of a period. Times never go back in a tally. So if the posting before the
-//! first one is too early, and the one after the last too late, all of the period lie between them.
+//! Checks the statement of a period.
+//!
+//! A *tally* commits to all records of one type that concern one organisation. It has a *posting*
+//! for each block with such records. A posting commits to *excerpts*: the block's transactions,
+//! reduced to those records.
+//!
+//! Times never decrease in a tally. So a statement is complete if the posting before its first one
+//! is earlier than the period, and the posting after its last one is later.
 
 use std::{collections::BTreeSet, vec};
 
@@ -30,7 +36,8 @@ use minidlt_rules::{
 /// An author may leave out the names of fields, which an excerpt has.
 const EXCERPT_BYTES: usize = 3 * MAX_BULK_TRANSACTION_BYTES;
 
-/// Not a `RecordType`, which takes the engine for schemas.
+/// The fields of a record type that a statement needs. Decoding a whole `RecordType` would require
+/// the schema engine.
 #[derive(Deserialize)]
 pub(super) struct Definition {
     policy: Option<Policy>,
@@ -51,12 +58,13 @@ pub(super) struct PeriodCheck {
     frontier: Frontier,
     /// The posting whose excerpts are being read.
     block: Option<(Height, Timestamp, PostingDigest)>,
-    /// What the entries of the last batch share, and its private records that still need their
-    /// rows.
+    /// The fields that all entries of the last batch share, and the batch's private records that
+    /// still await their `Part::Row`.
     batch: Option<(Entry, vec::IntoIter<PrivateRecord>)>,
 }
 
 impl PeriodCheck {
+    /// Checks the proofs of the type, the organisation and the tally, and the bounds of the period.
     pub fn new(period: Period, roots: &Roots) -> Result<Self, StatementError> {
         let Period {
             record_type,
@@ -71,15 +79,18 @@ impl PeriodCheck {
             next,
             ..
         } = period;
+
         let definition =
             roots.value(&EntryKey::RecordType(record_type.clone()).to_string(), &definition)?;
         let Definition { policy, keyed, tally_since } = codec::decode(
             definition.ok_or(StatementError::Part("there is no such type"))?,
             MAX_FRAME_BYTES,
         )?;
+
         let member =
             roots.value(&EntryKey::Organisation(organisation.clone()).to_string(), &member)?;
         ensure(member.is_some(), "there is no such organisation")?;
+
         let key = Account { record_type, organisation: organisation.clone() }.key();
         let is_proven = path.leads(&key, tally.value().as_deref(), &roots.records);
         ensure(is_proven, "its tally is not that of this type and organisation")?;
@@ -89,18 +100,21 @@ impl PeriodCheck {
             .ok_or(StatementError::Part("the type had no tally when the period began"))?;
         ensure(since < until, "the period ends before it begins")?;
         ensure(until <= roots.moment.created, "the period ends after the header that proves it")?;
+
         let is_left_out = previous.as_ref().is_some_and(|one| one.posting.created >= since)
             || next.as_ref().is_some_and(|one| one.posting.created < until);
         ensure(!is_left_out, "records of the period are left out")?;
 
         let frontier = neighbours::open(previous)?;
         let opening = frontier.root();
+
         let pointers = policy
             .iter()
             .chain(keyed.iter().flat_map(KeyRules::policies))
             .flat_map(Policy::pointers);
         let parties =
             pointers.into_iter().collect::<BTreeSet<_>>().into_iter().map(String::from).collect();
+
         Ok(Self {
             organisation,
             since,
@@ -117,6 +131,7 @@ impl PeriodCheck {
         })
     }
 
+    /// Checks the next part of the statement. Returns the entry that it yields, if any.
     pub fn add(
         &mut self,
         part: Part,
@@ -131,6 +146,7 @@ impl PeriodCheck {
             add_private(&mut entry, private, (fields, purge), disclosed, roots)?;
             return Ok(Some(entry));
         }
+
         match (part, &mut self.block) {
             (Part::Block { height, created }, _) => {
                 ensure(
@@ -156,6 +172,7 @@ impl PeriodCheck {
                     private: None,
                     links: vec![],
                 };
+
                 match operation {
                     Operation::Private(private) => {
                         add_private(&mut entry, *private, (fields, purge), disclosed, roots)?
@@ -167,7 +184,8 @@ impl PeriodCheck {
                     Operation::Revise(edits) => {
                         entry.records = self.records(edits, &entry.author.organisation)?
                     }
-                    // Each row copies the endorsers, before the excerpt is proven.
+                    // Each row copies the endorsers before the excerpt is proven, so their number
+                    // must be bounded.
                     Operation::Batch(batch)
                         if entry.endorsers.iter().all(|all| all.len() <= MAX_ENDORSEMENTS) =>
                     {
@@ -182,7 +200,9 @@ impl PeriodCheck {
                     }
                     _ => return Err(StatementError::Records),
                 }
-                // Whoever is given an entry may show it before the end.
+
+                // The caller may show an entry before the whole statement is verified, so its
+                // contents must be well-formed.
                 let contents = entry
                     .records
                     .iter()
@@ -219,12 +239,15 @@ impl PeriodCheck {
         }
     }
 
+    /// Checks that the postings read fit the tally, and returns the statement's subject.
     pub fn end(mut self) -> Result<Subject, StatementError> {
         if self.batch.as_ref().is_some_and(|(_, rest)| !rest.as_slice().is_empty()) {
             return Err(StatementError::Records);
         }
+
         let privacy = self.keyed.as_ref().and_then(|keyed| keyed.private.as_ref());
         let reader = privacy.is_some_and(|privacy| privacy.readers.contains(&self.organisation));
+
         self.end_block();
         let Self {
             organisation,
@@ -240,6 +263,7 @@ impl PeriodCheck {
         } = self;
         let closing = frontier.root();
         neighbours::close(frontier, next, tally)?;
+
         Ok(Subject::Period {
             organisation,
             since,
@@ -257,6 +281,8 @@ fn unkeyed(content: Content) -> Record {
     Record { action: Action::Create, name: None, revision: None, content, before: None }
 }
 
+/// Verifies the disclosed fields and any purge of a private record, and puts the record into
+/// `entry`.
 fn add_private(
     entry: &mut Entry,
     private: PrivateRecord,
@@ -270,14 +296,17 @@ fn add_private(
     }
     let destroyed =
         purge.is_some() || private.until.is_some_and(|until| until < roots.moment.created);
+
     let Selection { content, documents, lacks } =
         Selection::of(fields, disclosed, (&entry.author, &private.root))?;
+
     let revision = private.keyed.map(|keyed| keyed.revision());
     let action = Action::of(
         revision.unwrap_or(1),
         matches!(private.keyed, Some(PrivateEdit::Cancel { .. })),
     );
     let name = Scope::record_of(&private).map(|record| record.to_string());
+
     entry.records = vec![Record { action, name, revision, content, before: None }];
     entry.documents = documents;
     let PrivateRecord { holders, readers, joining, leaving, .. } = private;

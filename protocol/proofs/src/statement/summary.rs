@@ -1,4 +1,6 @@
-//! What a sound statement proves, as figures and in words. All verifiers use these words.
+//! What a valid statement proves, as figures and in words. All verifiers use these words.
+//!
+//! A *tally* is the ledger's commitment to all records of one type that concern one organisation.
 
 use std::fmt;
 
@@ -18,19 +20,19 @@ use minidlt_core::{
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Summary {
     pub network: Hash,
-    /// The block after which it was so.
+    /// The block whose resulting state is proven.
     pub height: Height,
-    /// The time of the next block, until which it stayed so.
+    /// The time of the next block. The proven state lasted until then.
     pub created: Timestamp,
     /// For a balance, the book.
     #[serde(rename = "type")]
     pub record_type: Name,
     #[serde(flatten)]
     pub subject: Subject,
-    /// The fields of private records that it shows.
+    /// The fields of private records that the statement shows.
     pub disclosed: Vec<String>,
     pub counts: Counts,
-    /// Those that may have dropped records that it would have, the oldest first.
+    /// The recoveries that may have dropped records from the statement, the oldest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recoveries: Vec<RecoveryGap>,
 }
@@ -39,14 +41,14 @@ pub struct Summary {
 /// committed then.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct RecoveryGap {
-    /// That of the block.
+    /// The height of the last block that the recovery kept.
     pub height: Height,
     pub since: Timestamp,
     pub until: Timestamp,
 }
 
 impl RecoveryGap {
-    /// Those that touch the subject of a statement that was made at this time.
+    /// Returns the gaps that affect the subject of a statement made at `created`.
     pub(super) fn all(genesis: &Genesis, subject: &Subject, created: Timestamp) -> Vec<Self> {
         let gaps = genesis.successions().into_iter().map(|(next, predecessor)| {
             let last = &predecessor.last.header;
@@ -67,7 +69,7 @@ pub enum Subject {
     Period {
         organisation: Name,
         since: Timestamp,
-        /// Not included.
+        /// The end of the period, exclusive.
         until: Timestamp,
         /// Since when the type has a tally; 0 if it always had.
         tally_since: Timestamp,
@@ -82,13 +84,13 @@ pub enum Subject {
         closing: Hash,
     },
     Record {
-        /// As in a [`super::Record`].
+        /// The record's name, as in a [`super::Record`].
         name: String,
         /// The organisation that created it.
         owner: Name,
-        /// Those after its last revision. Empty if it is public.
+        /// The holders after its last revision. Empty if the record is public.
         holders: Vec<Name>,
-        /// Empty if they are the same.
+        /// The holders of its first revision. Empty if they equal `holders`.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         first_holders: Vec<Name>,
     },
@@ -102,15 +104,16 @@ pub struct Counts {
     pub records: u64,
     pub amendments: u64,
     pub cancellations: u64,
-    /// Those of all three that are private. The next ones are among these.
+    /// How many of the new records, amendments and cancellations are private.
     pub private: u64,
+    /// Private revisions that were purged, or whose retention has ended.
     pub destroyed: u64,
-    /// Not destroyed, and without a field that the statement discloses.
+    /// Private revisions that are not destroyed, but lack a field that the statement discloses.
     pub lacking: u64,
-    /// Those of `lacking` that show no field at all.
+    /// The revisions counted in `lacking` that show no field at all.
     #[serde(skip_serializing_if = "is_zero")]
     pub without_content: u64,
-    /// With fields that are shown, and only one holder.
+    /// Private revisions that show fields but have only one holder, so nobody else checked them.
     pub unchecked: u64,
 }
 
@@ -119,6 +122,7 @@ fn is_zero(count: &u64) -> bool {
 }
 
 impl Counts {
+    /// Counts the records of an entry. `disclosed` is the number of disclosed fields.
     pub(super) fn add(&mut self, entry: &Entry, disclosed: usize, has_former_holder: bool) {
         for record in &entry.records {
             match record.action {
@@ -136,6 +140,7 @@ impl Counts {
                 }
             }
         }
+
         if let Some(private) = &entry.private {
             self.private += 1;
             self.destroyed += u64::from(private.destroyed);
@@ -149,8 +154,8 @@ impl Counts {
 }
 
 impl Summary {
-    /// Whether no record lies between that period and this later one, and none is in both. `None`
-    /// unless both are periods of one tally.
+    /// Whether this period directly follows `earlier`: no record lies between them, and none is in
+    /// both. `None` unless both are periods of one tally.
     pub fn follows(&self, earlier: &Self) -> Option<bool> {
         let (
             Subject::Period { organisation, since, opening, .. },
@@ -163,7 +168,7 @@ impl Summary {
         is_same_tally.then_some(until <= since && closing == opening)
     }
 
-    /// What is not shown or not proven, in sentences.
+    /// Returns sentences that say what the statement does not show or prove.
     pub fn caveats(&self) -> Vec<String> {
         let Counts { private, destroyed, lacking, without_content, unchecked, .. } = self.counts;
         let are = |count| if count == 1 { "is" } else { "are" };
@@ -205,6 +210,7 @@ impl Summary {
             ),
         ];
         let of_private = of_private.into_iter().filter(|(count, _)| *count > 0);
+
         let of_subject: Vec<String> = match &self.subject {
             Subject::Period { organisation, tally_since, since, parties, reader, .. } => {
                 let begun = (tally_since.millis() > 0 && since == tally_since).then(|| {
@@ -228,6 +234,7 @@ impl Summary {
                 let unknown =
                     "What was never submitted, or under another type, is in no statement.".into();
                 let times = "Times are those of blocks, in UTC, without the period's end.".into();
+
                 let reader = reader.then(|| {
                     format!(
                         "{organisation} is a reader: every revision that was addressed to it is \
@@ -246,6 +253,7 @@ impl Summary {
                 [others].into_iter().chain(which).map(String::from).collect()
             }
         };
+
         let recoveries = self.recoveries.iter().map(|RecoveryGap { height, since, until }| {
             format!(
                 "The network was recovered at {} from block {height} of {}. Anything that the old \
@@ -255,6 +263,7 @@ impl Summary {
                 time(*since)
             )
         });
+
         let of_private = of_private.map(|(count, words)| format!("{} {words}", number(count)));
         recoveries.chain(of_private).chain(of_subject).collect()
     }
@@ -271,6 +280,7 @@ impl fmt::Display for Summary {
                     "of type {of} that concern {organisation} from {since} to {}",
                     time(*until)
                 );
+
                 let kinds = [
                     (records, "record"),
                     (amendments, "amendment"),
@@ -278,6 +288,7 @@ impl fmt::Display for Summary {
                 ];
                 let kinds: Vec<_> =
                     kinds.into_iter().filter(|(count, _)| *count > 0).map(counted).collect();
+
                 match kinds.as_slice() {
                     [] => write!(f, "there are no records {which}"),
                     [only] => write!(f, "all {only} {which}; none is missing"),
@@ -294,6 +305,7 @@ impl fmt::Display for Summary {
                         format!("a private {of} of {owner}, held by {},", holders.join(", "))
                     }
                 };
+
                 let all = counted((records + amendments + cancellations, "revision"));
                 let until = time(self.created);
                 write!(f, "all {all} of {record} before {until}; none is missing")
@@ -309,6 +321,7 @@ impl fmt::Display for Summary {
                 }
             }
         }?;
+
         f.write_str(if self.recoveries.is_empty() {
             ""
         } else {

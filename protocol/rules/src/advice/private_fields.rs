@@ -1,4 +1,9 @@
-//! What a compared row needs to become a private record.
+//! Derives the fields that a compared row needs to become a private record.
+//!
+//! The ledger knows such a record by its *tag*: a hash of its key, keyed with a *secret* that its
+//! holders share. A *legacy* record dates from before version 5 of the rules, and has not been
+//! *upgraded* to allow revisions that only some of its holders endorse. A *renewal* is a revision
+//! that changes no field.
 
 use std::collections::BTreeSet;
 
@@ -63,7 +68,8 @@ pub struct PrivateFields {
 }
 
 impl PrivateFields {
-    /// With the deadlines of a content whose checks hold `until` then.
+    /// Sets the deadlines for a content whose checks hold until `until`. A deadline is left out if
+    /// the transaction would expire earlier anyway.
     pub fn holding_until(self, until: Timestamp, now: Timestamp) -> Self {
         let within =
             |lifetime: u64| (until < now.plus_millis(lifetime + SIGNING_MILLIS)).then_some(until);
@@ -74,7 +80,7 @@ impl PrivateFields {
         }
     }
 
-    /// The record whose content has this root.
+    /// Builds the private record with these fields, for the content with this root.
     pub fn record(&self, record_type: &Name, root: Hash) -> PrivateRecord {
         let Self {
             keyed,
@@ -120,7 +126,10 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
         self.private_fields_of(&derivation, compared, self.table.held(id)?.as_ref(), author, false)
     }
 
-    /// The same. `held` is the row's record, if that is private, and `is_upgrade` the result of
+    /// Returns the fields for a compared row whose edit is already derived. `None` if the row is
+    /// public, or neither new nor changed.
+    ///
+    /// `held` is the row's record, if that is private. `is_upgrade` is the result of
     /// [`Self::upgrade_legacy`].
     pub fn private_fields_of(
         &self,
@@ -135,6 +144,7 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
         else {
             return Ok(None);
         };
+
         let (name, ..) = self.record_type;
         let privacy = self.registry.privacy(name);
         let mut fields = match (&compared.current, held) {
@@ -146,12 +156,14 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
             }
             (Some(_), Some(_)) => return Err(PrivateRefused::Author(author.clone()).into()),
         };
+
         if !fields.holders.contains(self.author) {
             return Err(PrivateRefused::Author(author.clone()).into());
         }
         if fields.holders == fields.leaving || fields.holders.len() > MAX_HOLDERS {
             return Err(PrivateRefused::Claim("it would have no holder, or too many").into());
         }
+
         fields.readers =
             privacy.iter().flat_map(|it| it.readers_for(&fields.holders, self.registry)).collect();
         fields.needs = needs(
@@ -162,6 +174,7 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
         )?;
         fields.consent.clone_from(&compared.consent);
         let mut record = fields.record(name, Hash::ZERO);
+
         // A legacy record names its endorsers only in its upgrade, and no other record does so in a
         // renewal.
         let is_legacy = |held: &HeldRecord| {
@@ -175,6 +188,7 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
             record.needs = Some(needs.clone());
             fields.needs = Some(needs);
         }
+
         record.permit(author, self.registry)?;
         let [_, moves] = derivation.moves()?;
         moves.check_private(derivation.id, &record.holders_after(), self.registry)?;
@@ -189,6 +203,7 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
         else {
             return Ok(false);
         };
+
         let Some(held) = self.table.held(id)? else { return Ok(false) };
         let is_legacy = holdings.table().is_legacy(
             &held.scope,
@@ -202,6 +217,7 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
         Ok(is_legacy)
     }
 
+    /// Derives the holders and the tag of a new record, and checks that its key is free.
     fn of_creation(
         &self,
         holdings: &Holdings<'_, R>,
@@ -215,9 +231,11 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
         if !given.is_empty() && given != holders {
             return Err(PrivateRefused::OtherHolders.into());
         }
+
         let scope = Scope { record_type: id.record_type.clone(), holders };
         let tag = holdings.tag(&scope, id)?;
-        // Without given holders, the comparison has looked everywhere.
+
+        // If no holders were given, the comparison has already searched all records for the key.
         if privacy.is_some() && !given.is_empty() {
             holdings.check_unique(id, &scope, tag.as_ref(), self.author)?;
         } else if privacy.is_some() {
@@ -226,11 +244,13 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
         if privacy.is_some() {
             holdings.check_not_purged(id, self.author)?;
         }
-        // The index lacks what was purged, and what this node is still getting.
+
+        // The node's index lacks purged records and those that it is still fetching, so the state
+        // is read, too.
         match tag.map(|tag| holdings.table().last(&scope, Some(&tag))).transpose()?.flatten() {
             Some(last) if last.standing == Standing::Purged => Err(EditRefusal::Purged.into()),
             Some(last) if last.moment() <= self.table.moment => {
-                // The node names the content that it failed to read.
+                // The read is attempted so that the node can name the missing content.
                 holdings.contents.content(&last.content())?;
                 Err(PrivateRefused::NotHere.into())
             }
@@ -242,6 +262,8 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
         }
     }
 
+    /// Derives the fields of an amendment or a cancellation, including who joins and leaves the
+    /// holders.
     fn of_revision(
         &self,
         holdings: &Holdings<'_, R>,
@@ -257,6 +279,7 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
         };
         let holders: Vec<_> =
             before.iter().chain(&after).cloned().collect::<BTreeSet<_>>().into_iter().collect();
+
         let keyed = if self.cancel {
             PrivateEdit::Cancel { tag, replaces }
         } else {

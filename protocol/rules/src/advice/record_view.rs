@@ -1,4 +1,7 @@
 //! One view of the public records and of the private ones that a caller may read.
+//!
+//! *Namesakes* are records with the same type and key. A content is *written off* once the
+//! organisation has accepted its loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,15 +26,16 @@ use minidlt_core::{
 };
 use minidlt_state::StateReader;
 
-/// The records at one moment. If a name fits both, it means the public record.
+/// The records at one moment. If a name fits both a public and a private record, it means the
+/// public one.
 pub struct RecordView<'a, R: ?Sized> {
     pub reader: &'a R,
     pub registry: &'a Registry,
     pub moment: Moment,
-    /// `None`: only public records.
+    /// The organisation's private records. If `None`, the view has only public records.
     pub private: Option<&'a Holdings<'a, R>>,
-    /// In order. Unless it is empty, names find only private records, as in
-    /// [`Holdings::namesakes`].
+    /// A sorted list of holders. Unless it is empty, names find only private records with these
+    /// holders, as in [`Holdings::namesakes`].
     pub holders: &'a [Name],
 }
 
@@ -39,7 +43,7 @@ pub struct RecordView<'a, R: ?Sized> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ViewedRecord {
     pub id: RecordId,
-    /// A private one has links and documents only after [`RecordView::complete`].
+    /// A private revision has links and documents only after [`RecordView::complete`].
     pub revision: Revision,
     pub private: Option<PrivateRevision>,
 }
@@ -48,8 +52,8 @@ pub struct ViewedRecord {
 pub struct PrivateRevision {
     pub record: HeldRecord,
     pub entry: TagEntry,
-    /// The ledger's latest revision, if this is the latest that the organisation gets, and an
-    /// earlier one.
+    /// The number of the ledger's latest revision. Set only if `entry` is the latest revision that
+    /// the organisation receives, and the ledger has a later one.
     pub superseded_by: Option<u64>,
 }
 
@@ -74,9 +78,11 @@ impl ViewedRecord {
             consent,
             ..
         } = entry.clone();
+
         // A purge has a number, but is no revision.
         let last = held.last.revision - u64::from(held.last.standing == Standing::Purged);
         let superseded_by = Some(last).filter(|last| is_latest && *last > revision);
+
         let cancelled = standing == Standing::Cancelled;
         let content = content.record;
         let (links, documents, previous) = Default::default();
@@ -107,7 +113,8 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         RecordTable::at(self.reader, self.moment)
     }
 
-    /// The private records of all owners with the key of this one. No content is read.
+    /// Returns the private records of all owners that have the type and key of `id`. No content is
+    /// read.
     pub fn namesakes(&self, id: &RecordId) -> Result<Vec<HeldRecord>, HoldingsError> {
         self.private.map_or(Ok(vec![]), |it| {
             it.namesakes((&id.record_type, &id.key), self.holders, self.moment)
@@ -124,8 +131,9 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             .choose(self.namesakes(id)?.into_iter().filter(|held| held.id == *id).collect())?)
     }
 
-    /// The latest revision of a private record that this organisation gets. `None` if it got none
-    /// until then. Only the last and the first [`MAX_LOOKBACK`] are searched.
+    /// Returns the latest revision of a private record that this organisation receives. `None` if
+    /// it had received none by the view's moment. Only the last and the first [`MAX_LOOKBACK`]
+    /// revisions are searched.
     pub fn latest(&self, held: &HeldRecord) -> Result<Option<ViewedRecord>, HoldingsError> {
         let Some(holdings) = self.private else { return Ok(None) };
         for revision in last_and_first(held.last.revision) {
@@ -133,6 +141,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
                 return Ok(Some(ViewedRecord::private(held, found, true)));
             }
         }
+
         if held.last.revision > 2 * MAX_LOOKBACK {
             Err(PrivateRefused::NotHere.into())
         } else {
@@ -150,9 +159,9 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         }
     }
 
-    /// Which record a name means to the organisation `own`, as in [`RecordTable::find`]. It has a
-    /// [`HeldRecord`] if it is private. No private content is read, so with `holders` this also
-    /// finds a purged one.
+    /// Finds the record that a name means to the organisation `own`, as in [`RecordTable::find`].
+    /// The result has a [`HeldRecord`] if the record is private. No private content is read, so a
+    /// view with `holders` also finds a purged record.
     pub fn identify(
         &self,
         record_type: &Name,
@@ -166,6 +175,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             [] => self.public().find((record_type, rules), name, own, self.registry)?,
             _ => Lookup::Missing,
         };
+
         match self.private.filter(|_| public == Lookup::Missing) {
             Some(holdings) => holdings
                 .lookup((record_type, name, own), (self.holders, self.moment), |_| true)?
@@ -174,7 +184,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         }
     }
 
-    /// The same with its latest revision.
+    /// Finds the record that a name means to the organisation `own`, with its latest revision.
     pub fn find(
         &self,
         record_type: &Name,
@@ -191,7 +201,8 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         Ok(found.map_or(Lookup::Missing, |found| Lookup::Found(found.id.clone(), found.into())))
     }
 
-    /// A revision of a record, up to this one. `None` if it was not for this organisation.
+    /// Returns a revision of the record `of`, by its number. `None` if that revision is later than
+    /// `of`, or was not addressed to this organisation.
     pub fn revision(
         &self,
         of: &ViewedRecord,
@@ -210,7 +221,8 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         })
     }
 
-    /// The same for a private record, even if its latest revision is missing.
+    /// Returns a revision of a private record, even if its latest revision is missing. `None` if
+    /// the revision was not addressed to this organisation.
     pub fn revision_of(
         &self,
         held: &HeldRecord,
@@ -229,6 +241,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         let version =
             TypeVersion::of(&found.id.record_type, private.entry.consent.as_ref(), self.registry);
         let Some(TypeVersion { rules, .. }) = version else { return Ok(found) };
+
         let mut kept = references(rules, &found.revision.content).unwrap_or_default();
         let mut since = BTreeMap::new();
         let mut documents = Vec::<Document>::new();
@@ -242,10 +255,11 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             let entry = holdings.table().get(&held.scope, Some(&held.tag), revision)?;
             entry.map_or(Ok(false), |entry| holdings.contents.is_written_off(&entry.content()))
         };
+
         for revision in back_from(private.entry.revision) {
             let read = match holdings.revision(held, revision) {
-                // The join repeated the files, so a holder does not need what it missed as a
-                // reader.
+                // The revision with which a holder joined repeated the files, so the holder does
+                // not need revisions that it missed as a reader.
                 Err(HoldingsError::Refused(PrivateRefused::NotHere))
                     if has_joined && was_reader(revision)? =>
                 {
@@ -260,12 +274,14 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             };
             let Some((entry, content)) = read else { continue };
             has_joined |= entry.holders_in(&held.scope).contains(holdings.own);
+
             if !kept.is_empty() {
                 kept = &kept & &references(rules, &content.record).unwrap_or_default();
             }
             since.extend(kept.iter().map(|reference| (reference.clone(), entry.moment())));
+
             for Attachment { name, bytes, sha256 } in content.attachments.into_iter().rev() {
-                // A join repeats files.
+                // A file can occur twice, because it is repeated for a joining holder.
                 if documents.len() < MAX_ATTACHMENTS
                     && !documents.iter().any(|it| it.name == name && it.sha256 == sha256)
                 {
@@ -276,6 +292,8 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
                 }
             }
         }
+
+        // Each reference is resolved as of the revision since which the record has had it.
         let mut links = BTreeSet::new();
         for (reference, moment) in since {
             links.extend(holdings.link(
@@ -285,12 +303,13 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
                 |_| true,
             )?);
         }
+
         found.revision.links = links.into_iter().collect::<Vec<_>>();
         found.revision.documents = documents;
         Ok(found)
     }
 
-    /// Looks at the references of a private edit. `None` if it is public.
+    /// Calls `look` to examine the references of a private edit. `None` if the edit is public.
     fn as_referrer<T>(
         &self,
         edit: &Edit,
@@ -301,6 +320,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         else {
             return Ok(None);
         };
+
         let id = edit.id(rules, holdings.own)?;
         let held = self.held(&id)?;
         let held = held.as_ref();
@@ -308,6 +328,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         let holders = held.map_or(self.holders, HeldRecord::holders);
         let is_private = !holders.is_empty()
             || (rules.private.is_some() && self.public().standing(&id)?.is_none());
+
         let from = Referrer {
             edit,
             held,

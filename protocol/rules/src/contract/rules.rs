@@ -72,12 +72,13 @@ pub fn permit(
     if !needs_consent {
         return Ok(());
     }
+
     let (of, policy) =
         measure(change, registry).ok_or_else(|| ContractRefused::Unknown(change.name().clone()))?;
     check_policy(&policy, || of, signers, registry)
 }
 
-/// Which parts of the policy for a change are met, and whose policy it is.
+/// Returns a label for the policy that a change must meet, and which of its parts are met.
 pub fn explain(
     change: &ContractChange,
     signers: &[Identity],
@@ -92,7 +93,7 @@ pub fn explain(
     Some((of, policy.explain(&PolicyContext { registry, signers, contents: &[] })))
 }
 
-/// The policy that a change must meet, and whose it is.
+/// Returns the policy that a change must meet, with a label for messages.
 fn measure(change: &ContractChange, registry: &Registry) -> Option<(String, Policy)> {
     let of = of_contract(change.name());
     let own = || registry.contracts.get(change.name());
@@ -151,6 +152,7 @@ pub fn permit_call<'a>(
     if invoke.function.as_str() == MIGRATE {
         return Err(ContractRefused::Migration(name()));
     }
+
     let author = signers.get(..1).unwrap_or_default();
     let case = PolicyContext { registry, signers: author, contents: &[] };
     let missing = match &contract.invokers {
@@ -164,6 +166,7 @@ pub fn permit_call<'a>(
     if let Some((missing, author)) = missing.zip(author.first().cloned()) {
         return Err(ContractRefused::Invoker { name: name(), author, missing });
     }
+
     check_policy(&contract.policy, || of_contract(&invoke.contract), signers, registry)?;
     if let Some(needs) = &invoke.needs {
         check_policy(needs, || OF_CALL.into(), signers, registry)?;
@@ -171,8 +174,8 @@ pub fn permit_call<'a>(
     Ok(contract)
 }
 
-/// Which parts of each policy for a call are met, and whose policy it is: the contract's, then that
-/// of the call itself.
+/// Returns a label for each policy of a call, and which of its parts are met. The contract's policy
+/// comes first, then any that the call itself asks for.
 pub fn explain_call(
     invoke: &Invocation,
     signers: &[Identity],
@@ -210,6 +213,7 @@ pub fn apply(
     registry: &Registry,
 ) -> Result<ChangeOutcome, ContractRefused> {
     permit(change, signers, registry)?;
+
     let applied = match change {
         ContractChange::Deploy(deploy) => {
             deployed(deploy, module, transaction, signers, registry)?.into()
@@ -233,6 +237,7 @@ pub fn apply(
             }
         }
     };
+
     if let Some(contract) = &applied.contract {
         check(change.name(), contract, registry)?;
     }
@@ -255,7 +260,7 @@ fn of_revision<'a>(
     }
 }
 
-/// The contract for which this is still proposed.
+/// Returns the contract that `pending` names, if that proposal is still open.
 fn pending_in<'a>(
     registry: &'a Registry,
     pending: &PendingProposal,
@@ -273,6 +278,8 @@ fn author(signers: &[Identity]) -> Option<&Identity> {
     signers.first()
 }
 
+/// Returns the contract that a deployment creates: active if the signers meet its policy, and
+/// otherwise proposed.
 fn deployed(
     deploy: &Deploy,
     module: Option<Module>,
@@ -289,6 +296,7 @@ fn deployed(
     if registry.contracts.get(&deploy.name).is_some_and(|before| !anew(before)) {
         return Err(exists());
     }
+
     let met = deploy.policy.is_met(&PolicyContext { registry, signers, contents: &[] });
     Ok(Contract {
         version: deploy.version.clone(),
@@ -303,6 +311,8 @@ fn deployed(
     })
 }
 
+/// Puts an update in force if the signers meet the current policy, and otherwise records it as a
+/// proposal.
 fn updated(
     update: &Update,
     module: Option<Module>,
@@ -314,6 +324,7 @@ fn updated(
     if before.standing == ContractStatus::Proposed {
         return Err(ContractRefused::NotApproved(update.name.clone()));
     }
+
     let author = author(signers).ok_or_else(|| ContractRefused::Unknown(update.name.clone()))?;
     let proposed = ProposedUpdate {
         version: update.version.clone(),
@@ -324,6 +335,7 @@ fn updated(
         author: author.clone(),
     };
     let after = before.updated(proposed.clone());
+
     if update.migrate && !after.module.functions.iter().any(|name| name.as_str() == MIGRATE) {
         return Err(ContractRefused::NoMigration(update.name.clone()));
     }
@@ -332,9 +344,11 @@ fn updated(
     {
         return Err(ContractRefused::Nothing(update.name.clone()));
     }
+
     if before.policy.is_met(&PolicyContext { registry, signers, contents: &[] }) {
         return Ok(in_force(after, update.migrate));
     }
+
     check_policies(&update.name, &after, registry)?;
     Ok(Contract { proposal: Some(transaction), proposed: Some(proposed.into()), ..before.clone() }
         .into())
@@ -369,9 +383,9 @@ fn withdrawn(before: &Contract) -> ChangeOutcome {
     }
 }
 
-/// Whether the author may withdraw this alone: the author's organisation proposed it, or the one
-/// that did has left. If it is not proposed any more, the change is refused anyway, and needs no
-/// consent.
+/// Whether the author may withdraw a proposal alone: the author's organisation made it, or the
+/// organisation that made it has left. If the proposal is no longer open, the withdrawal is refused
+/// anyway, and needs no consent.
 fn is_own(pending: &PendingProposal, signers: &[Identity], registry: &Registry) -> bool {
     pending_in(registry, pending).map_or(true, |contract| {
         let by = &contract
@@ -403,8 +417,9 @@ fn disabled(
     }
 }
 
-/// The active contracts whose policy nobody can meet any more, as disabled ones. They do not
-/// prevent a change of members: otherwise, a member that a contract names could never be removed.
+/// Returns disabled copies of the active contracts whose policy nobody can meet any more. Such
+/// contracts do not prevent a change of members: otherwise, a member that a contract names could
+/// never be removed.
 pub fn unmeetable(registry: &Registry) -> Vec<(Name, Contract)> {
     let unmeetable = |contract: &Contract| {
         contract.standing == ContractStatus::Active
@@ -419,10 +434,12 @@ pub fn unmeetable(registry: &Registry) -> Vec<(Name, Contract)> {
 /// Checks what must hold after a change: the policies can be met, and the limits are kept.
 fn check(name: &Name, contract: &Contract, registry: &Registry) -> Result<(), ContractRefused> {
     check_policies(name, contract, registry)?;
+
     let others =
         registry.contracts.iter().filter(|(other, _)| *other != name).map(|(_, other)| other);
     let after: Vec<&Contract> = others.chain([contract]).collect();
-    // Members make room by disabling contracts. The first version of the rules counts these, too.
+    // Members make room by stopping contracts. Only the first version of the rules counts stopped
+    // contracts towards the network's limits.
     let counts =
         |one: &&&Contract| registry.rules.is_first() || one.standing != ContractStatus::Stopped;
     let all = || after.iter().filter(counts);
@@ -430,6 +447,7 @@ fn check(name: &Name, contract: &Contract, registry: &Registry) -> Result<(), Co
     // Only modules that nodes keep compiled count.
     let bytes = |one: &&Contract| one.kept_module().map_or(0, |module| module.bytes);
     let work = |one: &&Contract| one.kept_module().map_or(0, |module| module.work);
+
     let counted = [
         ("contracts", all().count() as u64, MAX_CONTRACTS as u64),
         (
@@ -450,6 +468,7 @@ fn check(name: &Name, contract: &Contract, registry: &Registry) -> Result<(), Co
             MAX_MODULES_WORK_PER_ORGANISATION,
         ),
     ];
+
     match counted.into_iter().find(|(_, count, limit)| count > limit) {
         Some((what, count, limit)) => Err(ContractRefused::TooMany { what, count, limit }),
         None => Ok(()),
@@ -468,6 +487,7 @@ fn check_policies(
     if let Some(invokers) = &contract.invokers {
         invokers.check(false).map_err(bad("policy of invokers"))?;
     }
+
     match contract.standing {
         ContractStatus::Disabled | ContractStatus::Stopped => Ok(()),
         ContractStatus::Proposed | ContractStatus::Active => {

@@ -35,9 +35,11 @@ pub fn apply(
     let entries = entries(change, registry, created)?;
     let keys: Vec<EntryKey> = entries.iter().map(Entry::key).collect();
     let excused = invariants::excused_types(change, registry);
+
     let earlier_versions = registry.earlier_versions.clone();
     registry.keep_versions(&entries);
     let before: Vec<Option<Entry>> = entries.into_iter().map(|entry| registry.put(entry)).collect();
+
     if let Err(broken) = invariants::check(registry, &keys, &before, &excused) {
         for (key, entry) in keys.iter().zip(before) {
             registry.take(key);
@@ -49,8 +51,8 @@ pub fn apply(
     Ok(keys)
 }
 
-/// The entries as a change leaves them. For one that is known to have succeeded: it checks no
-/// invariants.
+/// Returns the entries as a change leaves them. It checks no invariants, so use it alone only for a
+/// change that is known to have succeeded.
 pub fn entries(
     change: &Change,
     registry: &Registry,
@@ -89,10 +91,13 @@ fn enrol_user(enrol: &EnrolUser, registry: &Registry) -> Result<User, ChangeRefu
     Ok(User::new(enrol.user.clone(), enrol.public_key, enrol.roles.clone(), enrol.gateways.clone()))
 }
 
+/// Returns the user's entry after a change of key, roles, gateways or standing.
 fn change_user(change: &ChangeUser, registry: &Registry) -> Result<User, ChangeRefused> {
     let key = || EntryKey::User(change.user.clone());
     let before = registry.users.get(&change.user).ok_or_else(|| ChangeRefused::Missing(key()))?;
-    // A thief could outdate each suspension by replacing the user's key again.
+
+    // From version 4 of the rules on, a suspension may name an old revision. Otherwise a thief
+    // could make each suspension stale by replacing the user's key again.
     let suspends = matches!(
         change,
         ChangeUser {
@@ -109,6 +114,7 @@ fn change_user(change: &ChangeUser, registry: &Registry) -> Result<User, ChangeR
         change.revision
     };
     check_changeable(key, before.standing, (named, before.revision))?;
+
     let mut user = before.clone();
     if let Some(public_key) = change.public_key {
         check_key_is_free(&public_key, registry)?;
@@ -122,12 +128,14 @@ fn change_user(change: &ChangeUser, registry: &Registry) -> Result<User, ChangeR
         check_gateways(gateways, registry)?;
     }
     user.standing = change.standing.unwrap_or(user.standing);
+
     if user.roles.is_empty() {
         return Err(ChangeRefused::NoRole);
     }
     if user == *before {
         return Err(ChangeRefused::Nothing(key()));
     }
+
     user.revision += 1;
     Ok(user)
 }
@@ -142,6 +150,7 @@ fn enrol_node(enrol: &EnrolNode, registry: &Registry) -> Result<Node, ChangeRefu
     Ok(Node::new(enrol.node.clone(), enrol.public_key, enrol.roles.clone(), enrol.address.clone()))
 }
 
+/// Returns the node's entry after a change of key, address, roles or standing.
 fn change_node(
     change: &ChangeNode,
     registry: &Registry,
@@ -150,6 +159,7 @@ fn change_node(
     let key = || EntryKey::Node(change.node.clone());
     let before = registry.nodes.get(&change.node).ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (change.revision, before.revision))?;
+
     let mut node = before.clone();
     match (change.public_key, change.former_key) {
         (Some(public_key), former) => {
@@ -164,6 +174,7 @@ fn change_node(
         (None, Some(_)) => return Err(ChangeRefused::FormerKey),
         (None, None) => {}
     }
+
     if let Some(address) = change.address.as_ref().filter(|address| **address != before.address) {
         check_address(address, registry)?;
         node.address.clone_from(address);
@@ -173,17 +184,20 @@ fn change_node(
         node.candidate = false;
     }
     node.standing = change.standing.unwrap_or(node.standing);
+
     if node.roles.is_empty() {
         return Err(ChangeRefused::NoRole);
     }
     if node == *before {
         return Err(ChangeRefused::Nothing(key()));
     }
+
     node.revision += 1;
     Ok(node)
 }
 
-/// It names no revision, so that nothing can outdate it.
+/// Adds revoked certificates to the entry of a node or user. The change names no revision, so that
+/// no other change can make it stale.
 fn revoke_certificates(
     revoke: &RevokeCertificates,
     registry: &Registry,
@@ -193,6 +207,7 @@ fn revoke_certificates(
     if *issued_before > Some(now.plus_millis(CLOCK_WINDOW_MILLIS)) {
         return Err(ChangeRefused::FutureRevocation);
     }
+
     let add = |key: EntryKey, standing, before: &Revocations| {
         check_changeable(|| key.clone(), standing, (0, 0))?;
         let after = Revocations {
@@ -206,6 +221,7 @@ fn revoke_certificates(
         )?;
         if after == *before { Err(ChangeRefused::Nothing(key)) } else { Ok(after) }
     };
+
     if let Some(node) = registry.nodes.get(member) {
         let revoked_certificates =
             add(EntryKey::Node(member.clone()), node.standing, &node.revoked_certificates)?;
@@ -215,13 +231,15 @@ fn revoke_certificates(
             ..node.clone()
         }));
     }
+
     let key = EntryKey::User(member.clone());
     let user = registry.users.get(member).ok_or_else(|| ChangeRefused::Missing(key.clone()))?;
     let revoked_certificates = add(key, user.standing, &user.revoked_certificates)?;
     Ok(Entry::User(User { revoked_certificates, revision: user.revision + 1, ..user.clone() }))
 }
 
-/// The other admins are suspended, because a thief may have enrolled them.
+/// Installs the requested admin. The organisation's other admins are suspended, because a thief may
+/// have enrolled them.
 fn replace_admin(
     replace: &ReplaceAdmin,
     registry: &Registry,
@@ -237,6 +255,7 @@ fn replace_admin(
     if registry.nodes.contains_key(&request.admin) {
         return Err(ChangeRefused::Exists(EntryKey::Node(request.admin.clone())));
     }
+
     let nodes = registry
         .nodes
         .values()
@@ -246,13 +265,16 @@ fn replace_admin(
         .get(&request.admin)
         .map_or_else(|| nodes.take(1).map(Node::identity).collect(), |user| user.gateways.clone());
     let admin = joining::admin(request.admin.clone(), request.public_key, gateways, registry)?;
+
     let others = replace.former_admins(registry).filter(|user| user.name != request.admin.name);
     let others = others.map(|user| User {
         standing: MemberStatus::Suspended,
         revision: user.revision + 1,
         ..user.clone()
     });
-    // So the approval is used once, and shows in the organisation's history.
+
+    // The new revision ensures that the approval is used only once, and shows in the organisation's
+    // history.
     let organisation =
         Entry::Organisation(Organisation { revision: before.revision + 1, ..before.clone() });
     let users =
@@ -269,6 +291,7 @@ fn add_organisation(
         return Err(ChangeRefused::Exists(EntryKey::Organisation(add.organisation.clone())));
     }
     check_ca(&add.organisation, &add.ca, registry)?;
+
     let admin = Identity::new(add.admin.name.clone(), add.organisation.clone());
     check_key_is_free(&add.admin.public_key, registry)?;
     check_gateways(&add.admin.gateways, registry)?;
@@ -288,12 +311,14 @@ fn change_organisation(
         .ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (change.revision, before.revision))?;
     check_not_hosted(&change.organisation, registry)?;
+
     let mut organisation = before.clone();
     organisation.former_ca = None;
     if let Some(ca) = change.ca.as_ref().filter(|ca| **ca != before.ca) {
         check_ca(&change.organisation, ca, registry)?;
         organisation.former_ca = Some(std::mem::replace(&mut organisation.ca, ca.clone()));
     }
+
     if organisation == *before {
         return Err(ChangeRefused::Nothing(key()));
     }
@@ -314,6 +339,7 @@ fn set_vote(set: &SetVote, registry: &Registry) -> Result<Organisation, ChangeRe
     Ok(Organisation { non_voting: !set.votes, revision: before.revision + 1, ..before.clone() })
 }
 
+/// Revokes an organisation with all its nodes and users.
 fn remove_organisation(
     remove: &RemoveOrganisation,
     registry: &Registry,
@@ -324,11 +350,13 @@ fn remove_organisation(
         .get(&remove.organisation)
         .ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (remove.revision, before.revision))?;
+
     let revoked = MemberStatus::Revoked;
     let nodes = registry.nodes.values().filter(|node| node.organisation == remove.organisation);
     let nodes = nodes.filter(|node| node.standing != revoked);
     let nodes =
         nodes.map(|node| Node { standing: revoked, revision: node.revision + 1, ..node.clone() });
+
     let users = registry.users.values().filter(|user| user.organisation == remove.organisation);
     let active = users
         .clone()
@@ -340,6 +368,7 @@ fn remove_organisation(
         last_users,
         ..before.clone()
     };
+
     let users = users.filter(|user| user.standing != revoked);
     let users =
         users.map(|user| User { standing: revoked, revision: user.revision + 1, ..user.clone() });
@@ -347,7 +376,8 @@ fn remove_organisation(
     Ok([Entry::Organisation(organisation)].into_iter().chain(members).collect())
 }
 
-/// It names entries instead of a revision, so that all organisations can accept at the same time.
+/// Records that an organisation accepts holders and readers that were added to a private type. The
+/// change names these instead of a revision, so that all organisations can accept at the same time.
 fn accept_record_type(
     accept: &AcceptRecordType,
     registry: &Registry,
@@ -356,6 +386,7 @@ fn accept_record_type(
     let key = || EntryKey::RecordType(accept.name.clone());
     let before = registry.record_types.get(name).ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (before.revision, before.revision))?;
+
     let mut after = before.clone();
     if let Some(Privacy { holders, readers, accepted, .. }) =
         after.keyed.as_mut().and_then(|it| it.private.as_mut())
@@ -371,6 +402,7 @@ fn accept_record_type(
             by.insert(accept.organisation.clone());
         }
     }
+
     if after == *before {
         return Err(ChangeRefused::Nothing(key()));
     }

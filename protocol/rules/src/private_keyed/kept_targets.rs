@@ -1,9 +1,12 @@
-//! The targets of a record with moves, as its keeper reads them from version 5 of the rules on.
+//! The targets of a record with moves, as its keeper reads them from version 5 of the rules on. A
+//! *target* is the record that a reference names. The reference's *origin* is the revision since
+//! which the record has had it. *Namesakes* are records with the same type and key.
 //!
-//! A name means what it meant to the organisation that wrote it, when it wrote it: a public record,
-//! a private one that it held or read, or an asset that it had bought. So nobody can redirect a
-//! link later, or probe the keeper's other records. An auditor has other records than the keeper,
-//! and so reads a target only if the keeper surely read the same.
+//! A name keeps the meaning that it had for the organisation that wrote it, at that time: a public
+//! record, a private record that the writer held or read, or an asset that the writer had bought.
+//! So nobody can redirect a link later, or probe the keeper's other records. An auditor does not
+//! have the same records as the keeper, and so reads a target only if the keeper certainly read the
+//! same one.
 
 use std::{cell::Cell, collections::BTreeSet};
 
@@ -31,17 +34,17 @@ const MAX_WRITERS: usize = 16;
 enum Meaning {
     InBatch(RecordId),
     Public(RecordId),
-    /// As it is now.
+    /// A private record, at its current revision.
     Private(Box<HeldRecord>),
     /// It may be a private record that this organisation lacks, or that the author may not name.
     Unknown,
     Nothing,
 }
 
-/// What was read for the checks of an edit.
+/// The targets that were read for the checks of an edit.
 pub(super) struct KeptTargets {
     pub targets: Targets,
-    /// Whether the author lacks one of them.
+    /// Whether the author lacks one of the targets.
     pub has_hidden: bool,
 }
 
@@ -51,29 +54,31 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         self.registry.keeper_of(record_type).filter(|_| self.registry.rules >= Basis::SINCE)
     }
 
-    /// Whether this organisation is that keeper, or audits it.
+    /// Whether this organisation is the keeper that runs all checks of a type, or is auditing that
+    /// keeper.
     pub(super) fn reads_as_keeper(&self, record_type: &Name) -> bool {
         self.checking_keeper(record_type)
             .is_some_and(|keeper| keeper == self.own || self.occasion == Occasion::Audit)
     }
 
-    /// The status of the private target of a new reference. One that the keeper need not have
-    /// counts as active.
+    /// Returns the status of the private target of a new reference. A target that the keeper need
+    /// not have counts as active.
     pub(super) fn kept_status(
         &self,
         reference: &Reference<'_>,
         from: &Referrer<'_>,
     ) -> Result<Option<Standing>, HoldingsError> {
         let (field, target, name) = reference;
-        // Otherwise a record could reserve an amount, and never take the step that reads its
-        // target.
+        // The target is needed now if any check of the type reads it. Otherwise a record could
+        // reserve an amount, and never take the step that reads its target.
         let is_read = EditVersions::of(from.edit, self.registry)?
             .after
             .record_type
             .has_check(|uses| uses.refs.contains(*field));
         let is_needed = is_read || self.is_asset(reference, from);
+
         match self.meaning(reference, None, from)? {
-            // The keeper may have lacked it, and so have trusted the author.
+            // The keeper may have lacked the target, and so have trusted the author.
             Meaning::Private(_) if self.occasion == Occasion::Audit && !is_needed => {
                 Ok(Some(Standing::Active))
             }
@@ -99,6 +104,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         }
     }
 
+    /// Reads the targets of the references `named`, as the keeper does.
     pub(super) fn kept_targets(
         &self,
         named: &[Reference<'_>],
@@ -109,6 +115,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let has_hidden = Cell::new(false);
         let is_release =
             cancels_unposted(from.edit, EditVersions::of(from.edit, self.registry)?.after.rules);
+
         let mut targets = Targets::read(from.edit, named, self.registry, fuel, |at| {
             match self.meaning(&named[at], origins.get(&at), from)? {
                 Meaning::InBatch(id) => self.target(id, from),
@@ -117,8 +124,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                     &id,
                     self.registry,
                 )?),
-                // The keeper may have erased it already, although the purge came after the block
-                // that it names.
+                // The keeper may have erased the target already, although the purge came after the
+                // block that the keeper names.
                 Meaning::Private(held) if is_release && self.is_purged(&held)? => Ok(None),
                 Meaning::Private(held) => {
                     has_hidden.set(has_hidden.get() || !self.may_name(from.author, &held));
@@ -135,8 +142,10 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 Meaning::Nothing => Ok(None),
             }
         })?;
-        // Otherwise whoever purges the target would keep the amount reserved. An auditor may never
-        // have had it.
+
+        // Cancelling an unposted record skips purged targets. Otherwise whoever purges a target
+        // would keep the amount reserved. An auditor cannot infer a purge: it may never have had
+        // the target.
         if is_release && self.occasion != Occasion::Audit {
             for (at, origin) in &origins {
                 if !targets.has(&named[*at]) && self.has_purged_target(&named[*at], origin, from)? {
@@ -144,13 +153,16 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 }
             }
         }
+
         Ok(KeptTargets { targets, has_hidden: has_hidden.get() })
     }
 
-    /// A purge erases the key, so this is concluded: the keeper has read the target for each
+    /// Whether the target of an existing reference was purged.
+    ///
+    /// A purge erases the key, so it must be inferred: the keeper has read the target for each
     /// earlier revision, has lost nothing, and has no record left that the name could have meant.
-    /// To be unreadable is not enough, because a payer could bring that about with a namesake, or
-    /// by changing the target's holders.
+    /// An unreadable target is not proof enough, because a payer could make it unreadable with a
+    /// namesake, or by changing its holders.
     fn has_purged_target(
         &self,
         (_, target, name): &Reference<'_>,
@@ -168,6 +180,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if public != Lookup::Missing || !self.contents.late_revisions(target, 1)?.is_empty() {
             return Ok(false);
         }
+
         let (key, named_owner) = split_name(name, rules, self.registry);
         for held in self.namesakes((target, key), &[], origin.moment)? {
             let is_of_other = named_owner
@@ -181,7 +194,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(true)
     }
 
-    /// By now, at whichever moment it was read.
+    /// Whether a record has been purged by now, regardless of the moment at which `held` was read.
     fn is_purged(&self, held: &HeldRecord) -> Result<bool, StateError> {
         Ok(self
             .table()
@@ -189,7 +202,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             .is_some_and(|last| last.standing == Standing::Purged))
     }
 
-    /// `origin` is `None` for a new reference.
+    /// Resolves a reference to the record that its writer meant. `origin` is `None` for a new
+    /// reference.
     fn meaning(
         &self,
         reference @ (_, target, name): &Reference<'_>,
@@ -202,6 +216,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if let Some(id) = in_batch(owner) {
             return Ok(Meaning::InBatch(id));
         }
+
         let is_audit = self.occasion == Occasion::Audit;
         let (key, named_owner) = split_name(name, rules, self.registry);
         let has_one_meaning = rules.common || named_owner.is_some();
@@ -211,8 +226,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             if is_audit {
                 return Ok(Meaning::Unknown);
             }
-            // Otherwise a party could create a namesake, and amend the record until the link's
-            // origin is out of reach.
+            // An ambiguous name is refused. Otherwise a party could create a namesake, and amend
+            // the record until the link's origin is out of reach.
             let bare = RecordId { record_type: (*target).clone(), key: key.into(), owner: None };
             let public = RecordTable::at(self.reader, moment).namesakes(&bare)?;
             if public.len() + self.namesakes((target, key), &[], moment)?.len() > 1 {
@@ -222,6 +237,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 .into());
             }
         }
+
         let cancelled = match RecordTable::at(self.reader, moment).find(
             (target, rules),
             name,
@@ -232,10 +248,12 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             Lookup::Found(id, _) => Some(Meaning::Public(id)),
             Lookup::Missing | Lookup::Ambiguous(_) => None,
         };
+
         if self.registry.privacy(target).is_none() && !Scope::exists_for(self.reader, target)? {
             return Ok(cancelled.unwrap_or(Meaning::Nothing));
         }
         let held = self.named_by(&self.writers(origin, from)?, reference, moment, from)?;
+
         // No other record that the keeper has can take precedence over this one.
         let preferred =
             RecordId::new(target, rules, key.into(), named_owner.as_ref().unwrap_or(owner));
@@ -249,6 +267,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if is_audit && !held.as_ref().is_some_and(is_certain) {
             return Ok(Meaning::Unknown);
         }
+
         let Some(held) = held else {
             return Ok(cancelled
                 .or(in_batch(from.author).map(Meaning::InBatch))
@@ -257,7 +276,9 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if held.id != preferred {
             self.check_keys_known(&preferred)?;
         }
-        // Only a holder can revise it. Another's record of that name must not take its place.
+
+        // Only a holder can revise the target. Another record of that name in the batch must not
+        // take its place.
         let is_revised = from.batch.get(&held.id).is_some_and(|edit| edit.before.is_some());
         Ok(if is_revised && held.holders().contains(from.author) {
             Meaning::InBatch(held.id)
@@ -276,6 +297,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let Some((origin, held)) = origin.zip(from.held) else {
             return Ok([from.author.clone()].into());
         };
+
         let mut writers = BTreeSet::new();
         for revision in
             back_from(origin.revision).take(if origin.is_exact { 1 } else { MAX_WRITERS })
@@ -287,7 +309,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(writers)
     }
 
-    /// The one private record that a name meant to these organisations at a moment, as it is now.
+    /// Returns the private record that a name meant to `writers` at `moment`, at its current
+    /// revision. `None` unless exactly one record fits, or if it has been purged since.
     fn named_by(
         &self,
         writers: &BTreeSet<Name>,
@@ -299,6 +322,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         for writer in writers {
             is_bought |= self.has_bought(writer, reference, from)?;
         }
+
         let counts = |held: &HeldRecord| {
             held.last.standing != Standing::Purged
                 && (is_bought || writers.iter().any(|writer| self.may_name(writer, held)))
@@ -307,6 +331,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             self.lookup((target, name, from.edit.owner(from.author)), (&[], moment), counts)?;
         let Lookup::Found(_, namesakes) = found else { return Ok(None) };
         let Ok([held]) = <[_; 1]>::try_from(*namesakes) else { return Ok(None) };
+
         if moment == from.moment {
             return Ok(Some(held));
         }
@@ -316,7 +341,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             .map(|last| HeldRecord { last, ..held }))
     }
 
-    /// The ledger's state does not show shares, so only the keeper's own count.
+    /// Whether an organisation may refer to a record. The ledger's state does not show with whom a
+    /// record was shared, so only shares to the keeper itself count.
     fn may_name(&self, organisation: &Name, held: &HeldRecord) -> bool {
         let is_keeper = organisation == self.own && self.occasion != Occasion::Audit;
         is_keeper
@@ -324,7 +350,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             || held.last.readers.contains(organisation)
     }
 
-    /// Fails for now if the keeper is still getting what may be the target, or the purchase of it.
+    /// Fails temporarily if the keeper is still fetching a record that may be the target, or the
+    /// target's purchase.
     fn await_target(
         &self,
         reference @ (_, target, _): &Reference<'_>,

@@ -1,5 +1,9 @@
 //! Who holds a revision, and what a new holder gets. The author's node derives this, and each
-//! holder again.
+//! holder derives it again.
+//!
+//! This module also checks that a new record's key is free. The ledger knows a record only by its
+//! *tag*: a hash of its key, keyed with a *secret*. Each *scope*, a type with a set of first
+//! holders, has one secret. A content is *written off* once the organisation has accepted its loss.
 
 use std::{borrow::Cow, collections::BTreeSet};
 
@@ -24,8 +28,8 @@ use minidlt_core::{
 };
 use minidlt_state::{StateError, StateReader};
 
-/// What names the holders under a version of a type. One from before the type was private has no
-/// say in that.
+/// Returns the rules that name the holders under a version of a type. A version from before the
+/// type became private uses the current rules.
 pub(crate) fn privacy_of<'a>(
     name: &Name,
     version: &'a KeyRules,
@@ -43,8 +47,8 @@ pub(crate) fn privacy_of<'a>(
     Some(privacy)
 }
 
-/// The holders after an edit, in order. `holders` are those of the revision that it replaces. Only
-/// what changes in the content moves a record, and never a change of its type.
+/// Returns the sorted holders after an edit. `holders` are those of the revision that it replaces.
+/// Only a change of the content changes a record's holders; a change of its type never does.
 pub(crate) fn holders_after(
     privacy: &Privacy,
     derivation: &Derivation<'_>,
@@ -55,19 +59,23 @@ pub(crate) fn holders_after(
     if edit.before.is_some() && fields.all(|field| derivation.difference.keeps(&field)) {
         return Ok(holders.to_vec());
     }
+
     let [old, content] =
         &[&edit.before, &edit.content].map(|content| content.as_ref().map_or(Value::Null, json));
     if let Some((pointer, value)) = privacy.stranger(old, content, registry) {
         let name = value.as_str().map_or_else(|| clip(&value.to_string()), clip);
         return Err(EditRefusal::Stranger { pointer: pointer.into(), name });
     }
+
     if edit.before.is_none() {
         return Ok(privacy
             .named(content, std::slice::from_ref(author), registry)
             .into_iter()
             .collect::<Vec<_>>());
     }
-    // Otherwise a majority could keep a holder from leaving, with another entry that names it.
+
+    // The agreed entries are also compared on their own. Otherwise a majority could keep a holder
+    // from leaving, by adding another entry that names it.
     let [agreed_old, agreed_new] =
         [old, content].map(|content| privacy.agreed(content, holders, registry));
     let [old, new] = [old, content].map(|content| privacy.named(content, holders, registry));
@@ -83,7 +91,7 @@ pub(crate) fn holders_after(
 }
 
 impl<R: StateReader + ?Sized> Holdings<'_, R> {
-    /// Refuses a new record whose name a missing one may have.
+    /// Refuses a new record if a record whose contents are missing here may have the same key.
     pub(crate) fn check_keys_known(&self, id: &RecordId) -> Result<(), HoldingsError> {
         if self.contents.has_unknown_key(&id.record_type, id.owner.as_ref())? {
             return Err(PrivateRefused::NotHere.into());
@@ -118,8 +126,11 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         }
     }
 
-    /// Only its tag is left of a purged record, so the key is tried with each secret under which
-    /// one was purged. A keeper has the secrets of all its records, and an owner those of its own.
+    /// Refuses a new record with the key of a purged record that the author held.
+    ///
+    /// Only the tag of a purged record remains, so the key is tried with each secret under which a
+    /// record was purged. A keeper has the secrets of all its records, and an owner those of its
+    /// own.
     pub(crate) fn check_not_purged(
         &self,
         id: &RecordId,
@@ -128,6 +139,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if self.registry.rules < Basis::SINCE || self.occasion == Occasion::Audit {
             return Ok(());
         }
+
         let scopes = self.contents.purged_scopes(&id.record_type)?;
         for scope in
             scopes.iter().filter(|scope| id.owner.iter().all(|owner| scope.holders.contains(owner)))
@@ -140,6 +152,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 }
                 tag => tag?,
             };
+
             if let Some(tag) = tag
                 && self
                     .table()
@@ -153,8 +166,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(())
     }
 
-    /// Whether a missing secret stops the author. The gaps of others do not, if it has that secret
-    /// itself.
+    /// Whether the author must wait for a secret that this node lacks. Another organisation's
+    /// missing secret does not stop an author that has the secret itself.
     fn awaits_secret(&self, scope: &Scope, author: &Name) -> Result<bool, StateError> {
         let is_needed = self.own == author
             || (self.reads_as_keeper(&scope.record_type) && !scope.holders.contains(author));
@@ -164,7 +177,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(!self.contents.is_written_off(&secret.content())?)
     }
 
-    /// Others must not learn that its key was used.
+    /// Whether an organisation held one of a record's first [`MAX_LOOKBACK`] revisions. Other
+    /// organisations must not learn that the record's key was used.
     fn has_held(&self, organisation: &Name, scope: &Scope, tag: &Hash) -> Result<bool, StateError> {
         for revision in self.table().revisions_from(scope, tag, 1).take(MAX_LOOKBACK as usize) {
             let (_, holders) = revision?;
@@ -187,19 +201,24 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if self.occasion == Occasion::Audit {
             return Ok(());
         }
-        // Another holder's gaps must not stop the author, whose own node knows all its keys.
+
+        // Another holder's missing contents must not stop the author, whose own node knows all its
+        // keys.
         if self.own == author && self.occasion == Occasion::Endorsement {
             self.check_keys_known(id)?;
         }
+
         let is_other =
             |held: &HeldRecord| held.id == *id && (held.scope != *scope || Some(&held.tag) != tag);
-        // Otherwise an author could ask which keys this organisation shares with others.
+        // Only records that the author knows count. Otherwise it could probe which keys this
+        // organisation shares with others.
         let is_known = |held: &&HeldRecord| {
             held.last.standing != Standing::Purged
                 && (self.own == author
                     || held.scope.holders.contains(author)
                     || held.holders().contains(author))
         };
+
         let is_taken = RecordTable::at(self.reader, Moment::LATEST).standing(id)?.is_some()
             || self
                 .namesakes((&id.record_type, &id.key), &[], Moment::LATEST)?
@@ -209,8 +228,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if is_taken { Err(PrivateRefused::Duplicate.into()) } else { Ok(()) }
     }
 
-    /// What the next revision, with this content, repeats for a joining holder: the latest file of
-    /// each name.
+    /// Returns the files that the next revision, with this content, repeats for a joining holder:
+    /// the latest file of each name.
     pub(crate) fn attachments(
         &self,
         held: &HeldRecord,
@@ -223,11 +242,14 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 .table()
                 .get(&held.scope, Some(&held.tag), revision)?
                 .ok_or(PrivateRefused::NotHere)?;
-            // The last join repeated all before it. So each holder has all that is read here.
+
+            // The last revision that added a holder repeated all earlier files. Stopping there
+            // means that each holder has every revision that is read here.
             if !without(&later, entry.holders_in(&held.scope)).is_empty() {
                 break;
             }
             later = entry.holders_in(&held.scope).to_vec();
+
             let (_, found) = self.revision(held, revision)?.ok_or(PrivateRefused::NotHere)?;
             for file in
                 found.attachments.into_iter().rev().filter(|file| content.get(&file.name).is_none())
@@ -237,6 +259,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 }
             }
         }
+
         all.reverse();
         Ok(all)
     }

@@ -1,6 +1,9 @@
-//! What the state has of private records with a key: one entry for each revision, which never
-//! changes. The current revision is the last one. So an earlier moment needs no earlier version of
-//! the tree.
+//! The state's entries for private records with a key. Each revision has one entry, which never
+//! changes, and the last entry is the current revision. So reading an earlier moment needs no
+//! earlier version of the tree.
+//!
+//! A record is identified by its *scope*, which is its type and first holders, and by its *tag*: a
+//! hash of its key, keyed with the scope's *secret*. *Terms* are the number of a type's version.
 
 use std::{collections::BTreeSet, sync::OnceLock};
 
@@ -34,7 +37,7 @@ pub(super) const NOT_CURRENT: &str = "a record with moves is purged by naming it
 pub enum Standing {
     Active,
     Cancelled,
-    /// The entry is that of the purge, and has no content.
+    /// The entry records a purge, and has no content.
     Purged,
 }
 
@@ -53,16 +56,16 @@ pub struct TagEntry {
     pub height: Height,
     /// The time of its block.
     pub created: Timestamp,
-    /// Those after this revision, unless they are the first ones.
+    /// The holders after this revision. Empty if they are the record's first holders.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holders: Vec<Name>,
-    /// Those of this revision.
+    /// The readers of this revision.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub readers: Vec<Name>,
     /// Its position among the private records of a batch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index: Option<u16>,
-    /// Only in a type with moves.
+    /// Set only if the record's type has moves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consent: Option<RecordConsent>,
 }
@@ -126,17 +129,18 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         Self { reader, moment, pending: None, version: u64::MAX, adoption: OnceLock::new() }
     }
 
-    /// Without the signers of purges after this version of the state.
+    /// Makes the table ignore signers of purges that were noted after this version of the state.
     pub fn in_version(self, version: u64) -> Self {
         Self { version, ..self }
     }
 
-    /// With these writes on top.
+    /// Makes the table read these pending writes on top of the state.
     pub fn with(self, pending: &'a Writes) -> Self {
         Self { pending: Some(pending), adoption: OnceLock::new(), ..self }
     }
 
-    /// One revision of the record with this tag. Without a tag, the first is the secret.
+    /// Returns one revision of the record with this tag. Without a tag, revision 1 is the entry of
+    /// the scope's secret.
     pub fn get(
         &self,
         scope: &Scope,
@@ -152,7 +156,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         Ok(entry.filter(|entry| entry.moment() <= self.moment || is_pending()))
     }
 
-    /// At any moment.
+    /// Reads the latest value of a key, regardless of the table's moment.
     fn value(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
         match self.pending.and_then(|pending| pending.get(key)) {
             Some(written) => Ok(written.clone()),
@@ -160,7 +164,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         }
     }
 
-    /// The value of a key that is written only once, at any moment.
+    /// Reads the value of a key that is written only once, regardless of the table's moment.
     pub(super) fn permanent<T: DeserializeOwned>(
         &self,
         key: &[u8],
@@ -174,7 +178,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         self.last_near(scope, tag, USUAL_LAST)
     }
 
-    /// The same. It takes only two reads if it has the expected number.
+    /// Returns the last entry of the record with this tag. This takes only two reads if the entry's
+    /// revision is `expected`.
     pub fn last_near(
         &self,
         scope: &Scope,
@@ -187,7 +192,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     fn last_of(&self, keys: &RevisionKeys, expected: u64) -> Result<Option<TagEntry>, StateError> {
         let newest = find_last(expected, |revision| self.value(&keys.of(revision)))?;
         match newest.as_deref().map(TagEntry::decode).transpose()? {
-            // Only a look into the past must decode the entries on its way.
+            // Only a search at an earlier moment must decode each entry that it visits.
             Some(newest) if newest.moment() > self.moment => {
                 find_last(expected, |revision| self.entry(&keys.of(revision)))
             }
@@ -195,7 +200,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         }
     }
 
-    /// The current holders of the record that this is a revision of.
+    /// Returns the current holders of the record that `private` is a revision of.
     pub fn holders_of(&self, private: &PrivateRecord) -> Result<Vec<Name>, StateError> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else {
             return Ok(private.holders.clone());
@@ -205,8 +210,9 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
             .map_or_else(|| private.holders.clone(), |it| it.holders_in(&scope).to_vec()))
     }
 
-    /// The holders against whom a change is [checked](CustodyChange::check_record): the current
-    /// ones. Once these have purged the record, any holders of the named revision can follow.
+    /// Returns the holders against whom a change is [checked](CustodyChange::check_record),
+    /// normally the current ones. Once these have purged the record, any holders of the named
+    /// revision can purge it, too.
     pub fn holders_for(
         &self,
         change: &CustodyChange,
@@ -221,7 +227,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         self.holders_of(private)
     }
 
-    /// The purges of a record, if former holders may have kept revisions. They count at any moment.
+    /// Returns the purges of a record, if former holders may have kept revisions. The table's
+    /// moment is ignored.
     pub fn partial_purges(&self, subject: &Hash) -> Result<Option<Purges>, StateError> {
         let key = Purges::state_key(subject);
         let value = match self.pending.and_then(|pending| pending.get(&key)) {
@@ -231,7 +238,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         value.as_deref().map(Purges::decode).transpose()
     }
 
-    /// The same for the record that this is a revision of.
+    /// Returns the [partial purges](Self::partial_purges) of the record that `private` is a
+    /// revision of.
     pub fn partial_purges_of(&self, private: &PrivateRecord) -> Result<Option<Purges>, StateError> {
         Scope::record_of(private).map_or(Ok(None), |subject| self.partial_purges(&subject))
     }
@@ -259,6 +267,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         {
             return Ok(None);
         }
+
         let mut purges = self.purges(&scope, tag)?;
         purges.add(purge, registry);
         Ok((purges != Purges::complete()).then(|| purges.row(&scope.record(tag))))
@@ -276,6 +285,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
             .get(scope, Some(tag), revision)?
             .filter(|entry| entry.standing != Standing::Purged);
         let Some(entry) = entry else { return Ok(None) };
+
         let before = self.get(scope, Some(tag), revision - 1)?;
         let holders: BTreeSet<_> =
             before.iter().chain([&entry]).flat_map(|entry| entry.holders_in(scope)).collect();
@@ -283,7 +293,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         Ok(Some((entry, holders)))
     }
 
-    /// The same for all revisions from this one on.
+    /// Iterates over the revisions from `first` on, each with all its holders, including those that
+    /// join or leave with it.
     pub fn revisions_from(
         &self,
         scope: &Scope,
@@ -294,7 +305,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
             .map_while(move |revision| self.with_holders(scope, tag, revision).transpose())
     }
 
-    /// What a private record writes, or why it fails. Nothing if it has no key.
+    /// Returns the row that a private record writes, or why it fails. A record without a key writes
+    /// no row.
     pub fn execute(
         &self,
         (private, index): (&PrivateRecord, Option<u16>),
@@ -305,6 +317,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         };
         let keys = scope.keys(keyed.tag());
         let last = self.last_of(&keys, keyed.replaces().unwrap_or(1))?;
+
         let conflict = match (&last, keyed.replaces()) {
             (Some(_), _) if keyed == PrivateEdit::Secret => {
                 return Ok(Err(PrivateRefused::SecretTaken));
@@ -325,9 +338,11 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         if let Some(conflict) = conflict {
             return Ok(Err(conflict.into()));
         }
+
         if !self.allows_absence(private, &scope, last.as_ref(), origin)? {
             return Ok(Err(EditRefusal::from(VersionRefusal::HolderAbsent).into()));
         }
+
         let standing = if matches!(keyed, PrivateEdit::Cancel { .. }) {
             Standing::Cancelled
         } else {
@@ -348,8 +363,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         Ok(Ok(Some(write(&keys, &entry))))
     }
 
-    /// What the purge of the private record `id` writes, or why it fails. Nothing if that has no
-    /// key.
+    /// Returns the row that the purge of the private record `id` writes, or why it fails. There is
+    /// no row if the record has no key, or is already purged.
     pub fn purge(
         &self,
         (id, private): (&Hash, &PrivateRecord),
@@ -358,26 +373,31 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else {
             return Ok(Ok(None));
         };
-        // The loser of a race has the tag of the winner.
+
+        // A transaction that lost a race has the same tag as the winner, so the ids are compared.
         if self
             .get(&scope, keyed.tag(), keyed.revision())?
             .is_none_or(|entry| entry.content().record != *id)
         {
             return Ok(Err("that transaction failed, so it is no private record"));
         }
+
         let last = self.last(&scope, keyed.tag())?.filter(|last| last.standing != Standing::Purged);
-        // Its holders have checked that the named revision reserves nothing.
+        // The holders have checked only that the named revision reserves nothing, so it must be the
+        // current one.
         if private.keeper(origin.registry).is_some()
             && last.as_ref().is_some_and(|last| last.revision != keyed.revision())
         {
             return Ok(Err(NOT_CURRENT));
         }
+
         let end =
             last.map(|last| TagEntry::after(Some(last), Standing::Purged, Hash::ZERO, origin));
         Ok(Ok(end.map(|end| write(&scope.keys(keyed.tag()), &end))))
     }
 
-    /// The ids of all revisions of the record that this is one of. Empty if it has no key.
+    /// Returns the ids of all revisions of the record that `private` belongs to. Empty if it has no
+    /// key.
     pub fn revisions_of(&self, private: &PrivateRecord) -> Result<Vec<Hash>, StateError> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(vec![]) };
         let mut all = Vec::new();
@@ -390,7 +410,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     }
 }
 
-/// A revision keeps its record's version, or has the current one.
+/// Refuses a revision that names neither its record's version of the type nor the current version.
 fn version_conflict(
     private: &PrivateRecord,
     last: &TagEntry,
@@ -408,8 +428,8 @@ fn write(keys: &RevisionKeys, entry: &TagEntry) -> StateRow {
     (keys.of(entry.revision), Some(codec::encode(entry)))
 }
 
-/// The last of items that are numbered from 1 without gaps. The steps double until they overshoot,
-/// and then halve.
+/// Finds the last item of a sequence that is numbered from 1 without gaps, starting at `expected`.
+/// The steps double until they overshoot, and then halve.
 fn find_last<T>(
     expected: u64,
     read: impl Fn(u64) -> Result<Option<T>, StateError>,
@@ -419,6 +439,7 @@ fn find_last<T>(
     let mut highest_found = 0;
     let mut lowest_absent = None;
     let mut next = start;
+
     while next > highest_found {
         match read(next)? {
             Some(item) => {
@@ -429,6 +450,7 @@ fn find_last<T>(
             None if next == start && start > 1 => return find_last(1, read),
             None => lowest_absent = Some(next),
         }
+
         next = match lowest_absent {
             Some(absent) => u64::midpoint(highest_found, absent),
             None => next.saturating_add((next - start).max(1)),

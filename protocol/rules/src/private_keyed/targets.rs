@@ -1,4 +1,6 @@
 //! Which records a private record may name, and which its checks read.
+//!
+//! A *target* is the record that a reference names. *Terms* are the number of a type's version.
 
 use std::{
     cell::OnceCell,
@@ -33,9 +35,10 @@ pub(crate) struct Referrer<'a> {
     /// The record that it amends.
     pub held: Option<&'a HeldRecord>,
     pub author: &'a Name,
-    /// Unless its type is private, it names only private records with these holders.
+    /// Unless the edit's type is private, the only private records that it may name are those with
+    /// these holders.
     pub holders: &'a [Name],
-    /// The edits of its transaction. Up to rules 4, without cancellations.
+    /// The edits of its transaction. Up to version 4 of the rules, cancellations are left out.
     pub batch: &'a BTreeMap<RecordId, &'a Edit>,
     pub moment: Moment,
     pub sources: OnceCell<Sources>,
@@ -45,12 +48,13 @@ pub(crate) struct Referrer<'a> {
 pub(super) struct LinkOrigin {
     pub revision: u64,
     pub moment: Moment,
-    /// If not, earlier revisions could not be read.
+    /// False if earlier revisions could not be read, so that the reference may be older.
     pub is_exact: bool,
 }
 
 impl<R: StateReader + ?Sized> Holdings<'_, R> {
-    /// No links are stored, so what the replaced content named is not looked up again.
+    /// Checks that each new reference names an active record. No links are stored for private
+    /// records, so references that the replaced content already had are not looked up again.
     pub(crate) fn check_targets(
         &self,
         named: &[Reference<'_>],
@@ -62,6 +66,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             .zip(from.edit.before.as_ref())
             .and_then(|(rules, before)| references(rules, before).ok());
         let kept = kept.unwrap_or_default();
+
         let public = RecordTable::at(self.reader, from.moment);
         let owner = from.edit.owner(from.author);
         let none = EarlierLinks::default();
@@ -83,7 +88,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(Ok(()))
     }
 
-    /// The status of a private target. One that this holder need not have counts as active.
+    /// Returns the status of a private target. A target that this holder need not have counts as
+    /// active.
     fn status_of(
         &self,
         reference @ (_, target, name): &Reference<'_>,
@@ -99,9 +105,11 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 Standing::Cancelled
             }));
         }
+
         if self.reads_as_keeper(&from.edit.record_type) {
             return self.kept_status(reference, from);
         }
+
         let among = (self.target_holders(from), from.moment);
         Ok(match self.lookup((target, name, owner), among, |held| self.is_shared(held, from))? {
             Lookup::Found(_, all) => {
@@ -134,8 +142,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if self.registry.privacy(&from.edit.record_type).is_some() { &[] } else { from.holders }
     }
 
-    /// Only records that the author holds count. Otherwise it could probe those that this
-    /// organisation has with others.
+    /// Whether a record can be a target of this edit. Only records that the author holds count.
+    /// Otherwise the author could probe the records that this organisation shares with others.
     fn is_shared(&self, held: &HeldRecord, from: &Referrer<'_>) -> bool {
         // What a former holder keeps of a purged record is no target.
         let is_remnant =
@@ -162,12 +170,14 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             Lookup::Found(id, _) => Some(id),
             Lookup::Missing | Lookup::Ambiguous(_) => None,
         };
+
         let private = self.lookup((target, name, owner), among, counts)?;
         Ok(if let Lookup::Found(id, _) = private { Some(id) } else { cancelled })
     }
 
-    /// Reads those of these records that both this organisation and the author's have. The author
-    /// leaves existing links and bought assets that it lacks to a keeper.
+    /// Reads the targets that both this organisation and the author's have. If the author lacks the
+    /// target of an existing link, or an asset that it has bought, it leaves that target to the
+    /// keeper.
     pub(crate) fn targets(
         &self,
         named: &[Reference<'_>],
@@ -177,6 +187,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if self.reads_as_keeper(&from.edit.record_type) {
             return Ok(self.kept_targets(named, from, fuel)?.targets);
         }
+
         let owner = from.edit.owner(from.author);
         let holders = self.target_holders(from);
         let origins = self.origins(named, from, fuel)?;
@@ -192,6 +203,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             };
             id.map_or(Ok(None), |id| self.target(id, from))
         })?;
+
         if self.own == from.author && self.checking_keeper(&from.edit.record_type).is_some() {
             for (at, reference) in named.iter().enumerate() {
                 if !targets.has(reference)
@@ -205,7 +217,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(targets)
     }
 
-    /// Since when the amended record has had each of these references, by their positions.
+    /// Finds since when the amended record has had each reference. The keys of the result are
+    /// positions in `named`. New references have no entry.
     pub(super) fn origins(
         &self,
         named: &[Reference<'_>],
@@ -219,6 +232,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         else {
             return Ok(since);
         };
+
         let mut revisions = back_from(held.last.revision);
         while let Some(revision) =
             revisions.next().filter(|_| !kept.is_empty() && bytes < HISTORY_BYTES)
@@ -233,9 +247,11 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             );
             bytes += REVISION_BYTES + content.size();
         }
+
         for (at, origin) in &mut since {
             origin.is_exact = origin.revision == 1 || !kept.contains(at);
         }
+
         // Most references are from the first revision, which no number of amendments can hide.
         if bytes >= HISTORY_BYTES
             && !kept.is_empty()
@@ -248,11 +264,12 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 (*at, LinkOrigin { revision: 1, moment: first.moment(), is_exact: true })
             }));
         }
+
         pay_for_reading(bytes, fuel);
         Ok(since)
     }
 
-    /// A revision that was lost must not block the record.
+    /// Reads a revision, and treats a refusal as `None`: a lost revision must not block the record.
     fn readable_revision(
         &self,
         held: &HeldRecord,
@@ -264,7 +281,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         }
     }
 
-    /// A record as the transaction leaves it.
+    /// Reads a target as it will be after the referrer's transaction.
     pub(super) fn target(
         &self,
         id: RecordId,
@@ -273,6 +290,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let Some(edit) = from.batch.get(&id) else { return self.committed_target(&id, from) };
         let content =
             edit.content.as_ref().or(edit.before.as_ref()).ok_or(EditRefusal::Nothing)?.clone();
+
         let terms = EditVersions::of(edit, self.registry)?.after.number();
         let committed = if terms > 0 && edit.before.is_some() {
             self.committed_target(&id, from)?
@@ -280,6 +298,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             None
         };
         let first_terms = committed.map_or(terms, |committed| committed.first_terms);
+
         let bytes = REVISION_BYTES + content.as_bytes().len();
         Ok(Some(Target {
             id,
@@ -300,6 +319,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if public.as_ref().is_some_and(|found| !found.is_cancelled) {
             return Ok(public);
         }
+
         let mut all =
             self.namesakes((&id.record_type, &id.key), self.target_holders(from), from.moment)?;
         all.retain(|held| {

@@ -176,7 +176,7 @@ impl Entry {
         }
     }
 
-    /// The roles of a member.
+    /// Returns each role of a user or node, with the member's organisation and standing.
     fn held(&self) -> Vec<(Name, SignerRole, MemberStatus)> {
         match self {
             Self::Node(node) => node
@@ -227,9 +227,11 @@ impl Registry {
             keys: BTreeMap::new(),
             addresses: BTreeMap::new(),
         };
+
         for entry in entries {
             registry.put(entry);
         }
+
         let validators = registry.orderers().into();
         registry.validator_epochs =
             ValidatorEpochs::new(ValidatorEpoch { from: Height::GENESIS, validators });
@@ -245,6 +247,7 @@ impl Registry {
         let mut sets = BTreeMap::new();
         let mut rules = RulesVersion::FIRST;
         let mut earlier_versions = EarlierVersions::default();
+
         for (key, value) in entries {
             match EntryKey::of_bytes(&key) {
                 Some(EntryKey::Organisation(_)) => {
@@ -274,6 +277,7 @@ impl Registry {
                 None => earlier_versions.read(&key, &value)?,
             }
         }
+
         let mut registry = Self { rules, earlier_versions, ..Self::new(mode, members) };
         let mut sets = sets.into_values();
         if let Some(oldest) = sets.next() {
@@ -308,12 +312,14 @@ impl Registry {
     /// Adds or replaces an entry. Returns the replaced one.
     pub fn put(&mut self, entry: Entry) -> Option<Entry> {
         let before = self.take(&entry.key());
+
         for held in entry.held() {
             *self.holders.entry(held).or_default() += 1;
         }
         if let Some((key, owner)) = entry.key_and_owner() {
             self.keys.insert(key, owner);
         }
+
         match entry {
             Entry::Organisation(organisation) => {
                 self.organisations.insert(organisation.name.clone(), organisation);
@@ -366,6 +372,7 @@ impl Registry {
             }
             EntryKey::ValidatorSet(_) | EntryKey::Rules => None,
         }?;
+
         for held in entry.held() {
             if let Some(count) = self.holders.get_mut(&held) {
                 *count -= 1;
@@ -415,6 +422,7 @@ impl Registry {
         let contracts = self.contracts.keys().cloned().map(EntryKey::Contract);
         let validators = self.validator_epochs.iter().map(|set| EntryKey::ValidatorSet(set.from));
         let rules = (!self.rules.is_first()).then_some(EntryKey::Rules);
+
         let members = organisations.chain(nodes).chain(users);
         members
             .chain(policies)

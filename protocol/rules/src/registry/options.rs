@@ -1,5 +1,8 @@
-//! Which of the options of rules 5 a book or a move may have: an authority, dates, signs and
-//! conditions.
+//! Checks the options that version 5 of the rules adds to books and moves: an authority, dates,
+//! signs and conditions.
+//!
+//! A book's *authority* is the policy that signs for credit limits, freezes, forced moves and
+//! closings. A *control* is a move that sets a limit or a freeze.
 
 use super::{
     Book, Control, MAX_FIELD_BYTES, Move, OptionError, Policy, RecordType, Registry, SignerRole,
@@ -10,7 +13,8 @@ use minidlt_core::{codec::clip, types::RulesVersion};
 impl Book {
     pub const OPTIONS_SINCE: RulesVersion = RulesVersion::FIFTH;
 
-    /// `before` is the book that it replaces, or itself.
+    /// Checks the book's options. `before` is the book that it replaces, or the book itself if it
+    /// is new.
     pub(super) fn check_options(
         &self,
         before: &Self,
@@ -22,9 +26,11 @@ impl Book {
         if self.authority.is_some() != before.authority.is_some() || self.dated != before.dated {
             return Err(OptionError::Permanent);
         }
+
         // An authority that was removed from the network must not stop a change of the issuer.
         let is_new = |_: &&Policy| self.revision == 0 || self.authority != before.authority;
         let Some(authority) = self.authority.as_ref().filter(is_new) else { return Ok(()) };
+
         let valid = authority.check(false).and_then(|()| authority.check_meetable(registry));
         valid.map_err(|error| OptionError::AuthorityPolicy(error.to_string()))?;
         if authority.is_met_by_leaves(&|leaf| matches!(leaf.role(), Some(SignerRole::Node(_)))) {
@@ -40,6 +46,7 @@ impl Book {
 }
 
 impl RecordType {
+    /// Checks that the rules and the book allow the options of one of this type's moves.
     pub(super) fn check_options(
         &self,
         stated: &Move,
@@ -50,6 +57,7 @@ impl RecordType {
             return Err(OptionError::Rules(rules));
         }
         check_form(stated)?;
+
         if stated.needs_authority() && book.authority.is_none() {
             return Err(OptionError::NoAuthority(stated.book.clone()));
         }
@@ -59,6 +67,7 @@ impl RecordType {
         if book.assets.is_some() && could_issue_more(stated, book) {
             return Err(OptionError::RecordAssets(stated.book.clone()));
         }
+
         match &stated.when {
             Some(when) if self.check_condition(stated).is_err() => {
                 Err(OptionError::Condition(clip(when.as_str())))
@@ -68,6 +77,7 @@ impl RecordType {
     }
 }
 
+/// Checks that a move's date is well-formed, and that its options can be combined.
 fn check_form(stated: &Move) -> Result<(), OptionError> {
     let is_pointer = |value: &str| {
         value.starts_with('/')
@@ -79,6 +89,7 @@ fn check_form(stated: &Move) -> Result<(), OptionError> {
     {
         return Err(OptionError::Date(clip(date)));
     }
+
     let has_control_form = match stated.control {
         None => true,
         Some(_)
@@ -92,6 +103,7 @@ fn check_form(stated: &Move) -> Result<(), OptionError> {
     if !has_control_form {
         return Err(OptionError::ControlForm);
     }
+
     if stated.forced && (stated.from.is_none() || stated.signed) {
         Err(OptionError::ForcedForm)
     } else {
@@ -99,8 +111,8 @@ fn check_form(stated: &Move) -> Result<(), OptionError> {
     }
 }
 
-/// Whether its options could create more of a record than that has issued with its parties'
-/// consent.
+/// Whether a move's options could create more units of a record that is an asset than the record
+/// has issued with its parties' consent.
 fn could_issue_more(stated: &Move, book: &Book) -> bool {
     match stated.control {
         Some(control) => control == Control::Limit,

@@ -162,8 +162,8 @@ impl RecordType {
         self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies))
     }
 
-    /// For a type without a key: its policy for a private content, if only the holders can tell
-    /// what that is.
+    /// Returns the policy of a type without a key, filled in for a private content. `None` unless
+    /// the policy depends on the content, which only the holders can read.
     pub fn policy_for_private(&self, content: &Content) -> Option<Policy> {
         let policy = self.policy.as_ref().filter(|policy| policy.looks_into_records())?;
         Some(policy.for_content(&content.to_json().unwrap_or_default()))
@@ -192,15 +192,18 @@ impl RecordType {
     ) -> Result<(), DefinitionError> {
         let types = &registry.record_types;
         check_fields("indexes", &self.indexes, (0, MAX_INDEXED_FIELDS))?;
+
         fn key(of: &RecordType) -> Option<(&[String], bool)> {
             of.keyed.as_ref().map(|rules| (rules.key.as_slice(), rules.common))
         }
         if types.get(name).is_some_and(|before| key(before) != key(self)) {
             return Err(DefinitionError::OtherKey);
         }
+
         let Some(rules) = &self.keyed else { return Ok(()) };
         rules.check()?;
         self.check_moves(name, rules, registry)?;
+
         if rules.private.is_none() && registry.privacy(name).is_some() {
             return Err(DefinitionError::StaysPrivate);
         }
@@ -212,6 +215,7 @@ impl RecordType {
         {
             return Err(DefinitionError::PointerRemoved(lost.into()));
         }
+
         let is_member = |entry: &str| {
             entry.parse().is_ok_and(|name: Name| registry.organisations.contains_key(&name))
         };
@@ -220,6 +224,7 @@ impl RecordType {
         {
             return Err(DefinitionError::Stranger(stranger.into()));
         }
+
         let is_unfit =
             |target: &&Name| *target != name && types.get(target).and_then(key).is_none();
         rules
@@ -234,16 +239,19 @@ impl RecordType {
         let Some(KeyRules { key, fixed, references, .. }) = &self.keyed else { return 0 };
         let links = if references.is_empty() { 0 } else { LOOKS_PER_LINK };
         let of_value = (key.len() + fixed.len() + references.len()) as u64 + links;
+
         // An edit meets at most two of the policies.
         let parts = 2 * self.policies().map(Policy::size).max().unwrap_or(1) as u64;
         let of_record = LOOKS_PER_REVISION + parts * LOOKS_PER_PART;
-        // Each pointer is followed in both contents, and may name another party, whose excerpt is
-        // hashed.
+
+        // For a tally, each pointer is followed in the old and the new content. It may name another
+        // party, whose excerpt of the transaction is then hashed.
         let pointers =
             self.tally_since.map_or(0, |_| self.policies().flat_map(Policy::pointers).count())
                 as u64;
         let of_pointer = 2 * LOOKS_PER_NAME * records.count as u64
             + records.bytes as u64 / HASHED_BYTES_PER_LOOK;
+
         self.validation_cost(records)
             .saturating_add(
                 of_value * records.values as u64
@@ -253,8 +261,8 @@ impl RecordType {
             .saturating_add(self.moves_cost(records))
     }
 
-    /// The part of that for moves. Each reads the contents again, and may name two more parties for
-    /// a tally.
+    /// The part of [`Self::revision_cost`] that is due to moves. Each move reads the contents
+    /// again, and may name two more parties for a tally.
     pub(crate) fn moves_cost(&self, records: &Records) -> u64 {
         let [count, values, bytes] =
             [records.count, records.values, records.bytes].map(|number| number as u64);
@@ -262,6 +270,7 @@ impl RecordType {
             (LOOKS_PER_ITEM_VALUE * values).min(LOOKS_PER_MOVE * MAX_RECORD_MOVES as u64 * count);
         let of_balances =
             |one: &Move| if one.each.is_some() { of_items } else { LOOKS_PER_MOVE * count };
+
         let of_condition = |stated: &Move| {
             let evaluations = if stated.each.is_some() {
                 values.min(MAX_RECORD_MOVES as u64 * count)
@@ -270,6 +279,7 @@ impl RecordType {
             };
             stated.when().map_or(0, |_| CONDITION_FUEL * evaluations + bytes)
         };
+
         let of_reading = 4 * values + bytes / PATTERN_BYTES_PER_LOOK;
         self.moves()
             .iter()
@@ -287,15 +297,18 @@ impl RecordType {
         let Some(KeyRules { key, fixed, references, states, .. }) = &self.keyed else {
             return of_schema;
         };
+
         let steps = states.iter().flat_map(|states| &states.steps);
         let parts: usize = steps.map(|step| 1 + step.policy.as_ref().map_or(0, Policy::size)).sum();
         let of_steps = parts as u64 * LOOKS_PER_PART * records.count as u64;
+
         let fields = (key.len() + fixed.len() + references.len()) as u64;
         let nested = fixed
             .iter()
             .map(|field| field.matches('.').count().min(fixed.len() - 1))
             .max()
             .unwrap_or(0);
+
         of_schema
             + of_steps
             + fields * bytes / PATTERN_BYTES_PER_LOOK
@@ -308,12 +321,14 @@ impl RecordType {
             [records.count, records.values, records.bytes].map(|number| number as u64);
         let ValidationCost { checks, patterns } = self.schema.load();
         let read = patterns.saturating_mul(bytes) / PATTERN_BYTES_PER_LOOK;
+
         // Longer pointers find nothing, because no record is nested deeper.
         let steps = |pointer: &str| pointer.split('/').skip(1).take(MAX_DEPTH).count() as u64;
         let pointers = self.policy.iter().flat_map(Policy::pointers);
         let names: u64 = pointers.map(|pointer| LOOKS_PER_NAME + steps(pointer)).sum();
         // To find names, the records are decoded a second time.
         let named = if names > 0 { values.saturating_add(names.saturating_mul(count)) } else { 0 };
+
         [checks.saturating_mul(values), read, named].into_iter().fold(0, u64::saturating_add)
     }
 }

@@ -1,4 +1,5 @@
-//! Whom a transaction waits for, in plain words. These are in no result, so they may change.
+//! Says in plain words whom a transaction waits for. The words are not part of any execution
+//! result, so they may change.
 
 use super::{Explanation, NodeRole, Requirement, SignerRole};
 use minidlt_core::{codec::clip, types::Name};
@@ -12,7 +13,8 @@ pub fn waits_for<'a>(policies: impl IntoIterator<Item = &'a Explanation>) -> Str
     words(policies, true)
 }
 
-/// The same. Unless `peers_sign`, as for the change of a contract, only people can meet a policy.
+/// Describes who must still sign so that all these policies are met. If `peers_sign` is false, as
+/// for the change of a contract, only people can meet a policy.
 pub(crate) fn words<'a>(
     policies: impl IntoIterator<Item = &'a Explanation>,
     peers_sign: bool,
@@ -26,17 +28,20 @@ pub(crate) fn words<'a>(
 /// Who must still sign.
 #[derive(Debug, PartialEq, Eq)]
 enum Missing<'a> {
-    /// So many of an organisation, beside those who have `signed`.
+    /// `count` people of one organisation. `signed` tells whether others have signed already.
     People { organisation: &'a Name, role: SignerRole, count: usize, signed: bool },
-    /// One of each of so many organisations, beside those that have `signed`.
+    /// One signer from each of `count` organisations. `signed` tells whether others have signed
+    /// already.
     Organisations { role: SignerRole, count: usize, signed: bool },
     /// Somebody who will never sign.
     Unreachable(String),
-    /// So many of these, which are at least two.
+    /// The given number of the listed parts. The list has at least two parts.
     Group(usize, Vec<Self>),
 }
 
 impl<'a> Missing<'a> {
+    /// Returns who must still sign for one part of a policy. `None` if it is met, or lacks only
+    /// peers that sign by themselves.
     fn of(part: &'a Explanation, peers_sign: bool) -> Option<Self> {
         let signed = !part.by.is_empty();
         let (role, missing) = match &part.asks {
@@ -80,6 +85,7 @@ impl<'a> Missing<'a> {
                 return Self::group(least.saturating_sub(part.parts.len() - open.len()), open);
             }
         };
+
         match role {
             SignerRole::User(_) => Some(missing),
             SignerRole::Node(NodeRole::Peer) if peers_sign => None,
@@ -87,21 +93,26 @@ impl<'a> Missing<'a> {
         }
     }
 
-    /// The shortest way to ask for so many of these.
+    /// Returns the shortest way to ask for `least` of these parts.
     fn group(least: usize, mut parts: Vec<Self>) -> Option<Self> {
         if parts.iter().filter(|part| part.is_reachable()).count() >= least {
             parts.retain(Self::is_reachable);
         }
+
         let is_all = least >= parts.len();
         match least {
             0 => return None,
             2.. if !is_all => return Some(Self::Group(least, parts)),
             _ => {}
         }
+
+        // The group is now "all of" or "any of", so nested groups of the same kind can be
+        // flattened.
         let flat = parts.into_iter().flat_map(|part| match part {
             Self::Group(least, parts) if least == if is_all { parts.len() } else { 1 } => parts,
             part => vec![part],
         });
+
         let is_enough = |kept: &Self, other: &Self| {
             if is_all { kept.implies(other) } else { other.implies(kept) }
         };
@@ -112,6 +123,7 @@ impl<'a> Missing<'a> {
                 kept.push(part);
             }
         }
+
         if kept.len() > 1 {
             Some(Self::Group(if is_all { kept.len() } else { 1 }, kept))
         } else {
@@ -129,7 +141,7 @@ impl<'a> Missing<'a> {
         }
     }
 
-    /// Whether the other is missing no more once these have signed.
+    /// Whether the signatures that `self` asks for would also satisfy `other`.
     fn implies(&self, other: &Self) -> bool {
         match (self, other) {
             (
@@ -141,11 +153,13 @@ impl<'a> Missing<'a> {
         }
     }
 
-    /// `left` counts down how many may still be named.
+    /// Puts the missing signers into words. `left` counts down how many kinds of signers may still
+    /// be named.
     fn text(&self, left: &mut usize) -> String {
         if !matches!(self, Self::Group(..)) {
             *left = left.saturating_sub(1);
         }
+
         match self {
             Self::People { organisation, role, count, signed } => {
                 format!("{} of {organisation}", people(*count, *role, *signed))
@@ -175,6 +189,7 @@ impl<'a> Missing<'a> {
                 if texts.len() < parts.len() {
                     texts.push(format!("{} more", parts.len() - texts.len()));
                 }
+
                 let last = texts.pop().unwrap_or_default();
                 match least {
                     1 => format!("{} or {last}", texts.join(", ")),
@@ -200,7 +215,8 @@ fn people(count: usize, role: SignerRole, more: bool) -> String {
     }
 }
 
-/// Somebody with this role. Not each role is a word for a person: "a quality user".
+/// Returns a noun for somebody with this role. A role that is not a word for a person gets "user"
+/// appended: "a quality user".
 fn noun(role: SignerRole) -> String {
     let role = role.to_string();
     if ["admin", "er", "or", "ant", "ist"].iter().any(|end| role.ends_with(end)) {

@@ -29,13 +29,15 @@ pub struct Excerpt {
     pub operation: Operation,
 }
 
-/// What an excerpt is made of: the position of a transaction in its block, and those of its
-/// records. Without these, all its records of the type. The rows of a batch are always listed.
+/// Locates an excerpt: the position of a transaction in its block, and the positions of the chosen
+/// records in the transaction. An empty list means all its records of the type. The rows of a batch
+/// are always listed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Place(pub u32, pub Vec<u32>);
 
 impl Excerpt {
-    /// `records` are those of a [`Place`].
+    /// Builds the excerpt of a transaction for the type `of`. `records` are positions, as in a
+    /// [`Place`].
     pub fn new(
         id: Hash,
         (body, endorsements): (&Body, &[Endorsement]),
@@ -52,6 +54,7 @@ impl Excerpt {
                 some => some.iter().filter_map(|at| all.get(*at as usize)).cloned().collect(),
             }
         }
+
         let operation = match &body.operation {
             Operation::Record { record_type, contents, documents } => Operation::Record {
                 record_type: record_type.clone(),
@@ -70,12 +73,14 @@ impl Excerpt {
             }
             whole => whole.clone(),
         };
+
         let endorsers = endorsements.iter().map(|one| one.endorser.clone()).collect();
         Self { transaction: id, author: body.author.clone(), endorsers, operation }
     }
 }
 
-/// The members that the policies of a type name, and where they look for more.
+/// The organisations that the policies of a type name, and the pointers at which the policies find
+/// more in a record.
 pub(super) struct Parties<'a> {
     registry: &'a Registry,
     name: &'a Name,
@@ -100,6 +105,7 @@ impl<'a> Parties<'a> {
             parties.into_iter().for_each(|party| concerned.entry(party).or_default().push(at));
         };
         let of_all = || self.named.iter().copied().chain([&author.organisation]);
+
         match operation {
             Operation::Private(private) => {
                 return private.recipients().map(|one| (one.clone(), vec![])).collect();
@@ -114,6 +120,7 @@ impl<'a> Parties<'a> {
                 for (at, parties) in self.of_edits(&batch.edits, &author.organisation) {
                     add(at, of_all().cloned().chain(parties).collect());
                 }
+
                 let rows = batch.private.iter().zip(batch.edits.len() as u32..);
                 for (private, at) in
                     rows.filter(|(private, _)| private.record_type.as_ref() == Some(self.name))
@@ -124,6 +131,7 @@ impl<'a> Parties<'a> {
             }
             _ => {}
         }
+
         concerned.extend(of_all().map(|one| (one.clone(), vec![])));
         concerned
     }
@@ -138,6 +146,7 @@ impl<'a> Parties<'a> {
             let versions = EditVersions::of(edit, self.registry).ok().filter(|_| self.has_moves)?;
             versions.moves(&edit.id(versions.after.rules, author).ok()?, edit).ok()
         };
+
         edits.iter().zip(0..).filter(|(edit, _)| edit.record_type == *self.name).map(
             move |(edit, at)| {
                 let named = edit

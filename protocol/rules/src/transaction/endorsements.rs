@@ -1,4 +1,7 @@
 //! Which endorsements a transaction needs, and which it has.
+//!
+//! A *peer* is a node that endorses for its organisation. A *share* gives a private record to a
+//! further organisation. A *rule of blocks* is a check that a block must pass to be valid.
 
 use std::collections::BTreeSet;
 
@@ -20,12 +23,14 @@ impl Transaction {
         self.check_countersigned(registry)
     }
 
-    /// Holders honour a share only if its gateway has signed it. This is no policy, so no other
-    /// node can ask for it.
+    /// Checks that a share is signed by a node of the author's organisation, or of its host.
+    /// Holders honour a share only if its gateway has signed it. This is not a policy, so no other
+    /// node can ask for the signature.
     fn check_countersigned(&self, registry: &Registry) -> Result<(), Refusal> {
         if !self.is_share() || registry.rules < RulesVersion::FIFTH {
             return Ok(());
         }
+
         let host = registry.host_of(&self.author.organisation);
         if self
             .signed_by()
@@ -36,13 +41,15 @@ impl Transaction {
         Err(PrivateRefused::NotHeld { missing: format!("a node of {host}") }.into())
     }
 
-    /// Checks the endorsements that a gateway collects: all but its own on a share.
+    /// Checks the endorsements that a gateway collects: all except the gateway's own signature on a
+    /// share.
     pub fn check_collected(&self, registry: &Registry) -> Result<(), Refusal> {
         self.check_policies(registry)?;
         let lacking = self.explain_documents(registry).filter(|explained| !explained.met);
         lacking.map_or(Ok(()), |lacking| Err(Refusal::DocumentsNotHeld(lacking.missing())))
     }
 
+    /// Checks that the signers meet the policies of the operation.
     fn check_policies(&self, registry: &Registry) -> Result<(), Refusal> {
         match &self.effect {
             Effect::Records { record_type: Some(name), .. } => {
@@ -90,12 +97,15 @@ impl Transaction {
         else {
             return Ok(());
         };
+
         let signers = self.signers(registry);
         let Some(unmet) = consent.demands.iter().find(|demand| !demand.is_met(&signers, registry))
         else {
             return Ok(());
         };
-        // Nobody is asked for a signature if that cannot help.
+
+        // A demand that can never be met is reported first, so that nobody is asked to sign in
+        // vain.
         consent.demands.iter().try_for_each(|demand| demand.check_meetable(registry))?;
         let missing = unmet.explain(&signers, registry).missing();
         Err(TypeRefused::Policy { name: unmet.record_type.clone(), missing }.into())
@@ -172,8 +182,8 @@ impl Transaction {
             .collect()
     }
 
-    /// Who is missing by [`Self::explain`], in [plain words](wording::waits_for). No peer signs the
-    /// change of a contract.
+    /// Says in [plain words](wording::waits_for) who must still sign, given the result of
+    /// [`Self::explain`]. No peer signs the change of a contract.
     pub fn waits_for(&self, explained: &[(String, Explanation)]) -> String {
         let peers_sign = !matches!(self.effect, Effect::Contract(_));
         wording::words(explained.iter().map(|(_, policy)| policy), peers_sign)
@@ -195,6 +205,7 @@ impl Transaction {
         let in_force =
             |at: &Registry, name| at.contracts.get(name).map(|one| (one.revision, one.standing));
         let of_contract = |name| in_force(before, name) != in_force(now, name);
+
         let other = match &self.effect {
             Effect::Records { record_type, .. } => record_type.as_ref().is_some_and(of_type),
             Effect::Revise { edits, private } if private.is_empty() => {
@@ -210,12 +221,14 @@ impl Transaction {
             | Effect::Change(_)
             | Effect::Contract(_) => true,
         };
+
         // Who must hold documents depends on which organisations have a peer.
         other || self.has_documents() || self.signed_by().any(signer)
     }
 
-    /// Explains the policies of a change of custody, or those of its private records, each once.
-    /// For these, only signatures of holders count: others cannot see the content.
+    /// Explains the policies of a change of custody, of a restatement, or of the transaction's
+    /// private records, each once. For private records, only signatures of holders and of their
+    /// hosts' nodes count: others cannot see the content.
     fn explain_private(&self, registry: &Registry) -> Vec<(String, Explanation)> {
         if let Effect::Custody(change) = &self.effect {
             return explain_each(change.policies(registry), &self.signers(registry), registry);
@@ -224,6 +237,7 @@ impl Transaction {
             let policies = restatement.policies(&self.author.organisation, registry);
             return explain_each(policies, &self.signers(registry), registry);
         }
+
         let Some(holders) = self.holders() else { return vec![] };
         let mut signers = self.signers(registry);
         let mut seen = BTreeSet::new();
@@ -232,6 +246,7 @@ impl Transaction {
                 && registry.tenants(&signer.organisation).contains_any(holders)
         };
         signers.retain(|signer| holders.contains(&signer.organisation) || is_host(signer));
+
         let policies = self.distinct_private().flat_map(|(_, private)| private.policies(registry));
         explain_each(
             policies.filter(|policy| !self.is_batch() || seen.insert(policy.clone())),

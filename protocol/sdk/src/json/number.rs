@@ -55,10 +55,12 @@ pub(super) fn size(bytes: &[u8]) -> usize {
             whole => sign + whole,
         },
     };
+
     if bytes.get(size) == Some(&b'.') {
         let fraction = digits(&bytes[size + 1..]);
         size += if fraction > 0 { 1 + fraction } else { 0 };
     }
+
     if let [b'e' | b'E', exponent @ ..] = &bytes[size..] {
         let sign = usize::from(matches!(exponent, [b'+' | b'-', ..]));
         let exponent = digits(&exponent[sign..]);
@@ -83,6 +85,7 @@ fn short(bytes: &[u8], decimals: usize) -> Option<i64> {
     {
         return None;
     }
+
     let mut units = 0;
     let mut point = None;
     for (at, byte) in bytes.iter().enumerate() {
@@ -92,6 +95,7 @@ fn short(bytes: &[u8], decimals: usize) -> Option<i64> {
             _ => return None,
         }
     }
+
     let written = point.map_or(0, |at| bytes.len() - at - 1);
     for _ in 0..decimals.checked_sub(written)? {
         units = ten_times(units);
@@ -105,11 +109,13 @@ fn ten_times(units: i64) -> i64 {
     units.wrapping_mul(10)
 }
 
+/// The general path of [`scaled`], which also handles exponents and values of up to 128 bits.
 #[inline(never)]
 fn long(text: &str, decimals: u32) -> Option<i128> {
     if !is_number(text) {
         return None;
     }
+
     let (mantissa, exponent) = match text.split_once(['e', 'E']) {
         Some((mantissa, exponent)) => (mantissa, exponent.parse::<i32>().ok()?),
         None => (text, 0),
@@ -122,11 +128,13 @@ fn long(text: &str, decimals: u32) -> Option<i128> {
     if !(-MAX_EXPONENT..=MAX_EXPONENT).contains(&exponent) {
         return None;
     }
+
     let mut shift = exponent + decimals as i32 - fraction.len() as i32;
     let mut units: i128 = 0;
     for digit in whole.bytes().chain(fraction.bytes()).map(|digit| i128::from(digit - b'0')) {
         units = units.checked_mul(10)?.checked_add(if negative { -digit } else { digit })?;
     }
+
     while shift > 0 && units != 0 {
         units = units.checked_mul(10)?;
         shift -= 1;
@@ -146,6 +154,7 @@ pub(crate) fn text_of_units(units: i128, decimals: u32) -> String {
     let decimals = decimals as usize;
     // The digits are added from the last to the first, and reversed at the end.
     let mut text = Vec::with_capacity(ROOM_BYTES);
+    // Returns whether the text now has a digit before the point.
     let mut push = |digit: u8| {
         if decimals > 0 && text.len() == decimals {
             text.push(b'.');
@@ -153,6 +162,7 @@ pub(crate) fn text_of_units(units: i128, decimals: u32) -> String {
         text.push(b'0' + digit);
         text.len() > decimals
     };
+
     // Division is slower with more bits, so each part uses as few as possible. With 32 bits, it
     // becomes a multiplication.
     let mut left = units.unsigned_abs();
@@ -167,11 +177,13 @@ pub(crate) fn text_of_units(units: i128, decimals: u32) -> String {
     }
     let mut left = left as u32;
     while {
+        // This divides by 10: the factor is 2^35 / 10, rounded up.
         let tenth = ((u64::from(left) * 0xcccc_cccd) >> 35) as u32;
         let is_enough = push((left - 10 * tenth) as u8);
         left = tenth;
         left > 0 || !is_enough
     } {}
+
     if units < 0 {
         text.push(b'-');
     }

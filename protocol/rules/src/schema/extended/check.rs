@@ -1,4 +1,5 @@
-//! Applies the parts of a schema to a record, each part to each value at most once.
+//! Applies the parts of a schema to a record, each part to each value at most once. A *part* is one
+//! compiled subschema.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,8 @@ use super::{
     part::{Applicator, Members, Part, PartId},
 };
 
-/// What is wrong with a record, or with `only` these members of it. Empty if it fits.
+/// Returns the faults of a record, or only of the members listed in `only`. Empty if the record
+/// fits.
 pub fn faults<'a>(
     parts: &'a [Part],
     has_unevaluated: bool,
@@ -28,9 +30,9 @@ pub fn faults<'a>(
 struct Check<'a> {
     parts: &'a [Part],
     has_unevaluated: bool,
-    /// What shared parts found.
+    /// The cached outcomes of parts that are used in several places.
     known: BTreeMap<(usize, PartId), Outcome<'a>>,
-    /// For each list that was sorted, two equal items.
+    /// For each list that was checked for `uniqueItems`, the positions of two equal items, if any.
     repeats: BTreeMap<usize, Option<(usize, usize)>>,
 }
 
@@ -38,7 +40,8 @@ struct Check<'a> {
 #[derive(Clone, Default)]
 struct Outcome<'a> {
     faults: Faults<'a>,
-    /// A bit for each member or item that was evaluated. Empty if the schema never asks.
+    /// A bit for each member or item that was evaluated. Empty unless the schema uses
+    /// `unevaluatedProperties` or `unevaluatedItems`.
     evaluated: Vec<u64>,
 }
 
@@ -60,13 +63,14 @@ impl Outcome<'_> {
 }
 
 impl<'a> Check<'a> {
-    /// Recursion is safe: see [`super::cost::MAX_NESTED_SCHEMAS`].
+    /// Applies a part to a value. The recursion is bounded by [`super::cost::MAX_NESTED_SCHEMAS`].
     fn part(&mut self, id: PartId, value: &'a Datum<'a>) -> Outcome<'a> {
         let part = &self.parts[id];
         let key = (value.address(), id);
         if let Some(known) = part.is_shared.then(|| self.known.get(&key)).flatten() {
             return known.clone();
         }
+
         let mut outcome = Outcome::default();
         if self.assert(part, value, &mut outcome.faults) {
             for applicator in &part.applicators {
@@ -76,6 +80,7 @@ impl<'a> Check<'a> {
         if let Some(told) = &part.told {
             outcome.faults.tell(value, told);
         }
+
         if part.is_shared {
             self.known.insert(
                 key,
@@ -95,6 +100,7 @@ impl<'a> Check<'a> {
         if let Some(faults) = known.get(&id) {
             return faults.clone();
         }
+
         let part = &self.parts[id];
         let mut outcome = Outcome::default();
         let mut next = Vec::<PartId>::new();
@@ -102,6 +108,7 @@ impl<'a> Check<'a> {
         missing
             .filter(|name| names.contains(name))
             .for_each(|name| outcome.faults.add(record, Cause::Missing(name)));
+
         for applicator in &part.applicators {
             match applicator {
                 Applicator::Members(members) => {
@@ -128,12 +135,14 @@ impl<'a> Check<'a> {
                 _ => {}
             }
         }
+
         next.into_iter().for_each(|part| outcome.faults.append(self.fields(part, scope, known)));
         known.insert(id, outcome.faults.first());
         outcome.faults
     }
 
-    /// Returns whether the value has the right type.
+    /// Checks the assertions of a part, and adds their faults. Returns whether the value has the
+    /// right type.
     fn assert(&mut self, part: &'a Part, value: &'a Datum<'a>, faults: &mut Faults<'a>) -> bool {
         for assertion in part.assertions.iter().filter(|assertion| !assertion.holds(value)) {
             faults.add(value, Cause::Assertion(part, assertion));
@@ -141,6 +150,7 @@ impl<'a> Check<'a> {
                 return false;
             }
         }
+
         if part.has_unique_items
             && value.items().len() > 1
             && let Some((first, second)) =
@@ -151,6 +161,7 @@ impl<'a> Check<'a> {
         true
     }
 
+    /// Applies one keyword that has subschemas, and adds the result to `outcome`.
     fn apply(
         &mut self,
         applicator: &'a Applicator,
@@ -231,7 +242,7 @@ impl<'a> Check<'a> {
         }
     }
 
-    /// `anyOf`, or `oneOf` if only one may fit.
+    /// Applies `oneOf` if `only_one` is set, and otherwise `anyOf`.
     fn choose(
         &mut self,
         parts: &[PartId],
@@ -255,11 +266,13 @@ impl<'a> Check<'a> {
                 }
             }
         }
+
         if chosen.is_none() {
             outcome.faults.add(value, failed.cause(if only_one { "oneOf" } else { "anyOf" }));
         }
     }
 
+    /// Applies `properties`, `patternProperties` and `additionalProperties`.
     fn members(
         &mut self,
         Members { named, matched, others }: &Members,
@@ -271,6 +284,7 @@ impl<'a> Check<'a> {
             if only.is_some_and(|names| !names.contains(&name.text())) {
                 continue;
             }
+
             let by_pattern = matched
                 .iter()
                 .filter(|(pattern, _)| pattern.matches(name.text()))

@@ -1,5 +1,5 @@
-//! Turns a schema into parts, and each `$ref` into the position of a part. Goes on after a flaw, to
-//! find the others.
+//! Turns a schema into *parts*, one for each subschema, and each `$ref` into the position of a
+//! part. Compilation continues after a flaw, to find the other flaws.
 
 use std::collections::BTreeMap;
 
@@ -37,11 +37,13 @@ pub fn parts(
         patterns: Patterns::new(patterns),
         flaws,
     };
+
     compiler.part(schema, String::new(), "");
     if compiler.parts.len() > MAX_SUBSCHEMAS {
         compiler.flaws.add("", &format!("more than {MAX_SUBSCHEMAS} schemas within it"));
         return (Vec::new(), Vec::new());
     }
+
     compiler.link();
     (compiler.parts, compiler.places)
 }
@@ -76,14 +78,17 @@ impl Siblings<'_> {
 }
 
 impl<'a> Compiler<'a> {
-    /// Recursion is safe: a schema is nested no deeper than other CBOR.
+    /// Compiles the subschema at the JSON pointer `at`. The recursion is bounded, because a schema
+    /// is nested no deeper than other CBOR.
     fn part(&mut self, schema: &'a Value, at: String, base: &str) -> PartId {
         let id = self.parts.len();
         if id > MAX_SUBSCHEMAS {
             return 0;
         }
+
         self.parts.push(Part::default());
         self.places.push(at.clone());
+
         match schema {
             Value::Bool(true) => {}
             Value::Bool(false) => self.parts[id].assertions.push(Assertion::Never),
@@ -114,6 +119,7 @@ impl<'a> Compiler<'a> {
             flaw("$id", &format!("longer than {MAX_ID_BYTES} bytes"));
             return outer.to_owned();
         }
+
         let anchor = |name| format!("{base}#{name}");
         let names = [
             ("$id", (base != outer).then(|| base.clone())),
@@ -128,16 +134,18 @@ impl<'a> Compiler<'a> {
         base
     }
 
+    /// Compiles the keywords of one schema object into a part.
     fn keywords(&mut self, keywords: &'a Map<String, Value>, place: &str, base: &str) -> Part {
         let has_unique_items = keywords.get("uniqueItems") == Some(&Value::Bool(true));
         let mut part = Part { has_unique_items, ..Part::default() };
         let mut siblings = Siblings::default();
+
         for (name, value) in keywords {
             let at = pointer(place, name);
             let items = value.as_array().into_iter().flatten();
             let members = value.as_object().into_iter().flatten();
             match Keyword::read(name, value, self.draft, &mut self.patterns) {
-                // Of a value of the wrong type, nothing else is worth saying.
+                // The type is checked first: if it is wrong, no other fault is worth reporting.
                 Ok(Keyword::Assertion(first @ Assertion::Type(_))) => {
                     part.assertions.insert(0, first)
                 }
@@ -167,6 +175,7 @@ impl<'a> Compiler<'a> {
                 Err(reason) => self.flaws.add(&at, &reason),
             }
         }
+
         part.assertions.extend(siblings.range("minLength", "maxLength").map(Assertion::Length));
         part.assertions.extend(siblings.range("minItems", "maxItems").map(Assertion::Items));
         part.assertions
@@ -194,9 +203,11 @@ impl<'a> Compiler<'a> {
         }
     }
 
+    /// Builds the applicators of a part from its keywords that have subschemas.
     fn applicators(&mut self, siblings: Siblings<'_>, place: &str) -> Vec<Applicator> {
         let Siblings { counts, single, mut lists, mut maps } = siblings;
         let one = |keyword: &str| single.get(keyword).copied();
+
         let named = maps.remove("properties").unwrap_or_default();
         let others = one("additionalProperties");
         let mut matched = Vec::new();
@@ -209,12 +220,15 @@ impl<'a> Compiler<'a> {
             }
         }
         let has_members = !named.is_empty() || !matched.is_empty() || others.is_some();
+
         let (first, rest) = match lists.remove("items") {
             Some(first) => (first, one("additionalItems")),
             None => (lists.remove("prefixItems").unwrap_or_default(), one("items")),
         };
+
         let count = |keyword: &str, default| counts.get(keyword).copied().unwrap_or(default);
         let contained = Range { min: count("minContains", 1), max: count("maxContains", u64::MAX) };
+
         let all = [
             has_members.then_some(Applicator::Members(Members { named, matched, others })),
             one("propertyNames").map(Applicator::Names),
@@ -236,7 +250,7 @@ impl<'a> Compiler<'a> {
         all.into_iter().flatten().collect()
     }
 
-    /// Resolves the references, and marks the parts that they share.
+    /// Resolves the references, and marks the parts that are used more than once.
     fn link(&mut self) {
         let by_place: BTreeMap<&[u8], PartId> =
             self.places.iter().map(String::as_bytes).zip(0..).collect();
@@ -250,6 +264,7 @@ impl<'a> Compiler<'a> {
                 );
                 continue;
             };
+
             let target = match uri::decode(fragment) {
                 Some(steps) if steps.is_empty() || steps.starts_with(b"/") => {
                     by_place.get([self.places[*document].as_bytes(), &steps].concat().as_slice())
@@ -263,6 +278,7 @@ impl<'a> Compiler<'a> {
                 None => self.flaws.add(&at(), &format!("there is no schema at {reference:?}")),
             }
         }
+
         let mut is_used = vec![false; self.parts.len()];
         for edges in self.parts.iter().map(Part::edges).collect::<Vec<_>>() {
             for target in edges.all() {

@@ -1,5 +1,5 @@
-//! What a check found wrong. It becomes words only at the end, since most faults are those of an
-//! alternative or a condition, and are dropped.
+//! The faults that a check finds. They are turned into messages only at the end, because most
+//! faults arise in an alternative or a condition, and are dropped.
 
 use std::{iter::successors, ptr, rc::Rc};
 
@@ -24,7 +24,7 @@ const MAX_ALTERNATIVES: usize = 3;
 pub struct Fault<'a> {
     value: &'a Datum<'a>,
     cause: Cause<'a>,
-    /// What the schema tells people about the value.
+    /// The title and description that the schema gives the value.
     told: Option<&'a str>,
 }
 
@@ -38,7 +38,7 @@ pub enum Cause<'a> {
     /// These two alternatives of `oneOf` fit.
     Ambiguous(usize, usize),
     Not,
-    /// So many items fit `contains`.
+    /// The allowed and the actual number of items that fit `contains`.
     Contains(&'a Range, usize),
     /// These two items are equal.
     Repeated(usize, usize),
@@ -74,13 +74,13 @@ impl<'a> Faults<'a> {
         self.named.extend(other.named.into_iter().take(room));
     }
 
-    /// Only the first, which takes little memory.
+    /// Returns a copy with only the first fault, which takes little memory.
     pub fn first(&self) -> Self {
         Self { named: self.named.iter().take(1).cloned().collect(), more: 0 }
     }
 
-    /// Gives the faults of a value the words of a part. Outer parts come later, and know the field
-    /// better.
+    /// Attaches a subschema's title and description to the faults of a value. Outer subschemas come
+    /// later and overwrite the text, because they describe the field better.
     pub fn tell(&mut self, value: &Datum<'_>, told: &'a str) {
         self.named
             .iter_mut()
@@ -101,7 +101,7 @@ impl<'a> Faults<'a> {
     }
 }
 
-/// Why the alternatives of a choice fail: those that came closest.
+/// The faults of those alternatives of `anyOf` or `oneOf` that came closest to fitting.
 #[derive(Default)]
 pub struct Alternatives<'a> {
     faults: Vec<Fault<'a>>,
@@ -121,6 +121,7 @@ impl<'a> Alternatives<'a> {
             }
             _ => 2,
         };
+
         let Some(fault) = faults.named.iter().min_by_key(|fault| closeness(fault)) else { return };
         if closeness(fault) > self.closeness {
             *self = Self { faults: Vec::new(), closeness: closeness(fault) };
@@ -141,9 +142,10 @@ impl<'a> Alternatives<'a> {
 }
 
 impl Fault<'_> {
+    /// Describes the fault for people, with its place in the record.
     fn violation(&self, parts: &[Part], record: &Datum<'_>) -> Violation {
         let (at, is_name) = record.find(self.value).unwrap_or_default();
-        // Of the whole record, a title would say nothing new.
+        // A title of the whole record would say nothing new.
         let told = self.missing(parts).or(self.told.filter(|_| !at.is_empty()).map(clip));
         let told = told.map(|told| format!(" ({told})")).unwrap_or_default();
         let reason = format!(
@@ -151,6 +153,7 @@ impl Fault<'_> {
             if is_name { "its name: " } else { "" },
             self.reason(parts, record)
         );
+
         let error = match &self.cause {
             Cause::Assertion(_, assertion) if !is_name => assertion.detail(self.value, &reason),
             Cause::Repeated(one, other) => {
@@ -158,6 +161,7 @@ impl Fault<'_> {
             }
             _ => ErrorDetail::new("schema", &reason),
         };
+
         let missing = match self.cause {
             Cause::Assertion(_, all @ Assertion::Required { when: None, .. }) => {
                 all.missing(self.value).map(Into::into).collect()
@@ -199,7 +203,7 @@ impl Fault<'_> {
         }
     }
 
-    /// What the schema tells people about the members that are missing.
+    /// Returns the titles and descriptions that the schema gives the missing members.
     fn missing(&self, parts: &[Part]) -> Option<String> {
         let Cause::Assertion(part, assertion) = self.cause else { return None };
         let behind = |part| successors(Some(part), |part: &&Part| parts.get(part.target()?));
@@ -208,6 +212,7 @@ impl Fault<'_> {
                 behind(part).find_map(|part| parts.get(*part.members()?.named.get(name)?))?;
             Some(format!("{name}: {}", behind(member).find_map(|part| part.told.as_ref())?))
         };
+
         let missing: Vec<String> =
             assertion.missing(self.value).filter_map(told).take(MAX_NAMED).collect();
         (!missing.is_empty()).then(|| clip(&missing.join("; ")))

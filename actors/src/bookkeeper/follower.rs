@@ -1,5 +1,10 @@
-//! Brings committed decisions into the node's books. This reads and writes, so it runs on a
+//! Applies committed decisions to the node's private books. This uses the disk, so it runs on a
 //! blocking thread.
+//!
+//! A *decision* is a keeper's verdict on transactions. An *extract* is a private content that says
+//! what a decision does to one organisation's accounts. A *visit* checks and applies a decision as
+//! far as the contents at this node allow. If some are missing, the decision stays *open*, and a
+//! later *sweep* visits it again.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -57,25 +62,26 @@ pub struct Follower {
     vault: Arc<Vault>,
     members: Members,
     registries: RegistryHistory,
-    /// Those whose books it follows.
+    /// The keepers whose books this node follows.
     pub keepers: BTreeSet<Name>,
-    /// The number of books in which it has found a difference.
+    /// The number of books in which this node's results differ from the keeper's.
     pub differences: usize,
     /// The organisations whose extracts have taken them beyond their quota.
     pub over_quota: BTreeSet<Name>,
-    /// Whether the vault has the charges of all organisations.
+    /// Whether [`Self::charge`] has run for all organisations since the start or the last rebuild.
     has_charges: bool,
     /// The missing extracts that were logged.
     logged: BTreeSet<Hash>,
     waits: BTreeMap<Name, ContentsWait>,
-    /// For each keeper, a content that its next decision lacked. Until that is here, the decision
-    /// is not even read.
+    /// For each keeper, a content that its next decision lacked. While the follower waits for this
+    /// content, it does not read the decision again.
     awaited: BTreeMap<Name, ContentId>,
     sweeps: BTreeMap<Name, Sweep>,
     reported: Instant,
 }
 
-/// One wait serves all decisions that were committed when it began.
+/// A wait for missing contents. It is shared by all decisions up to number `last`, the latest when
+/// the wait began.
 struct ContentsWait {
     began: Instant,
     last: u64,
@@ -128,6 +134,8 @@ impl Follower {
         true
     }
 
+    /// Advances the books of each keeper that this node follows. Returns whether more can be done
+    /// at once.
     fn follow_all(&mut self, books: &Bookkeeping<'_>, searched: Height) -> Result<bool, Failure> {
         let mut has_more = false;
         for keeper in
@@ -146,18 +154,22 @@ impl Follower {
                 }
             }
         }
+
         let private = books.registry.books.iter().filter(|(_, book)| book.keeper.is_some());
         let audits = private.map(|(name, _)| books.audit(name)).collect::<Result<Vec<_>, _>>()?;
         self.differences = audits.iter().filter(|audit| audit.difference.is_some()).count();
+
         if !has_more && !self.has_charges {
             self.charge(books, books.registry.organisations.keys())?;
             self.has_charges = true;
         }
+
         self.report(books)?;
         Ok(has_more)
     }
 
-    /// Logs what has newly stopped accounts or members.
+    /// Logs the accounts that a missing extract has newly blocked, and the organisations that have
+    /// newly exceeded their quota.
     fn report(&mut self, books: &Bookkeeping<'_>) -> Result<(), Failure> {
         let logged = std::mem::take(&mut self.logged);
         for (name, book) in &books.registry.books {
@@ -172,6 +184,7 @@ impl Follower {
                 }
             }
         }
+
         let over_quota = self.vault.over_quota();
         for name in over_quota.difference(&self.over_quota) {
             log::warn!(
@@ -183,6 +196,8 @@ impl Follower {
         Ok(())
     }
 
+    /// Visits a keeper's new decisions up to block `searched`, then sweeps its open ones. Returns
+    /// whether more can be done at once.
     fn follow(
         &mut self,
         books: &Bookkeeping<'_>,
@@ -202,18 +217,22 @@ impl Follower {
                 }
                 return Ok(true);
             }
+
             let entry = DecisionEntry::read(books.ledger, keeper, number)?
                 .filter(|entry| entry.height <= searched);
             let Some(entry) = entry else { return Ok(false) };
+
             let awaited = self.awaited.remove(keeper);
             if self.waits_for_any(awaited.as_slice(), keeper, number, last)? {
                 break;
             }
+
             let stored = self.decisions().read(entry, books)?;
             let committed = stored.committed();
             if self.waits_for_any(&books.needed_contents(&committed)?, keeper, number, last)? {
                 break;
             }
+
             let advance = books.visit_next(
                 &committed,
                 number,
@@ -237,6 +256,7 @@ impl Follower {
                 }
             }
         }
+
         self.sweep(books, keeper)
     }
 
@@ -248,7 +268,7 @@ impl Follower {
         number: u64,
         last: u64,
     ) -> Result<bool, Failure> {
-        // They arrive roughly in order.
+        // Contents arrive roughly in order, so the last is the most likely to be missing.
         for id in needed.iter().rev() {
             if self.vault.is_lacking(id)? {
                 let waits = self.waits_for(keeper, number, last);
@@ -259,7 +279,8 @@ impl Follower {
         Ok(false)
     }
 
-    /// Contents usually arrive in a moment, and a second visit would double the work.
+    /// Whether decision `number` should still wait for its contents. They usually arrive in a
+    /// moment, and a second visit would double the work.
     fn waits_for(&mut self, keeper: &Name, number: u64, last: u64) -> bool {
         if self.waits.get(keeper).is_none_or(|wait| wait.last < number) {
             self.waits.insert(keeper.clone(), ContentsWait { began: Instant::now(), last });
@@ -268,8 +289,8 @@ impl Follower {
             || self.waits.get(keeper).is_some_and(|wait| wait.began.elapsed() < CONTENTS_WAIT)
     }
 
-    /// Visits the open decisions whose contents have arrived. Returns whether it must go on at
-    /// once.
+    /// Visits the open decisions whose contents have arrived. Returns `true` if it ran out of time
+    /// and must continue at once.
     fn sweep(&mut self, books: &Bookkeeping<'_>, keeper: &Name) -> Result<bool, Failure> {
         let now = Instant::now();
         let mut sweep = self.sweeps.get(keeper).copied().unwrap_or(Sweep { begins: now, after: 0 });
@@ -279,6 +300,7 @@ impl Follower {
         if sweep.after == 0 {
             sweep.begins = now;
         }
+
         while let Some(number) = books.next_open(keeper, sweep.after)? {
             let store = NodeStore::new(&self.reader, &self.vault);
             if books.is_due(keeper, number, &|id| store.is_erased(id))?
@@ -289,12 +311,14 @@ impl Follower {
                     books.inspect(&stored.committed(), number, &store, &mut self.registries)?;
                 self.store(books, &stored, visit.update)?;
             }
+
             sweep.after = number;
             if now.elapsed() > STEP {
                 self.sweeps.insert(keeper.clone(), sweep);
                 return Ok(true);
             }
         }
+
         let pause = (sweep.begins.elapsed() * SWEEP_PAUSE).min(LONGEST_SWEEP_PAUSE);
         self.sweeps.insert(keeper.clone(), Sweep { begins: Instant::now() + pause, after: 0 });
         Ok(false)
@@ -304,6 +328,7 @@ impl Follower {
         DecisionReader { ledger: &self.reader, lineage: self.reader.lineage() }
     }
 
+    /// Writes the result of a visit to the books and the vault, and logs any differences.
     fn store(
         &self,
         books: &Bookkeeping<'_>,
@@ -317,19 +342,24 @@ impl Follower {
                 "book '{book}' differs from its keeper's: {difference}"
             );
         }
+
         let committed = stored.committed();
         let keeper = &committed.author.organisation;
-        // They are fetched, too, but the node that has them may be lost.
+        // Store the recomputed extracts. They are also fetched, but the node that has them may be
+        // lost.
         let extracts = update.extracts.into_iter().map(|(id, content)| FetchedContent {
             id,
             by: keeper.clone(),
             content,
         });
         self.vault.keep_fetched(&extracts.into_iter().collect::<Vec<_>>())?;
+
         let authors = committed.accepted.iter().map(|transaction| &transaction.author.organisation);
         self.charge(books, authors.chain([keeper]).collect::<BTreeSet<_>>())
     }
 
+    /// Tells the vault how many bytes of extracts count against the quota of each of these
+    /// organisations.
     fn charge<'n>(
         &self,
         books: &Bookkeeping<'_>,

@@ -1,5 +1,9 @@
-//! The Bookkeeper: keeps this node's copy of private books, checks their keepers, and decides if
-//! its organisation is one.
+//! The Bookkeeper: maintains this node's copy of private books, checks their keepers' decisions,
+//! and makes decisions if its own organisation is a keeper.
+//!
+//! A *decision* is a keeper's verdict on waiting transactions. An *extract* says what a decision
+//! does to one organisation's accounts. Extracts are stored with other private contents, in the
+//! *vault*.
 //!
 //! ```text
 //! committed decision ─▶ recomputed from the records ─▶ the node's books ─▶ API
@@ -85,17 +89,18 @@ pub struct Bookkeeper {
     groups: Arc<WaitingGroups>,
     /// The transactions for which the last round lacked a content.
     lacking: BTreeSet<Hash>,
-    /// The transaction that has waited longest for a keeper, and since when this node knows that.
+    /// The transaction that has waited longest for a keeper, and when this node found it to be the
+    /// oldest.
     oldest: Option<(Hash, Instant)>,
     warnings: LogLimit,
 }
 
 struct OwnDecision {
     id: Hash,
-    /// The keeper's `last` when it was made.
+    /// The value of [`KeeperEntry::last`] when this decision was made.
     follows: Hash,
     transactions: Vec<Hash>,
-    /// The organisations of their authors.
+    /// The organisations of the transactions' authors.
     served: BTreeSet<Name>,
     sent: Instant,
 }
@@ -119,11 +124,13 @@ impl Bookkeeper {
         let has_keeper =
             |registry: &Arc<Registry>| registry.books.values().any(|book| book.keeper.is_some());
         if self.links.reader.registries().wait_for(has_keeper).await.is_ok() {
-            // Another actor ends only when the node does.
+            // An error means that another actor has ended, which happens only when the node stops.
             let _ended = self.work().await;
         }
     }
 
+    /// The main loop: follows committed decisions, decides waiting transactions, and sleeps until
+    /// there is more to do.
     async fn work(&mut self) -> Result<(), MailboxError> {
         let mut searched = self.links.vault.searched();
         let mut tick = tokio::time::Instant::now();
@@ -132,17 +139,21 @@ impl Bookkeeper {
             self.links.vault.clone(),
             self.links.members.clone(),
         );
+
         loop {
             let height = *searched.borrow_and_update();
             let has_more;
             (has_more, follower) =
                 blocking::or_stop(move || (follower.step(height), follower)).await;
+
             self.links.arrivals.borrow_and_update();
             self.decide(&follower.over_quota).await?;
+
             if tick <= tokio::time::Instant::now() {
                 self.look_around(&follower).await?;
                 tick = tokio::time::Instant::now() + TICK;
             }
+
             if !has_more {
                 tokio::select! {
                     _ = searched.changed() => {}
@@ -157,8 +168,11 @@ impl Bookkeeper {
         self.links.undecided.send(ListUndecided { holder: self.me.organisation.clone() }).await
     }
 
-    /// A small record can cause a large extract, so what was endorsed within a quota waits once
-    /// that is exceeded.
+    /// Decides waiting transactions, if this node is a peer of a keeper and has no decision under
+    /// way.
+    ///
+    /// Transactions of the organisations in `over_quota` keep waiting, even if they were endorsed
+    /// within the quota, because a small record can cause a large extract.
     async fn decide(&mut self, over_quota: &BTreeSet<Name>) -> Result<(), MailboxError> {
         let registry = self.links.reader.registry();
         let own = &self.me.organisation;
@@ -167,6 +181,7 @@ impl Bookkeeper {
         if !is_peer || registry.books.values().all(|book| book.keeper.as_ref() != Some(own)) {
             return Ok(());
         }
+
         let mut waiting = self.waiting().await?;
         let now = self.links.members.ledger_clock().now;
         waiting.retain(|one| one.check_time(now).is_ok() && one.keeper(&registry) == Some(own));
@@ -176,6 +191,7 @@ impl Bookkeeper {
         if is_under_way || waiting.is_empty() {
             return Ok(());
         }
+
         let basis = Basis::read(&*self.links.reader.state(), &self.me.organisation)
             .unwrap_or_else(|error| fatal::stop(error));
         // The state shows a block a moment before the registry and the index can. That block starts
@@ -183,6 +199,7 @@ impl Bookkeeper {
         if basis.moment().is_some_and(|moment| moment.height > self.links.reader.head().height) {
             return Ok(());
         }
+
         let registry = self.links.reader.registry();
         let follows = basis.keeper.last;
         let ready = authors(waiting.iter().filter(|one| !self.lacking.contains(&one.id)));
@@ -190,17 +207,20 @@ impl Bookkeeper {
         waiting.retain(|one| {
             served.contains(&one.author.organisation) || !ready.contains(&one.author.organisation)
         });
+
         let groups = self.groups.clone();
         let candidates = waiting.clone();
         let vault = self.links.vault.clone();
         let reader = self.links.reader.clone();
         let me = self.me.clone();
         let round = blocking::or_stop(move || -> Result<Round, StateError> {
-            // The Mempool learns of a block after the Bookkeeper may have.
+            // The Mempool may learn of a block later than the Bookkeeper, and so still list
+            // committed transactions.
             let committed = reader.contain(&waiting.iter().map(|one| one.id).collect::<Vec<_>>());
             let committed = committed.unwrap_or_else(|error| fatal::stop(error));
             let open = waiting.iter().zip(committed).filter(|(_, is_committed)| !is_committed);
             let open: Vec<_> = open.map(|(transaction, _)| &***transaction).collect();
+
             let state = reader.state();
             let contents = vault.contents(&me.organisation, &state);
             let has_passed = |id: &Hash| vault.passed_checks().has(id, &registry);
@@ -209,6 +229,7 @@ impl Bookkeeper {
                 books.decide_checked(&me, open, &groups, now, &checks)
             })
         });
+
         match round.await {
             Ok(Round { draft, lacking }) => {
                 self.lacking = lacking.into_iter().collect();
@@ -217,13 +238,14 @@ impl Bookkeeper {
                 let served = authors(candidates.iter().filter(|one| decided.contains(&one.id)));
                 self.send(draft, follows, served, now).await
             }
-            // The next step of the follower rebuilds them.
+            // The follower's next step rebuilds the books.
             Err(_) if self.links.vault.books.is_damaged() => Ok(()),
             Err(error) => fatal::stop(error),
         }
     }
 
-    /// They are left out before turns are given, so that they take nobody's turn. A later tick ends
+    /// Removes the transactions that wait for the rest of a group, as labelled by their authors.
+    /// This happens before turns are given, so that they take nobody's turn. A later tick ends
     /// their wait.
     async fn without_incomplete_groups(
         &mut self,
@@ -244,7 +266,8 @@ impl Bookkeeper {
             });
             self.groups = Arc::new(updated.await.unwrap_or_else(|error| fatal::stop(error)));
         }
-        // A late member must not void the decision that has given up on it.
+
+        // A transaction that joins its group late must not void the decision made without it.
         let decided = self.under_way.as_ref().map_or(&[][..], |own| &own.transactions);
         waiting.retain(|transaction| {
             !self.groups.is_held(&transaction.id) || decided.contains(&transaction.id)
@@ -259,6 +282,7 @@ impl Bookkeeper {
         let keeper = KeeperEntry::read(&*self.links.reader.state(), &self.me.organisation);
         let ids: BTreeSet<_> = waiting.iter().map(|one| &one.id).collect();
         let now = Instant::now();
+
         if keeper.unwrap_or_else(|error| fatal::stop(error)).last != own.follows {
             if self.links.reader.contains(&own.id).unwrap_or_else(|error| fatal::stop(error)) {
                 self.turns.committed(&own.served, now);
@@ -270,9 +294,11 @@ impl Bookkeeper {
         } else if !self.turns.gives_way(&own.served, &authors(waiting.iter()), now) {
             self.under_way = Some(own);
         }
+
         self.under_way.is_some()
     }
 
+    /// Signs a decision, stores its extracts, submits it, and records it as under way.
     async fn send(
         &mut self,
         DecisionDraft { decision, extracts }: DecisionDraft,
@@ -285,10 +311,11 @@ impl Bookkeeper {
         let operation = Operation::Decide(decision.clone().into());
         let signed =
             self.links.signer.send(SignOperation { operation, created: now, expires }).await?;
-        // The Signer has reported it, and a later round decides again.
+        // The Signer has reported the failure, and a later round decides again.
         let Ok(signed) = signed else { return Ok(()) };
         let id = id_of(&self.links.reader.network(), &signed.body);
         self.links.vault.passed_checks().add(id, &self.links.reader.registry());
+
         let records = decision.records(id, own).zip(extracts);
         let new: Vec<_> = records
             .map(|((record, private), content)| New {
@@ -298,6 +325,7 @@ impl Bookkeeper {
                 content,
             })
             .collect();
+
         let vault = self.links.vault.clone();
         let failure = if blocking::or_stop(move || vault.keep_extracts(&new))
             .await
@@ -314,6 +342,7 @@ impl Bookkeeper {
         } else {
             Some("the disk has no room for its extracts; free some".into())
         };
+
         if let Some((error, more)) = failure.and_then(|error| Some((error, self.warnings.allow()?)))
         {
             log::warn!(
@@ -321,6 +350,7 @@ impl Bookkeeper {
                 "a decision on private books cannot be sent: {error}{more}"
             );
         }
+
         let transactions = decision.transactions;
         self.under_way =
             Some(OwnDecision { id, follows, transactions, served, sent: Instant::now() });
@@ -331,9 +361,11 @@ impl Bookkeeper {
     async fn look_around(&mut self, follower: &Follower) -> Result<(), MailboxError> {
         let mut waiting = self.waiting().await?;
         let peers = self.links.peers.send(GetPeers).await?;
+
         let first = waiting.first().map(|one| one.id);
         self.oldest = self.oldest.filter(|(id, _)| waiting.iter().any(|one| one.id == *id));
         self.oldest = self.oldest.or(first.map(|id| (id, Instant::now())));
+
         let registry = self.links.reader.registry();
         let is_away = |keeper: &&_| {
             registry.is_active(keeper) && !keeper_is_connected(keeper, &self.me, &peers, &registry)
@@ -345,6 +377,7 @@ impl Bookkeeper {
             .keepers_unreachable
             .set(follower.keepers.iter().filter(is_away).count() as i64);
         self.metrics.book_differences.set(follower.differences as i64);
+
         waiting.retain(|one| self.lacking.contains(&one.id));
         if waiting.is_empty() {
             Ok(())

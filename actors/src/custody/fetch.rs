@@ -8,9 +8,9 @@
 //!   GetPieces{from: 16}         →
 //! ```
 //!
-//! Pieces are small and go behind votes and proposals, so no vote waits long for them. What a node
-//! has sent counts only when all has come, and has the digest that the record says. A node that
-//! sends nothing is asked again, and then given up.
+//! Pieces are small and queue behind votes and proposals, so no vote waits long for them. An
+//! attachment is accepted only when it is complete and has the digest stated in its record. A
+//! silent node is asked again, and then given up.
 
 use std::{
     collections::BTreeMap,
@@ -53,7 +53,7 @@ const UNASKED_PIECE: &str = "unasked-piece";
 #[derive(Default)]
 pub struct Fetches {
     all: BTreeMap<ContentId, Fetch>,
-    /// Tells apart the fetches of one attachment.
+    /// The number of the latest fetch. Numbers distinguish successive fetches of one attachment.
     last: u64,
 }
 
@@ -61,16 +61,17 @@ struct Fetch {
     number: u64,
     from: Identity,
     bytes: u64,
-    /// `None` while a blocking thread has it.
+    /// The file being written. `None` while a blocking thread has it.
     incoming: Option<Box<IncomingAttachment>>,
-    /// What has come and is not written yet: at most what was asked for.
+    /// The pieces that have arrived and are not written yet, at most as many as were requested.
     arrived: Vec<Vec<u8>>,
     /// The number of the next piece.
     next: u64,
     /// Pieces were asked for up to this number.
     asked: u64,
-    /// The highest number up to which pieces were asked for, and when that was first.
+    /// The highest value that `asked` has had.
     owed: u64,
+    /// When `owed` last grew. The timeout counts from then.
     since: Instant,
     heard: Instant,
     waiters: Vec<oneshot::Sender<FetchOutcome>>,
@@ -111,6 +112,7 @@ fn write(
         Ok(()) => incoming.finish(),
         refused => refused,
     };
+
     match written {
         Ok(()) => Ok(WriteOutcome::Whole),
         Err(AttachmentError::Vault(error)) => Err(error.into()),
@@ -119,8 +121,8 @@ fn write(
 }
 
 impl Custody {
-    /// Whether the attachment of a new record can be fetched now. Those of committed ones take at
-    /// most half of the places.
+    /// Whether the attachment of a new record can be fetched now. Attachments of committed records
+    /// take at most half of the [`MAX_FETCHES`] places.
     fn has_place(&self, from: &Identity, id: &ContentId) -> bool {
         let all = &self.fetching.all;
         let theirs =
@@ -145,6 +147,7 @@ impl Custody {
         if !self.connected.borrow().contains(&from) {
             return;
         }
+
         self.fetching.last += 1;
         let number = self.fetching.last;
         let now = Instant::now();
@@ -162,6 +165,7 @@ impl Custody {
             waiters: vec![waiter],
         };
         self.fetching.all.insert(id, fetch);
+
         let begun =
             self.worker.blocking(move |worker| Ok(worker.vault.receive(wanted)?)).into_actor(self);
         ctx.spawn(begun.map(move |incoming, actor, ctx| match incoming {
@@ -187,6 +191,7 @@ impl Custody {
                 actor.end(&id, FetchOutcome::Failed, ctx);
                 return;
             }
+
             if fetch.is_asked() && fetch.heard.elapsed() >= SILENCE {
                 fetch.asked = fetch.next;
                 let from = fetch.from.clone();
@@ -214,20 +219,23 @@ impl Custody {
             count(&self.metrics.messages_refused, UNASKED_PIECE);
             return;
         };
+
         if piece.len() as u64 != fetch.size_of(number) {
             self.refuse(&id, "a piece has the wrong size", ctx);
             return;
         }
+
         fetch.next += 1;
         fetch.heard = Instant::now();
         fetch.arrived.push(piece);
+
         let number = fetch.number;
         if let Some(incoming) = fetch.incoming.take() {
             self.go_on(&id, number, incoming, ctx);
         }
     }
 
-    /// A node says that it lacks an attachment.
+    /// Ends a fetch because the node replied that it lacks the attachment.
     pub(super) fn not_there(&mut self, peer: &Identity, id: &ContentId, ctx: &mut Context<Self>) {
         if self.fetching.all.get(id).is_some_and(|fetch| fetch.from == *peer && fetch.is_asked()) {
             self.end(id, FetchOutcome::NotThere, ctx);
@@ -251,6 +259,7 @@ impl Custody {
             let peer = fetch.from.clone();
             return self.ask_for_pieces(&peer, ctx);
         }
+
         let written =
             self.worker.blocking(move |_| write(incoming, &pieces, bytes)).into_actor(self);
         ctx.spawn(written.map(move |written, actor, ctx| match written {
@@ -289,18 +298,20 @@ impl Custody {
         Some(from)
     }
 
-    /// Asks a node for the next pieces of the attachment that has waited longest. It is asked for
-    /// one at a time.
+    /// Asks a node for the next pieces of the attachment that has waited longest. Each node has
+    /// only one open request at a time.
     fn ask_for_pieces(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
         let of_peer = || self.fetching.all.iter().filter(|(_, fetch)| fetch.from == *peer);
         if of_peer().any(|(_, fetch)| fetch.is_asked()) {
             return;
         }
+
         let waiting = of_peer()
             .filter(|(_, fetch)| fetch.incoming.is_some())
             .min_by_key(|(_, fetch)| fetch.heard);
         let Some(id) = waiting.map(|(id, _)| *id) else { return };
         let Some(fetch) = self.fetching.all.get_mut(&id) else { return };
+
         let upto = fetch.pieces().min((fetch.next / PIECES_AT_ONCE + 1) * PIECES_AT_ONCE);
         // Asking once more gives the node no more time.
         if upto > fetch.owed {
@@ -309,6 +320,7 @@ impl Custody {
         }
         fetch.asked = upto;
         fetch.heard = Instant::now();
+
         let record = id.record;
         let attachment = id.root;
         let from = fetch.next;
@@ -317,8 +329,9 @@ impl Custody {
 }
 
 impl Custody {
-    /// Fetches what is missing, a few at a time, as long as that becomes less than `before`.
-    /// Returns whether there was room.
+    /// Fetches the missing attachments of a content in rounds, a few at a time, until a round makes
+    /// no progress. `before` is how many were missing before the previous round. Returns `false` if
+    /// there was no room to store one.
     fn fetch_all(
         &self,
         id: ContentId,
@@ -332,6 +345,7 @@ impl Custody {
             if left == 0 || left >= before {
                 return Box::pin(fut::ready(true));
             }
+
             let each = missing.into_iter().map(|wanted| {
                 let (waiter, ended) = oneshot::channel();
                 if actor.has_place(&from, &wanted.id) {
@@ -339,6 +353,7 @@ impl Custody {
                 }
                 ended
             });
+
             let ended = join_all(each.collect::<Vec<_>>()).into_actor(actor);
             Box::pin(ended.then(move |ended, actor, _| -> ResponseActFuture<Self, bool> {
                 if ended.contains(&Ok(FetchOutcome::NoRoom)) {
@@ -377,8 +392,8 @@ impl Handler<FetchAttachments> for Custody {
     }
 }
 
-/// Has the attachments of a transaction's contents fetched, until those of one do not come. Returns
-/// that content if the cause is a lack of room.
+/// Asks Custody to fetch the attachments of each content in turn, and stops at the first content
+/// that stays incomplete. Returns that content if the cause is a lack of room.
 pub(crate) async fn fetch_attachments(
     custody: Recipient<FetchAttachments>,
     vault: Arc<Vault>,
@@ -389,6 +404,7 @@ pub(crate) async fn fetch_attachments(
         if !custody.send(FetchAttachments { id, from: from.clone() }).await.ok()? {
             return Some(id);
         }
+
         let vault = vault.clone();
         let missing = blocking::run(move || vault.missing(&id)).await.ok()?;
         if !missing.unwrap_or_else(|error| fatal::stop(error)).is_empty() {

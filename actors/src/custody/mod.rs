@@ -10,7 +10,11 @@
 //! A node that endorses a private record has its content before the record is on the ledger
 //! (`endorsement`). The other nodes of its organisation get it here, and so do readers and a node
 //! that has lost its disk. Each content is checked against the root on the ledger. Attachments come
-//! piece by piece ([`fetch`]). Documents go the same way, with all organisations as their holders.
+//! piece by piece ([`fetch`]). Documents, the attachments of public transactions, go the same way,
+//! with all organisations as their holders.
+//!
+//! The *vault* is the node's store of private contents. A record's *term* is the time for which its
+//! content is kept. An *undecided* transaction waits for the keeper of a private book.
 
 mod fetch;
 mod messages;
@@ -95,11 +99,11 @@ pub struct Custody {
     awaited: BTreeMap<Identity, OpenRequest>,
     /// How often the contents of undecided transactions were asked for. It selects the next node.
     undecided_rounds: usize,
-    /// The nodes with a message of each kind that is being worked on. Another one is ignored: its
-    /// sender asks again.
+    /// The sender and kind of each message that is being processed. A second message with the same
+    /// sender and kind is ignored: its sender asks again.
     under_way: BTreeSet<(Identity, MessageKind)>,
     fetching: Fetches,
-    /// The next question for pieces of each node, while the one before is being answered.
+    /// Each node's next request for pieces, held while its previous request is being answered.
     pieces_asked: BTreeMap<Identity, (ContentId, u64)>,
     refusals: LogLimit,
 }
@@ -159,6 +163,7 @@ impl Custody {
         if !self.begin(&peer, MessageKind::Get) {
             return;
         }
+
         let organisation = peer.organisation.clone();
         let found = self
             .worker
@@ -182,6 +187,7 @@ impl Custody {
             }
             Ok(pieces)
         });
+
         let signer = self.links.signer.clone();
         let receiver = peer.clone();
         let sent = async move {
@@ -199,6 +205,7 @@ impl Custody {
                 throttle.after(size).await;
             }
         };
+
         ctx.spawn(sent.into_actor(self).map(move |(), actor, ctx| {
             match actor.pieces_asked.remove(&peer) {
                 Some((id, from)) => actor.give_pieces(peer, id, from, ctx),
@@ -207,7 +214,8 @@ impl Custody {
         }));
     }
 
-    /// Hands an answer to the request that waits for it. A late one is kept all the same.
+    /// Hands received contents to the request that waits for them. If none waits any more, they are
+    /// still checked and stored.
     fn take(&mut self, peer: Identity, mut contents: Contents, ctx: &mut Context<Self>) {
         let is_answer =
             |open: &OpenRequest| contents.first().is_none_or(|(id, _)| open.ids.contains(id));
@@ -217,6 +225,7 @@ impl Custody {
             let Err(late) = open.answer.send(contents) else { return };
             contents = late;
         }
+
         if self.begin(&peer, MessageKind::Got) {
             let kept = self.handle(KeepContents { peer: peer.clone(), contents }, ctx);
             ctx.spawn(
@@ -242,22 +251,26 @@ async fn follow(replicator: Rc<Replicator>, metrics: Arc<Metrics>) {
     let mut holds_private = worker.blocking(Worker::holds_private).await;
     let mut reached = worker.blocking(Worker::begin).await;
     let mut written = reached;
+
     loop {
         let head = heads.borrow_and_update().clone();
         let progress = worker.blocking(move |worker| worker.search(reached, written, &head)).await;
         reached = progress.reached;
         written = progress.written;
+
         if !progress.found.is_empty() {
             let found = progress.found.clone();
             holds_private =
                 holds_private || worker.blocking(move |worker| worker.is_any_private(&found)).await;
             replicator.request(progress.found).await;
         }
+
         if holds_private {
             metrics
                 .private_copies
                 .set(worker.reader.registry().active_nodes_of(&worker.organisation) as i64);
         }
+
         // Without the Store, there are no more blocks.
         if progress.is_at_head && heads.changed().await.is_err() {
             return;
@@ -276,6 +289,7 @@ impl Actor for Custody {
         };
         let replicator =
             Replicator::new(self.worker.clone(), self.connected.subscribe(), transport);
+
         actix_rt::spawn(follow(replicator.clone(), self.metrics.clone()));
         actix_rt::spawn(replicator.clone().retry());
         actix_rt::spawn(replicator.clone().count(self.metrics.clone()));
@@ -283,8 +297,10 @@ impl Actor for Custody {
             Recovery { me: self.me.clone(), replicator, progress: self.links.progress.clone() }
                 .run(),
         );
+
         ctx.run_interval(LOOK_EVERY, |actor, ctx| {
-            // Whether a transaction that waits has expired is known after the next block.
+            // The zero time expires no waiting transaction: only the next block shows whether one
+            // has expired.
             ctx.spawn(
                 actor
                     .worker
@@ -361,6 +377,7 @@ impl Handler<FromPeer<PrivateMessage>> for Custody {
             PrivateMessage::GotUndecided(got) => got.len(),
             PrivateMessage::GetPieces { .. } | PrivateMessage::Piece { .. } => 1,
         };
+
         match content {
             _ if length > MAX_PROPOSED => {
                 count(&self.metrics.messages_refused, TOO_MANY_TRANSACTIONS)

@@ -5,6 +5,9 @@
 //! There is one collection for each transaction. If it is submitted again meanwhile, the
 //! endorsements that it brings count, and each submission gets an answer by its own deadline. The
 //! collection ends with the last deadline at the latest. It continues if a caller disconnects.
+//!
+//! *Absentees* are holders of a private record that need not endorse it. A complete transaction
+//! waits a short *grace period* for their nodes, unless these were late recently.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -62,12 +65,12 @@ struct Waiter {
 struct OpenCollection {
     transaction: SharedTransaction,
     collection: Collection,
-    /// The user in whose queue it waits.
+    /// The user in whose queue the transaction waits.
     caller: Identity,
     waiters: Vec<Waiter>,
-    /// It has all endorsements, and the Mempool was asked to take it.
+    /// Whether the transaction has all endorsements, and the Mempool was asked to take it.
     handed_on: bool,
-    /// Until when it waits for its absentees, once it has all endorsements.
+    /// The end of the grace period, once that has begun.
     grace_until: Option<Instant>,
 }
 
@@ -137,6 +140,7 @@ impl Handler<Collect> for Endorsement {
             transactions.iter().filter(|one| one.is_batch()).map(|one| one.records()).sum();
         let until = Instant::now()
             + within.min(self.limits.collect + TIME_PER_ROW * rows.min(MAX_BATCH_RECORDS) as u32);
+
         let mut rooms = Vec::new();
         let mut fit = Vec::new();
         let refused: Vec<Option<Refusal>> = transactions
@@ -153,6 +157,7 @@ impl Handler<Collect> for Endorsement {
                 }
             })
             .collect();
+
         let collected = join_all(self.begin(&caller, fit, until, ctx));
         Box::pin(async move {
             let mut outcomes = collected.await.into_iter();
@@ -180,6 +185,7 @@ impl Endorsement {
         let mut answers = Vec::new();
         let mut changed = Vec::new();
         let mut waited = Vec::new();
+
         for transaction in transactions {
             let (answer, answered) = oneshot::channel();
             waited.push(transaction.id);
@@ -205,16 +211,20 @@ impl Endorsement {
                     })
                 }
             };
+
             under_way.waiters.push(Waiter { until, answer });
             answers.push(answered);
         }
+
         changed.iter().for_each(|id| self.proceed(id, &registry));
         self.after(ctx);
+
         if !waited.is_empty() {
             ctx.run_later(until.saturating_duration_since(Instant::now()), move |actor, ctx| {
                 actor.time_is_over(&waited, ctx);
             });
         }
+
         let received = answers
             .into_iter()
             .map(|answered| async { answered.await.unwrap_or_else(|_| Err(unanswered())) });
@@ -226,6 +236,7 @@ impl Endorsement {
         let Some(under_way) = self.collecting.by_id.get_mut(id).filter(|one| !one.handed_on) else {
             return;
         };
+
         let me = &self.me;
         let connected = &self.connected;
         let can_be_asked = |peer: &Identity| peer == me || connected.contains(peer);
@@ -238,8 +249,9 @@ impl Endorsement {
                         self.collecting.own.push(transaction.clone());
                         continue;
                     };
+
                     let bytes = transaction.bytes.clone();
-                    // Only those who are to hold the content get it. A purge has none.
+                    // Only nodes that are to hold the content get it. A purge has no content.
                     match transaction.contents_for(registry.tenants(&peer.organisation)) {
                         contents if contents.is_empty() => outbox.propose(&caller, *id, bytes),
                         contents => outbox.propose_private(&caller, *id, bytes, contents),
@@ -252,6 +264,7 @@ impl Endorsement {
                 if under_way.grace_until.is_some_and(|until| until <= now) {
                     under_way.collection.awaited_absentees().for_each(|peer| late.add(peer, now));
                 }
+
                 if under_way.collection.awaited_absentees().all(|peer| late.contains(peer, now)) {
                     under_way.handed_on = true;
                     self.collecting.complete.push(endorsed);
@@ -267,9 +280,11 @@ impl Endorsement {
         }
     }
 
-    /// Sends what has gathered: to peers, to the endorsing part of this node, and to the Mempool.
+    /// Sends the work that [`Self::proceed`] has queued: to peers, to the endorsing part of this
+    /// node, and to the Mempool.
     fn after(&mut self, ctx: &mut Context<Self>) {
         self.flush_all(ctx);
+
         let own = mem::take(&mut self.collecting.own);
         if !own.is_empty() {
             let endorsed = self.endorse(
@@ -281,10 +296,12 @@ impl Endorsement {
                 actor.answered(&me, answers, ctx);
             }));
         }
+
         let in_grace = mem::take(&mut self.collecting.in_grace);
         if !in_grace.is_empty() {
             ctx.run_later(GRACE, move |actor, ctx| actor.time_is_over(&in_grace, ctx));
         }
+
         let mut complete = mem::take(&mut self.collecting.complete);
         complete
             .extract_if(.., |one| one.is_share())
@@ -347,13 +364,16 @@ impl Endorsement {
                 }
                 continue;
             }
+
             let Some(under_way) = self.collecting.by_id.get_mut(&id) else { continue };
             let endorsed = matches!(verdict, Verdict::Endorsed(_)) && *peer != self.me;
             let taken = under_way.collection.answered(peer, verdict, &registry);
             if *peer == self.me {
-                // It lacks no block that this node has, so there is nothing to wait for.
+                // Unlike a peer, this node cannot be behind the gateway, so no later answer is
+                // worth waiting for.
                 under_way.collection.silent(peer);
             }
+
             match taken {
                 Ok(()) if endorsed => drop(self.metrics.endorsements_collected.inc()),
                 Ok(()) => {}
@@ -363,8 +383,10 @@ impl Endorsement {
                     &format!("endorses {id}, but is skipped: {bad}"),
                 ),
             }
+
             self.proceed(&id, &registry);
         }
+
         self.after(ctx);
     }
 
@@ -383,8 +405,8 @@ impl Endorsement {
         }
     }
 
-    /// The time for a node's answers is over. Other nodes of its organisation are asked about what
-    /// it has not answered.
+    /// Handles the timeout of a request to `peer`. Other nodes of its organisation are asked to
+    /// endorse the transactions that it has not answered.
     pub(super) fn answers_are_due(
         &mut self,
         peer: &Identity,
@@ -416,7 +438,8 @@ impl Endorsement {
         self.after(ctx);
     }
 
-    /// Answers everybody whose deadline has passed, with what is missing.
+    /// Refuses each submission whose deadline has passed, naming the missing endorsements. Also
+    /// runs when a grace period ends.
     fn time_is_over(&mut self, ids: &[Hash], ctx: &mut Context<Self>) {
         let now = Instant::now();
         let registry = self.links.members.registry();
@@ -426,24 +449,29 @@ impl Endorsement {
                 continue;
             };
             let Some(refusal) = under_way.collection.lacking(&registry) else {
-                // It has waited for absentees, or the registry has changed.
+                // No endorsement is missing: the transaction has waited for absentees, or the
+                // registry has changed.
                 self.proceed(id, &registry);
                 continue;
             };
+
             let can_be_asked = |peer: &Identity| *peer == self.me || self.connected.contains(peer);
             let said = under_way.collection.said(&registry, can_be_asked, true);
             let outcome = Err(NotTaken { refusal, said });
+
             let due = under_way.waiters.extract_if(.., |waiter| waiter.until <= now);
             due.for_each(|waiter| drop(waiter.answer.send(outcome.clone())));
             if under_way.waiters.is_empty() {
                 self.end(id, outcome);
             }
         }
+
         self.after(ctx);
     }
 }
 
-/// Not used while this actor runs, because it answers everything that it takes.
+/// The refusal for a submission that was dropped without an answer. This cannot happen while the
+/// actor runs, because it answers every submission.
 fn unanswered() -> NotTaken {
     Refusal::CollectingFull.into()
 }

@@ -44,8 +44,8 @@ pub type Candidate = (SharedTransaction, Option<PrivateContents>);
 
 impl Endorsement {
     /// Takes transactions that a gateway proposes. If they hold private records, `contents` has the
-    /// content of each. If many transactions are being checked already, the session waits for
-    /// these.
+    /// content of each. If many transactions are being checked already, the session with the
+    /// gateway waits until these are answered.
     pub(super) fn proposed(
         &mut self,
         gateway: Identity,
@@ -58,9 +58,11 @@ impl Endorsement {
         let peer = gateway.clone();
         let mut amount = Amount::of(&transactions);
         let checked = self.checking.check(&owner, &transactions, Some(&gateway)).into_actor(self);
+
         let with_it = contents.iter().map(|content| content.size()).sum();
         self.checking.carries(&peer, with_it);
         amount.bytes += with_it;
+
         let from = gateway.clone();
         let answered = checked
             .then(move |checked, actor, _| actor.judge(from, &transactions, checked, contents))
@@ -71,6 +73,7 @@ impl Endorsement {
                     actor.flush(&gateway, ctx);
                 }
             });
+
         if self.checking.must_wait(&peer) {
             return Box::pin(answered);
         }
@@ -99,6 +102,7 @@ impl Endorsement {
                 }
             }
         }
+
         Box::pin(self.endorse(gateway, valid).map(move |endorsed, _, _| {
             answers.extend(endorsed);
             answers
@@ -119,6 +123,7 @@ impl Endorsement {
         let find = self.links.contents.find_record.clone();
         let type_of =
             |record: &Hash| find(record).unwrap_or_else(|error| fatal::stop(error))?.record_type;
+
         for (transaction, content) in transactions {
             let purges = || {
                 self.links
@@ -136,6 +141,7 @@ impl Endorsement {
                 Err(reason) => answers.push(self.refusal(&transaction, reason)),
             }
         }
+
         let held = self
             .links
             .contents
@@ -149,6 +155,7 @@ impl Endorsement {
                     Err(reason) => answers.push(actor.refusal(&transaction, reason)),
                 }
             }
+
             actor.sign(willing).map(move |signed, _, _| {
                 answers.extend(signed);
                 answers
@@ -161,10 +168,13 @@ impl Endorsement {
         Answer { id: transaction.id, verdict: Verdict::Refused(reason) }
     }
 
+    /// Has the Signer endorse transactions, in batches. A transaction that cannot be signed gets no
+    /// answer, unless it is too long for the hardware token that holds the key.
     fn sign(&self, willing: Vec<SharedTransaction>) -> ResponseActFuture<Self, Vec<Answer>> {
         let signing = self.signing.clone();
         let signer = self.links.sign.clone();
         let members = self.links.members.clone();
+
         let signed = async move {
             let mut answers = Vec::new();
             let mut too_long = Vec::new();
@@ -173,7 +183,9 @@ impl Endorsement {
                 let _turn = signing.acquire().await;
                 let signatures =
                     answer_of(signer.send(SignEndorsements(some.to_vec())).await, "signer");
-                // A token that works has refused one of them, which must not hold up the others.
+
+                // The token works, so it has refused a transaction of this batch. Retry them
+                // singly, so that this one does not hold up the others.
                 if signatures.is_empty() && members.token_failure().is_none() {
                     match some {
                         [only] => too_long
@@ -181,6 +193,7 @@ impl Endorsement {
                         _ => batches.extend(some.chunks(1)),
                     }
                 }
+
                 let verdicts = signatures.into_iter().map(Verdict::Endorsed);
                 answers.extend(
                     some.iter().zip(verdicts).map(|(one, verdict)| Answer { id: one.id, verdict }),
@@ -188,6 +201,7 @@ impl Endorsement {
             }
             (answers, too_long)
         };
+
         Box::pin(signed.into_actor(self).map(|(mut answers, too_long), actor, _| {
             actor.metrics.endorsements_given.inc_by(answers.len() as u64);
             let why = "it is too long for the Ed25519 key in this node's token; the node needs a \
@@ -221,13 +235,15 @@ fn may_endorse(
     if !registry.has_role(me, NodeRole::Peer.into()) {
         return Err(Reason::new(NOT_A_PEER, "this node has not the role 'peer'"));
     }
+
     let operator =
         |what: &str| Reason::new(OPERATOR, &format!("this node's operator endorses {what}"));
     let about = match &transaction.effect {
-        // People of the holders decide on this. A node that refused would keep what they agreed to
-        // destroy.
+        // A purge destroys a private content, and the holders' people decide on it. A node that
+        // refused would keep a content that they agreed to destroy.
         Effect::Custody(change) if matches!(**change, CustodyChange::Purge(_)) => return Ok(()),
-        // An admin of this keeper has written it. The vault checks its extracts.
+        // In a restatement, an admin of this keeper makes up for lost data of a private book. The
+        // vault checks the contents that come with it.
         Effect::Decide(_)
             if transaction.restatement().is_some()
                 && transaction.author.organisation == me.organisation =>
@@ -250,6 +266,7 @@ fn may_endorse(
             effect.kind().record_types().into_iter().cloned().map(EntryKey::RecordType).collect()
         }
     };
+
     let unlisted = about
         .iter()
         .find(|one| !matches!(endorse, Endorse::Listed(listed) if listed.contains(one)));

@@ -103,8 +103,8 @@ pub struct Listener {
     /// Changes that the other actors were not told yet. For each peer only the latest one counts.
     unannounced: VecDeque<PeerChanged>,
     announcing: bool,
-    /// A suspended or revoked node is connected only while it is still a validator. A new head can
-    /// change that, so each head is followed, too.
+    /// Whether a suspended or revoked node is still connected because it remains a validator. Any
+    /// block can end that, so the Listener then also follows each new head.
     outgoing: bool,
     /// Why others do not connect with this node, as it was logged.
     exclusion: Option<String>,
@@ -136,6 +136,7 @@ impl Listener {
         }
     }
 
+    /// Starts accepting connections and dialling peers. Only the first call has an effect.
     fn begin(&mut self, routes: Routes, ctx: &mut Context<Self>) {
         let socket = match std::mem::replace(&mut self.phase, Phase::Closed) {
             Phase::Waiting(socket) => socket,
@@ -144,10 +145,12 @@ impl Listener {
                 return;
             }
         };
+
         let listening = socket.set_nonblocking(true).and_then(|()| TcpListener::from_std(socket));
         let listening = listening.unwrap_or_else(|error| {
             fatal::stop(format_args!("the peers' port cannot be listened on: {error}"));
         });
+
         let Settings { me, network, members, tls, limits, metrics } = &self.settings;
         let handshaker = Arc::new(Handshaker {
             me: me.clone(),
@@ -161,6 +164,7 @@ impl Listener {
             beside: limits.beside,
             stall: limits.stall,
         });
+
         let learnt = Arc::new(watch::Sender::new(AddressBook::default()));
         let registry = members.peers();
         // Revoked nodes stay on the ledger for ever.
@@ -171,12 +175,14 @@ impl Listener {
             .count();
         let places =
             Places::new(limits.handshakes(others), limits.half_open_enrolled, learnt.subscribe());
+
         let refusals = Refusals::new(metrics.clone());
         let to = ctx.address().recipient();
         let accept = accept::accept(listening, handshaker.clone(), places, refusals, to);
         let accepting = actix_rt::spawn(accept);
         let looking_up = actix_rt::spawn(addresses::look_up(vec![], learnt.clone()));
         self.phase = Phase::Running { handshaker, learnt, accepting, looking_up, names: vec![] };
+
         self.follow(ctx);
         self.await_changes(ctx);
         self.watch_certificates(ctx);
@@ -205,20 +211,24 @@ impl Listener {
         let registry = members.peers();
         let height = members.head().height.next();
         let heard = |node: &Identity| registry.accepted_node(node, height).is_some();
+
         // By its own ledger, this node may be suspended or not enrolled yet. The ledgers of the
         // others may be newer and say otherwise. Only a revocation is final.
         let counts = heard(me)
             || registry.nodes.get(me).is_none_or(|node| node.standing != MemberStatus::Revoked);
+
         let exclusion = members.exclusion(me);
         if let Some(why) = exclusion.as_ref().filter(|_| exclusion != self.exclusion) {
             log::error!(error:% = why; "{me} is no longer an active node: {why}");
         }
         self.exclusion = exclusion;
+
         let nodes: BTreeMap<&Identity, &Node> = registry
             .nodes
             .iter()
             .filter(|(peer, _)| counts && *peer != me && heard(peer))
             .collect();
+
         let organisations = registry.organisations.values().filter(|one| {
             one.standing.is_active()
                 || one.name == me.organisation
@@ -227,18 +237,21 @@ impl Listener {
         if let Err(error) = tls.set_authority(organisations) {
             log::error!(error:%; "the organisations' CAs are not all believed yet: {error}");
         }
+
         self.outgoing = heard(me) && registry.active_node(me).is_none()
             || nodes.values().any(|node| !node.standing.is_active());
+
         let reachable = nodes.iter().filter(|(_, node)| !node.address.is_empty());
         let now =
             addresses::follow(learnt, reachable.map(|(peer, node)| (*peer, node.address.as_str())));
-        // If the names are the same, the lookups go on. If each change began them anew, they might
-        // never end.
+        // Restart the lookups only if the host names have changed. If every change restarted them,
+        // they might never finish.
         if now != *names {
             looking_up.abort();
             *looking_up = actix_rt::spawn(addresses::look_up(now.clone(), learnt.clone()));
             *names = now;
         }
+
         let gone: Vec<Identity> =
             self.others.keys().filter(|peer| !nodes.contains_key(peer)).cloned().collect();
         gone.iter().for_each(|peer| self.forget(peer, ctx));
@@ -250,6 +263,7 @@ impl Listener {
             self.dial(peer, Duration::ZERO, ctx);
         }
         self.settings.metrics.peers.set(self.others.len() as i64);
+
         self.part_from_old_programs(registry.rules, ctx);
         self.close_revoked(ctx);
     }
@@ -274,6 +288,7 @@ impl Listener {
             connected.filter_map(|peer| programs.known_by(&peer).map(|knows| (peer, knows)));
         let old: Vec<(Identity, RulesVersion)> =
             known.filter(|(_, knows)| *knows < in_force).collect();
+
         for (peer, knows) in old {
             if let Some(session) = self.others.get_mut(&peer).and_then(PeerEntry::take) {
                 self.close(&peer, session, DisconnectReason::OldProgram { knows, in_force }, ctx);
@@ -301,7 +316,7 @@ impl Listener {
         self.settings.members.peers().nodes.get(node).is_some_and(|node| node.address.is_empty())
     }
 
-    /// Whether it is this node's part to dial.
+    /// Whether this node, rather than the peer, is expected to dial.
     fn dials(&self, peer: &Identity) -> bool {
         let me = &self.settings.me;
         !self.only_dials_out(peer) && (me < peer || self.only_dials_out(me))
@@ -317,6 +332,7 @@ impl Listener {
         else {
             return;
         };
+
         other.dialling = true;
         let peer = peer.clone();
         ctx.run_later(wait, |listener, ctx| listener.dial_now(peer, ctx));
@@ -329,6 +345,7 @@ impl Listener {
             other.dialling = false;
             return;
         }
+
         let known = learnt.subscribe();
         let handshaker = handshaker.clone();
         let listener = ctx.address();
@@ -350,20 +367,23 @@ impl Listener {
         self.dial(peer, wait, ctx);
     }
 
-    /// Takes a connection after its handshake.
+    /// Starts a session on a connection whose handshake is done, unless the existing session with
+    /// that peer outranks it.
     fn established(&mut self, established: Connection, route: PeerRoute, ctx: &mut Context<Self>) {
         let peer = established.peer.clone();
         let address = established.address;
         let is_ours = route != PeerRoute::Inbound;
         let is_regular = is_ours == self.dials(&peer);
         let rank = Rank { is_regular, began: established.began };
+
         let Some(routes) = self.handshaker().map(|handshaker| handshaker.routes.clone()) else {
             return self.refusals.tell(Some(address), &DisconnectReason::ShuttingDown);
         };
         let Some(other) = self.others.get_mut(&peer) else {
-            // It lost its standing during the handshake.
+            // The peer ceased to be an accepted node during the handshake.
             return self.refusals.tell(Some(address), &DisconnectReason::NotEnrolled);
         };
+
         if other.session().is_some_and(|standing| standing.outranks(rank)) {
             return match (is_regular, is_ours) {
                 (true, _) => self.refusals.tell(Some(address), &DisconnectReason::Replaced),
@@ -374,6 +394,7 @@ impl Listener {
                 (false, true) => {}
             };
         }
+
         let Settings { limits, metrics, .. } = &self.settings;
         let surroundings = SessionContext {
             routes,
@@ -382,10 +403,12 @@ impl Listener {
             bounds: limits.queues,
             most_refused: limits.most_refused,
         };
-        // It was known since the handshake, but a connection that has ended since then made this
-        // node forget it.
+
+        // The handshake recorded the peer's program, but the end of another connection may have
+        // erased that entry since.
         self.settings.members.programs().heard(peer.clone(), established.program.clone());
         self.settings.tls.set_turned_away(false);
+
         self.sessions_started += 1;
         let session = Session::start(self.sessions_started, rank, established, surroundings);
         // The older connection may be dead without anybody having noticed. The new one has just
@@ -396,24 +419,27 @@ impl Listener {
                 metrics.peers_connected.inc();
             }
         }
+
         if other.may_log_connected() {
             log::info!(peer:%, address:%; "connected with {peer} at {address}");
             if is_ours && !is_regular {
-                // Its own attempt may be under way, for example if this node has just started.
+                // Wait before warning: the peer's own attempt may be under way, for example if this
+                // node has just started.
                 let id = self.sessions_started;
                 let peer = peer.clone();
                 let wait = limits.handshake + limits.found_within;
                 ctx.run_later(wait, move |listener, _| listener.tell_to_move(&peer, id));
             }
         }
+
         self.tell(PeerChanged { peer, connected: true }, ctx);
-        // The block may have come during the handshake.
+        // A block that revokes the peer's certificate may have come during the handshake.
         self.close_revoked(ctx);
     }
 
-    /// Takes the part that a frame needs. Small ones need none, so that questions and endorsements
-    /// always get through. Validators need none, because the members agreed on them, and blocks
-    /// wait for them.
+    /// Reserves a frame's bytes in the budget that all peers' queues share. Small frames are
+    /// exempt, so that requests and endorsements always get through. Frames for validators are
+    /// exempt, because the members agreed on these nodes, and blocks wait for them.
     fn part_for(&self, peer: &Identity, frame: &Bytes) -> Result<Part, Full> {
         if frame.len() <= SMALL_FRAME_BYTES
             || self.settings.members.validators().get(peer).is_some()
@@ -424,12 +450,13 @@ impl Listener {
     }
 
     /// Asks the operator to correct this node's address on the ledger, unless the peer has found
-    /// this node meanwhile. Only the operator knows the new one.
+    /// this node meanwhile. Only the operator knows the new address.
     fn tell_to_move(&self, peer: &Identity, id: u64) {
         if self.others.get(peer).and_then(PeerEntry::session).is_none_or(|session| session.id != id)
         {
             return;
         }
+
         let Settings { me, members, .. } = &self.settings;
         let peers = members.peers();
         let Some(Node { address, .. }) =
@@ -437,6 +464,7 @@ impl Listener {
         else {
             return;
         };
+
         log::warn!(
             peer:%, address:%;
             "{peer} did not find this node at {address}, its address on the ledger; if it has \
@@ -452,7 +480,7 @@ impl Listener {
         self.announce_next(ctx);
     }
 
-    /// Tells one change at a time, so that they arrive in order.
+    /// Announces one change at a time to the other actors, so that the changes arrive in order.
     fn announce_next(&mut self, ctx: &mut Context<Self>) {
         let Some(changed) = self.handshaker().map(|handshaker| handshaker.routes.changed.clone())
         else {
@@ -462,6 +490,7 @@ impl Listener {
             return;
         }
         let Some(change) = self.unannounced.pop_front() else { return };
+
         self.announcing = true;
         let announced = try_join_all(changed.iter().map(|whom| whom.send(change.clone())));
         let announcing = announced.into_actor(self).map(|announced, listener, ctx| {
@@ -506,6 +535,7 @@ impl Handler<DialResult> for Listener {
         let is_alone = self.others.values().all(|other| other.session().is_none());
         let Some(other) = self.others.get_mut(&peer) else { return };
         other.dialling = false;
+
         match result {
             Ok((established, route)) => self.established(established, route, ctx),
             // The peer has connected meanwhile.
@@ -515,6 +545,7 @@ impl Handler<DialResult> for Listener {
                 if is_alone && why.is_silent() {
                     self.settings.tls.set_turned_away(true);
                 }
+
                 let (reason, hint) = if why.is_silent() {
                     (
                         "turned-away",
@@ -530,10 +561,12 @@ impl Handler<DialResult> for Listener {
                         "no connection with {peer}: {}{hint}{lasting}", OneLine(&why)
                     );
                 }
+
                 // Only the node whose part it is to dial counts the failure.
                 if self.dials(&peer) {
                     count(&self.settings.metrics.connections_refused, why.kind());
                 }
+
                 // The attempt has already taken all its time. A pause would only delay the next
                 // one.
                 if why.is_unanswered() {
@@ -568,12 +601,14 @@ impl Handler<SessionEnded> for Listener {
         if !other.ended(id, &why, limits.backoff.most) {
             return;
         }
+
         if let Some(lasting) = other.may_log_trouble(why.kind()) {
             log::warn!(
                 peer:%, reason = why.kind(), error:% = why;
                 "the connection with {peer} ended: {}{lasting}", OneLine(&why)
             );
         }
+
         metrics.peers_connected.dec();
         self.settings.members.programs().forget(&peer);
         self.measure();
@@ -632,6 +667,7 @@ impl Handler<CloseAll> for Listener {
             accepting.abort();
             looking_up.abort();
         }
+
         for other in self.others.values_mut() {
             if let Some(session) = other.take() {
                 session.close(DisconnectReason::ShuttingDown);

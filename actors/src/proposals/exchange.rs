@@ -1,9 +1,9 @@
 //! The exchange of proposals with other nodes.
 //!
-//! Each node tells another all that it has when they connect, then each change, and each minute a
-//! further part of all: a message may be lost. It asks each for what it lacks, one message at a
-//! time. A proposal with attachments is asked for twice: first for the content that names them, and
-//! again when they are here.
+//! A node announces all its proposals to a peer when they connect, and then each change. Because a
+//! message may be lost, it also repeats a further part of the list each minute. It requests the
+//! proposals that it lacks, with one open request for each peer. A proposal with attachments is
+//! requested twice: first for the content that names them, and again when they are here.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -52,28 +52,28 @@ const RETRIES: u32 = 5;
 /// Counted in `messages_refused`: a proposal came that this node did not ask for, or not any more.
 const UNASKED_PROPOSAL: &str = "unasked-proposal";
 
-/// What is exchanged with another node.
+/// The state of the exchange with one peer.
 #[derive(Default)]
 pub struct Exchange {
-    /// What it has and this node lacks.
+    /// Proposals that the peer has, and that this node lacks wholly or in part.
     wanted: BTreeSet<Hash>,
-    /// What it was asked for and has not sent.
+    /// Proposals that were requested from the peer and have not arrived.
     asked: BTreeSet<Hash>,
-    /// What it has sent, and is wanted again after a pause.
+    /// Proposals that this node has refused, and will request again after a pause.
     refused: BTreeSet<Hash>,
     retries: u32,
-    /// What it has sent, and this node will never take: it is committed, or has expired.
+    /// Proposals that the peer sent and this node will never take: they are committed or expired.
     over: BTreeSet<Hash>,
-    /// The contents whose attachments are to be fetched from it, by proposal.
+    /// The contents whose attachments are to be fetched from the peer, by proposal.
     incomplete: BTreeMap<Hash, Vec<ContentId>>,
-    /// What it has sent is being checked.
+    /// Whether copies from the peer are being checked.
     is_taking: bool,
-    /// An answer for it is being made.
+    /// Whether an answer to the peer is being prepared.
     is_giving: bool,
     is_fetching: bool,
 }
 
-/// A copy that was asked for, divided.
+/// A received copy of a proposal, with its transaction separated from the endorsements.
 struct Arrival {
     id: Hash,
     /// Its transaction without endorsements, if that is not here yet.
@@ -82,7 +82,7 @@ struct Arrival {
     copy: ProposalCopy,
 }
 
-/// What is left to do about copies that came.
+/// The received proposals that could not be merged in full, by reason.
 #[derive(Default)]
 struct Remainder {
     refused: Vec<Hash>,
@@ -117,7 +117,7 @@ impl Proposals {
     }
 
     fn sent(&self, peer: &Identity, message: ProposalMessage) -> impl Future<Output = ()> + use<> {
-        // The first release would close the connection.
+        // A peer that runs the first release would close the connection on this message.
         let understands = self.knows(peer, RulesVersion::SECOND);
         let recipient = To::One(peer.clone());
         let content = Content::Proposals(message);
@@ -134,7 +134,8 @@ impl Proposals {
         self.links.inbox.members.programs().known_by(peer) >= Some(rules)
     }
 
-    /// Repairs what a lost message has left.
+    /// Makes up for lost messages: repeats unanswered requests, and announces the next part of this
+    /// node's proposals again.
     pub(super) fn remind(&mut self, ctx: &mut Context<Self>) {
         for (peer, exchange) in &mut self.connected {
             if !exchange.asked.is_empty() {
@@ -143,6 +144,7 @@ impl Proposals {
             exchange.wanted.append(&mut exchange.asked);
             exchange.retries = 0;
         }
+
         let some: Vec<_> =
             self.links.inbox.store.now().after(self.reminded).take(REMINDED).cloned().collect();
         self.reminded = some.last().filter(|_| some.len() == REMINDED).map(|last| last.id());
@@ -150,7 +152,8 @@ impl Proposals {
         self.ask_all(ctx);
     }
 
-    /// A node that is behind asks for nothing: it would refuse it.
+    /// Resumes the requests each time this node has caught up. While it is behind, it requests no
+    /// proposals, because it would refuse them.
     pub(super) fn follow_progress(
         &self,
         mut progress: watch::Receiver<Progress>,
@@ -177,6 +180,7 @@ impl Proposals {
             (proposals.lacking(tenants, &theirs), proposals.withdrawn_by(tenants, &theirs))
         };
         self.want(peer, lacking, ctx);
+
         if !withdrawn.is_empty() {
             let heed = move |inbox: &Inbox| {
                 warn_of(withdrawn.iter().try_for_each(|id| inbox.withdraw(id)))
@@ -192,7 +196,7 @@ impl Proposals {
         ctx: &mut Context<Self>,
     ) {
         if let Some(exchange) = self.connected.get_mut(peer) {
-            // What does not fit, it will remind of.
+            // Ids beyond the limit are dropped. The peer will announce them again.
             let room = MAX_PROPOSALS.saturating_sub(exchange.wanted.len());
             exchange
                 .wanted
@@ -206,7 +210,8 @@ impl Proposals {
         peers.iter().for_each(|peer| self.ask(peer, ctx));
     }
 
-    /// Asks a node for what it has and this one lacks, unless it owes an answer.
+    /// Requests wanted proposals from a peer, unless the previous request is unfinished or this
+    /// node is behind.
     fn ask(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
         let Some(exchange) =
             self.connected.get_mut(peer).filter(|_| !is_behind(&self.links.progress.borrow()))
@@ -216,18 +221,21 @@ impl Proposals {
         if exchange.is_taking || !exchange.asked.is_empty() || exchange.wanted.is_empty() {
             return;
         }
+
         exchange.asked =
             std::iter::from_fn(|| exchange.wanted.pop_first()).take(MAX_PROPOSED).collect();
         let ids = exchange.asked.iter().copied().collect();
         self.send(peer, ProposalMessage::Get(ids), ctx);
     }
 
+    /// Sends a peer the requested proposals that it may have, as many as fit into one message.
     fn give(&mut self, peer: Identity, ids: BTreeSet<Hash>, ctx: &mut Context<Self>) {
         let Some(exchange) = self.connected.get_mut(&peer).filter(|exchange| !exchange.is_giving)
         else {
             return self.refuse(ASKED_TOO_SOON);
         };
         exchange.is_giving = true;
+
         let organisation = peer.organisation.clone();
         let found = blocking(&self.links.inbox, move |inbox| {
             let mut bytes = 0;
@@ -241,7 +249,8 @@ impl Proposals {
                 .take_while(fits)
                 .collect::<Vec<_>>()
         });
-        // Also if nothing is left of what was asked for: the other node waits.
+
+        // Answer even if no proposal was found, because the peer is waiting.
         let sent = found.into_actor(self).then(move |copies, actor, _| {
             let message = if actor.knows(&peer, SINCE) {
                 ProposalMessage::Copies(copies)
@@ -255,7 +264,7 @@ impl Proposals {
         ctx.spawn(sent);
     }
 
-    /// Keeps what a node sent, and asks for the rest of what it has.
+    /// Verifies and merges the copies that a peer sent, then requests the remaining proposals.
     fn got(&mut self, peer: Identity, copies: Vec<ProposalCopy>, ctx: &mut Context<Self>) {
         let is_too_much = copies.iter().map(ProposalCopy::size).sum::<usize>() > MAX_COPIES_BYTES;
         if is_too_much
@@ -264,28 +273,34 @@ impl Proposals {
         {
             return self.refuse(TOO_MANY_TRANSACTIONS);
         }
+
         let Some(exchange) =
             self.connected.get_mut(&peer).filter(|exchange| !exchange.asked.is_empty())
         else {
             return self.refuse(UNASKED_PROPOSAL);
         };
+
         let inbox = &self.links.inbox;
         let mut asked = mem::take(&mut exchange.asked);
         let arrivals =
             copies.into_iter().filter_map(|copy| refuse_on_panic(|| Arrival::of(copy, inbox)).ok());
         let arrivals: Vec<Arrival> = arrivals.filter(|arrival| asked.remove(&arrival.id)).collect();
         if arrivals.is_empty() {
-            // It has them no more, or lies. What is new in its next message is asked for again.
+            // The peer no longer has these proposals, or lies. They are requested again only if it
+            // announces them again.
             return self.ask(&peer, ctx);
         }
+
         exchange.wanted.extend(asked);
         exchange.is_taking = true;
+
         let new: Vec<TransactionBytes> =
             arrivals.iter().filter_map(|arrival| arrival.bare.clone()).collect();
         let from = peer.organisation.clone();
         let taken = self.verify(Owner::Peer(peer.clone()), &new, move |inbox, verified| {
             merge(inbox, &from, arrivals, verified)
         });
+
         ctx.spawn(taken.map(move |Remainder { refused, over, incomplete }, actor, ctx| {
             let Some(exchange) = actor.connected.get_mut(&peer) else { return };
             exchange.is_taking = false;
@@ -293,16 +308,19 @@ impl Proposals {
             exchange
                 .over
                 .extend(over.into_iter().take(MAX_PROPOSALS.saturating_sub(exchange.over.len())));
+
             actor.retry(&peer, refused, ctx);
             actor.fetch(&peer, ctx);
             actor.ask(&peer, ctx);
         }));
     }
 
+    /// Schedules another request for refused proposals, with a pause that doubles each time.
     fn retry(&mut self, peer: &Identity, refused: Vec<Hash>, ctx: &mut Context<Self>) {
         let Some(exchange) = self.connected.get_mut(peer).filter(|_| !refused.is_empty()) else {
             return;
         };
+
         if exchange.refused.is_empty() {
             if exchange.retries == RETRIES {
                 return;
@@ -315,11 +333,13 @@ impl Proposals {
             });
             exchange.retries += 1;
         }
+
         let room = MAX_PROPOSALS.saturating_sub(exchange.refused.len());
         exchange.refused.extend(refused.into_iter().take(room));
     }
 
-    /// Fetches the attachments of one proposal after the other. Meanwhile, others go on coming.
+    /// Fetches attachments from a peer, for one proposal at a time. Other proposals continue to
+    /// arrive meanwhile.
     fn fetch(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
         let Some(exchange) = self.connected.get_mut(peer).filter(|exchange| !exchange.is_fetching)
         else {
@@ -327,6 +347,7 @@ impl Proposals {
         };
         let Some((id, contents)) = exchange.incomplete.pop_first() else { return };
         exchange.is_fetching = true;
+
         let inbox = self.links.inbox.clone();
         let peer = peer.clone();
         let fetched = fetch_attachments(
@@ -341,6 +362,7 @@ impl Proposals {
                 blocking(&inbox, move |inbox| inbox.vault.check_attached(&contents)).await;
             attached.unwrap_or_else(|error| fatal::stop(error)).is_ok()
         };
+
         ctx.spawn(is_whole.into_actor(self).map(move |is_whole, actor, ctx| {
             actor.connected.entry(peer.clone()).and_modify(|exchange| exchange.is_fetching = false);
             if is_whole {
@@ -369,7 +391,8 @@ impl Arrival {
     }
 }
 
-/// `verified` has a result for each arrival that is new.
+/// Merges received copies into the inbox. `verified` has one result for each arrival whose
+/// transaction is new, in order.
 fn merge(inbox: &Inbox, from: &Name, arrivals: Vec<Arrival>, verified: CheckResults) -> Remainder {
     let mut verified = verified.into_iter();
     let mut remainder = Remainder::default();

@@ -1,6 +1,6 @@
 //! Proposals: transactions that wait for the endorsements of people
 //! ([`minidlt_protocol::proposals`]). This actor has them verified, passes them on (`exchange`),
-//! has them reviewed, and submits them when everybody has signed who was asked.
+//! has them reviewed, and submits them when everybody who was asked has signed.
 //!
 //! ```text
 //! API ──── Propose ──▶ verified ──▶ Inbox: kept, on disk ──▶ told to the other nodes that may know
@@ -61,9 +61,9 @@ const REST: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(10)
 pub struct Links {
     pub inbox: Arc<Inbox>,
     pub progress: watch::Receiver<Progress>,
-    /// On one thread for each core.
+    /// The verifiers that run on one thread for each core.
     pub verifiers: Recipient<VerifyTransactions>,
-    /// On the actor's own thread.
+    /// The verifier that runs on this actor's own thread.
     pub near: Recipient<VerifyTransactions>,
     pub signer: Recipient<SignMessage>,
     pub mempool: Recipient<Submit>,
@@ -78,9 +78,9 @@ pub struct Proposals {
     connected: BTreeMap<Identity, Exchange>,
     /// The last change that the other nodes were told of.
     told: u64,
-    /// The last proposal that they were reminded of.
+    /// The last proposal that the other nodes were reminded of.
     reminded: Option<Hash>,
-    /// Those that need no more signatures of people, and are not on the ledger yet.
+    /// The proposals that need no more signatures of people, and are not on the ledger yet.
     complete: BTreeSet<Hash>,
 }
 
@@ -93,7 +93,7 @@ impl Proposals {
         Self { links, metrics, checking, connected, told: 0, reminded: None, complete }
     }
 
-    /// Has transactions verified, and then `keep` run with the results.
+    /// Has transactions verified, then runs `keep` with the results on a blocking thread.
     fn verify<T: Send + 'static>(
         &mut self,
         owner: Owner,
@@ -107,13 +107,15 @@ impl Proposals {
             let checked = checked.await;
             blocking(&inbox, move |inbox| keep(inbox, checked)).await
         };
+
         Box::pin(kept.into_actor(self).map(move |kept, actor, _| {
             actor.checking.ended(&owner, amount);
             kept
         }))
     }
 
-    /// Does what is to be done at once after each change of the proposals and after each block.
+    /// Reacts to each block and each change of the proposals: ends the complete proposals that were
+    /// committed, and passes on the changes.
     fn follow(
         &self,
         (mut changes, mut heads): (watch::Receiver<Changes>, watch::Receiver<Head>),
@@ -133,6 +135,7 @@ impl Proposals {
             };
             (changed.is_ok(), (changes, heads))
         };
+
         ctx.spawn(news.into_actor(self).map(|(goes_on, news), actor, ctx| {
             actor.tell_news(ctx);
             // Without the Store, there are no more blocks.
@@ -142,6 +145,7 @@ impl Proposals {
         }));
     }
 
+    /// Announces the changed proposals to the other nodes, and submits the complete ones.
     fn tell_news(&mut self, ctx: &mut Context<Self>) {
         let changed: Vec<Arc<Proposal>> = {
             let proposals = self.links.inbox.store.now();
@@ -149,6 +153,7 @@ impl Proposals {
             proposals.since(told).cloned().collect()
         };
         self.tell_all(&changed, ctx);
+
         for proposal in changed {
             match proposal.waiting().filter(|_| proposal.is_complete()) {
                 Some(transaction) => self.submit(transaction.clone(), ctx),
@@ -165,6 +170,7 @@ impl Proposals {
         let mempool = self.links.mempool.clone();
         let endorsement = self.links.endorsement.clone();
         let inbox = self.links.inbox.clone();
+
         let submitted = async move {
             let submit =
                 Submit { caller: caller.clone(), transactions: vec![proposal.bytes.clone()] };
@@ -180,9 +186,10 @@ impl Proposals {
                     }
                 }
             };
+
             match refusal {
                 Refusal::AlreadyPending => {}
-                // The block came before the last signature did.
+                // The transaction was committed before its last signature reached this node.
                 Refusal::AlreadyCommitted => {
                     warn_of(blocking(&inbox, move |inbox| inbox.end_committed(&[id])).await)
                 }
@@ -195,10 +202,12 @@ impl Proposals {
                 }
             }
         };
+
         ctx.spawn(submitted.into_actor(self));
     }
 
-    /// A peer that was missing may be back, or the mempool may have room again.
+    /// Submits all complete proposals again. A peer that was missing may be back, or the mempool
+    /// may have room again.
     fn submit_again(&mut self, ctx: &mut Context<Self>) {
         for id in std::mem::take(&mut self.complete) {
             let complete =
@@ -210,20 +219,23 @@ impl Proposals {
     }
 }
 
-/// Reviews all proposals after blocks and changes, in a small part of the time. Ends when there are
-/// no more blocks.
+/// Reviews all proposals after blocks and changes, with pauses so that reviews take only a small
+/// share of the time. Ends when there are no more blocks.
 async fn review(inbox: Arc<Inbox>, mut progress: watch::Receiver<Progress>) -> Option<()> {
     let mut changes = inbox.store.changes();
     let mut heads = inbox.members.heads();
     let mut depth = Depth::Vault;
     let mut looked = Instant::now();
+
     loop {
         progress.wait_for(|now| *now == Progress::CaughtUp).await.map(drop).ok()?;
+
         let began = Instant::now();
         if depth == Depth::Vault || inbox.store.now().after(None).next().is_some() {
             warn_of(blocking(&inbox, move |inbox| inbox.review(depth)).await);
         }
         sleep((began.elapsed() * 20).clamp(REST[0], REST[1])).await;
+
         depth = tokio::select! {
             biased;
             () = sleep(LOOK_EVERY.saturating_sub(looked.elapsed())) => Depth::Vault,
@@ -246,7 +258,7 @@ where
     minidlt_services::blocking::or_stop(move || work(&inbox))
 }
 
-/// What was not written is found again by the next review.
+/// Logs a failed change of a proposal. The next review finds the unwritten change again.
 fn warn_of(written: Result<(), NotKept>) {
     written.unwrap_or_else(|error| log::warn!(error:%; "a change of a proposal: {error}"));
 }
@@ -260,6 +272,7 @@ impl Actor for Proposals {
         self.tell_news(ctx);
         self.follow(news, ctx);
         self.follow_progress(self.links.progress.clone(), ctx);
+
         ctx.spawn(
             review(inbox, self.links.progress.clone()).into_actor(self).map(|_ended, _, _| ()),
         );
@@ -285,6 +298,7 @@ impl Handler<Propose> for Proposals {
                 Ok(ready) => ready,
                 Err(refusal) => return Box::pin(fut::ready(Err(refusal.into()))),
             };
+
         self.verify(Owner::User(by.identity.clone()), &[bare], move |inbox, mut verified| {
             let _place = place;
             let bare = verified

@@ -14,15 +14,16 @@
 //! certificate.
 //!
 //! A node that is behind may not know the current signing key of the other node. That node then
-//! proves it ([`super::introduction`]).
+//! proves it ([`super::membership`]).
 //!
 //! Of two nodes, the one with the smaller identity dials. If both did, they might keep different
 //! connections, because a newer one replaces the older. If an attempt is silent, the dialling node
 //! begins another one beside it. The silent one may still succeed later, but replaces nothing: the
 //! time of connecting decides which is newer.
 //!
-//! The other node dials only if it is not found. It may have moved, and then only it knows its
-//! address. Its connection is replaced by one that the node with the smaller identity has dialled.
+//! The node with the larger identity dials only if its peer does not reach it. It may have moved,
+//! and then only it knows its address. Its connection is replaced by one that the node with the
+//! smaller identity has dialled.
 
 use std::{io, net::SocketAddr, pin::Pin, sync::Arc, time::Duration};
 
@@ -122,12 +123,14 @@ impl Handshaker {
             let mut stream = stream(&tls, tcp, &progress)?;
             let accepted = Pin::new(&mut stream).accept().await;
             accepted.map_err(|error| tls_failed(error, stream.ssl()))?;
+
             let peer = self.identify(&tls, stream.ssl())?;
             if peer == self.me {
                 return Err(DisconnectReason::WrongSide(peer));
             }
             self.greet(stream, progress, peer, (address, began)).await
         };
+
         timeout(self.limit, shaking).await.map_err(|_| DisconnectReason::HandshakeTimeout)?
     }
 
@@ -142,6 +145,7 @@ impl Handshaker {
         let deadline = Instant::now() + self.limit;
         let mut shaking = FuturesUnordered::new();
         let mut newest: Option<Arc<Progress>> = None;
+
         loop {
             let connecting = async {
                 if let Some(progress) = &newest {
@@ -180,7 +184,8 @@ impl Handshaker {
         }
     }
 
-    /// The same through an HTTP proxy, which resolves the node's name itself.
+    /// Connects to a node through an HTTP proxy, and does the handshake. The proxy resolves the
+    /// node's name.
     pub async fn dial_through(
         &self,
         node: &Identity,
@@ -192,6 +197,7 @@ impl Handshaker {
             .map_err(|_| DisconnectReason::HandshakeTimeout)?
     }
 
+    /// Does the dialling side of the handshake, and checks that the other end is `node`.
     async fn shake(
         &self,
         node: &Identity,
@@ -200,10 +206,12 @@ impl Handshaker {
     ) -> Result<Connection, DisconnectReason> {
         let address = tcp.peer_addr().map_err(DisconnectReason::Unreachable)?;
         let began = Instant::now();
+
         let tls = self.tls.now();
         let mut stream = stream(&tls, tcp, &progress)?;
         let connected = Pin::new(&mut stream).connect().await;
         connected.map_err(|error| tls_failed(error, stream.ssl()))?;
+
         let found = self.identify(&tls, stream.ssl())?;
         if found != *node {
             return Err(DisconnectReason::OtherNode { expected: node.clone(), found });
@@ -220,6 +228,8 @@ impl Handshaker {
         }
     }
 
+    /// Completes a handshake after TLS: exchanges `Alive` messages, and checks the peer's signature
+    /// and version of the rules.
     async fn greet(
         &self,
         stream: Stream,
@@ -234,17 +244,21 @@ impl Handshaker {
             // for.
             self.check_rules(&peer, Program { knows, in_force: knows, version: None })?;
         }
+
         let certificate = Chain::of_peer(stream.ssl()).ok_or(TlsRefusal::NoCertificate)?;
         check_revocation(&certificate, &peer, &self.members.peers())?;
+
         let (from, to) = tokio::io::split(stream);
-        // Well beyond the handshake's own limit, so that silence is reported as its timeout on a
-        // busy node, too.
+        // The read timeout is well beyond the handshake's limit, so that even a busy node reports
+        // silence as a handshake timeout.
         let silence = 2 * self.limit;
         let mut reader = FrameReader::new(from, MAX_HANDSHAKE_FRAME_BYTES, silence)
             .measured_by(progress.clone());
         let mut writer = FrameWriter::new(to, self.stall).measured_by(progress);
+
         writer.write(&self.alive(&peer, binding, knows).await?).await?;
         writer.flush().await?;
+
         let frame = reader.next().await?;
         let alive = match self.check(&frame, &peer, binding).await {
             Err(refused @ DisconnectReason::Message(MessageError::Signature { .. }))
@@ -264,8 +278,10 @@ impl Handshaker {
             }
             checked => checked?,
         };
+
         let program = Program { knows, in_force: alive.rules, version: alive.program.clone() };
         self.check_rules(&peer, program.clone())?;
+
         reader.set_limits(MAX_FRAME_BYTES, self.idle);
         Ok(Connection { peer, address, began, certificate, alive, program, reader, writer })
     }
@@ -289,6 +305,7 @@ impl Handshaker {
             rules,
             program,
         };
+
         let content = Content::Sync(SyncContent::Alive(alive));
         Ok(self
             .routes
@@ -297,6 +314,7 @@ impl Handshaker {
             .await??)
     }
 
+    /// Verifies that a frame is the peer's `Alive` for this network and this connection.
     async fn check(
         &self,
         frame: &Bytes,
@@ -310,6 +328,7 @@ impl Handshaker {
             Ok(_) => return Err(DisconnectReason::NotAlive),
             Err(error) => return Err(self.explain(error, frame)),
         };
+
         if alive.network != self.network {
             return Err(DisconnectReason::OtherNetwork {
                 theirs: alive.network,
@@ -322,20 +341,22 @@ impl Handshaker {
         Ok(alive)
     }
 
-    /// Refuses a peer if one of the two programs does not know the rules of the other's ledger. If
-    /// it is this program, and enough validators say so, the node stops.
+    /// Refuses a peer if one of the two programs does not know the rules of the other's ledger.
+    /// This node stops if enough validators report rules that its own program does not know.
     fn check_rules(&self, peer: &Identity, program: Program) -> Result<(), DisconnectReason> {
         let programs = self.members.programs();
         let in_force = self.members.registry().rules;
         let knows = program.knows;
         let theirs = program.in_force;
         programs.heard(peer.clone(), program);
+
         let validators = self.members.validators();
         if let Some(version) =
             programs.missing_here(validators.as_slice().iter().map(|one| &one.identity))
         {
             fatal::stop_until_mended(UnfitRules::Unknown(version));
         }
+
         if theirs > RulesVersion::LATEST {
             return Err(DisconnectReason::UnknownRules(UnfitRules::Unknown(theirs)));
         }
@@ -355,7 +376,7 @@ impl Handshaker {
 
     /// Finds the best reason for a refused message. The network is part of what is signed, so a
     /// message of another network seems to have an invalid signature. If the message itself names
-    /// another network, that is the better reason. What it says is used for nothing else.
+    /// another network, that is the better reason. This unverified claim is used for nothing else.
     fn explain(&self, error: MessageError, frame: &[u8]) -> DisconnectReason {
         match (&error, said(frame)) {
             (MessageError::Signature { .. }, Some(alive)) if alive.network != self.network => {

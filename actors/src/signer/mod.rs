@@ -10,8 +10,8 @@
 //! anything is signed.
 //!
 //! If the disk fails, the process ends: a vote that the node could forget must not be sent. If a
-//! token fails, messages are dropped as on a broken link. The guard still knows every vote that has
-//! left this node.
+//! hardware token with the keys fails, messages are dropped as on a broken link. The guard still
+//! knows every vote that has left this node.
 
 mod keys;
 
@@ -57,7 +57,8 @@ use crate::mailbox::send_oneway_blocking;
 /// Mempool's requests for transactions, are dropped and counted.
 const MAILBOX_MESSAGES: usize = 1_024;
 
-/// What was signed at the height of the vote log. It prevents equivocation.
+/// The votes and proposals signed at the height of the vote log. They are kept to prevent
+/// equivocation.
 #[derive(Default)]
 struct Guard {
     votes: BTreeMap<(Round, Phase), SignedVote>,
@@ -89,6 +90,7 @@ impl Signer {
         outgoing: actix::Recipient<OutgoingFrame>,
     ) -> Result<Self, VoteLogError> {
         let (journal, records) = VoteLog::open(directory)?.unzip();
+
         let mut guard = Guard::default();
         let mut found = Vec::new();
         for record in records.unwrap_or_default() {
@@ -102,6 +104,7 @@ impl Signer {
                 Record::Entry(entry) => found.push(entry),
             }
         }
+
         let signer = Self {
             me,
             network,
@@ -119,13 +122,14 @@ impl Signer {
     }
 
     /// Whether the votes in the log were signed in another network. With such a log, the node would
-    /// not vote below its height. At heights that are decided here the log does not matter, and the
-    /// key of its votes may be destroyed.
+    /// not vote below the log's height. A log for a height that is already decided here is not
+    /// checked: it does not matter, and the key that signed its votes may have been destroyed.
     fn is_of_another_network(&self) -> bool {
         let head = self.keys.members().head().height;
         if self.journal.as_ref().is_none_or(|journal| journal.height() <= head) {
             return false;
         }
+
         let votes = self.guard.votes.values();
         let votes = votes.map(|SignedVote { vote, signature, .. }| {
             (vote.height, vote.statement(&self.network), signature)
@@ -134,6 +138,7 @@ impl Signer {
             self.guard.proposals.values().map(|SignedProposal { proposal, signature, .. }| {
                 (proposal.height, proposal.statement(&self.network), signature)
             });
+
         let first = votes.chain(proposals).next();
         first.is_some_and(|(height, statement, signature)| {
             !self.keys.have_signed(height, &statement, signature)
@@ -155,7 +160,7 @@ impl Signer {
             && self.found.is_empty()
     }
 
-    /// Leaves a vote log in which nothing was signed: [`VoteFrom`] will begin another one. Until
+    /// Abandons a vote log in which nothing was signed: [`VoteFrom`] will begin another one. Until
     /// then, nothing about consensus is signed.
     pub fn leave_log(&mut self) {
         self.journal = None;
@@ -183,6 +188,7 @@ impl Signer {
             );
             return false;
         }
+
         entries.into_iter().for_each(|entry| self.append(&Record::Entry(entry)));
         true
     }
@@ -194,6 +200,8 @@ impl Signer {
         }
     }
 
+    /// Signs a vote and appends it to the log. A repeated vote gets its earlier signature. Returns
+    /// `None` if the vote conflicts with an earlier one, its height is done, or signing fails.
     fn sign_vote(&mut self, vote: Vote) -> Option<Signature> {
         if !self.enter(vote.height) {
             log::warn!(
@@ -202,6 +210,7 @@ impl Signer {
             );
             return None;
         }
+
         let slot = (vote.round, vote.phase);
         if let Some(signed) = self.guard.votes.get(&slot) {
             if signed.vote == vote {
@@ -216,18 +225,23 @@ impl Signer {
             );
             return None;
         }
+
         let signature = self
             .keys
             .using(self.keys.of_votes(vote.height)?, |key| {
                 key.try_sign(&vote.statement(&self.network))
             })
             .ok()?;
+
         let signed = SignedVote { voter: self.me.clone(), vote, signature };
         self.append(&Record::Vote(signed.clone()));
         self.guard.votes.insert(slot, signed);
         Some(signature)
     }
 
+    /// Signs a block proposal and appends it to the log. A repeated proposal gets its earlier
+    /// signature. Returns `None` if the round has another proposal, the height is done, or signing
+    /// fails.
     fn sign_proposal(&mut self, proposal: Proposal) -> Option<Signature> {
         if !self.enter(proposal.height) {
             log::warn!(
@@ -236,6 +250,7 @@ impl Signer {
             );
             return None;
         }
+
         let round = proposal.round;
         if let Some(signed) = self.guard.proposals.get(&round) {
             if signed.proposal == proposal {
@@ -247,12 +262,14 @@ impl Signer {
             );
             return None;
         }
+
         let signature = self
             .keys
             .using(self.keys.of_votes(proposal.height)?, |key| {
                 key.try_sign(&proposal.statement(&self.network))
             })
             .ok()?;
+
         let signed = SignedProposal { proposer: self.me.clone(), proposal, signature };
         self.append(&Record::Proposal(signed.clone()));
         self.guard.proposals.insert(round, signed);
@@ -281,6 +298,7 @@ impl Signer {
         if let Content::Consensus(_) = content {
             self.sync();
         }
+
         let frame = if content.is_signed() && self.keys.peers_know(RulesVersion::SECOND) {
             Ok(codec::encode(&Message::unsigned(
                 self.me.clone(),
@@ -292,6 +310,7 @@ impl Signer {
         } else {
             self.frame(self.draft(recipient.clone(), &content))
         };
+
         if let Ok(frame) = frame {
             self.send(OutgoingFrame { recipient, class, frame });
         }
@@ -310,6 +329,7 @@ impl Signer {
             };
             changed.map(|()| members)
         };
+
         let changed = changed.into_actor(self).map(|changed, actor, ctx| {
             // Without the Store, there are no more changes.
             if let Some(members) = changed {

@@ -1,6 +1,8 @@
 //! Sync: knows which peers are connected and which are ahead, fetches missing blocks, and finds out
 //! from when on this node may take part in consensus. It drives a `protocol::sync::Synchroniser`.
-//! It gives it the time, what peers say and what is on disk, and carries out its outputs.
+//! The actor passes it the time, the peers' messages and the commits, and carries out its outputs.
+//!
+//! A peer's *standing* is its position on the chain, which it proves with a certified header.
 //!
 //! ```text
 //! PeerChanged, Alive, Standing, Blocks, Behind, a tick ──▶ Synchroniser ──▶ Alive, Synchronise, GetBlocks
@@ -103,7 +105,7 @@ pub struct Links {
     pub keys: HeldKeys,
     /// Where this actor publishes how far the node is.
     pub progress: watch::Sender<Progress>,
-    /// And which validators are away.
+    /// Where this actor publishes which validators are away.
     pub absences: watch::Sender<Absences>,
 }
 
@@ -130,26 +132,28 @@ pub struct Sync {
     validators: Arc<ValidatorSet>,
     coming: Arc<ValidatorSet>,
     links: Links,
-    /// By the ledger alone.
+    /// The members according to this node's ledger alone.
     members: Members,
     data_dir: PathBuf,
     metrics: Arc<Metrics>,
     rules: Synchroniser,
-    /// The same without what the operator claims (`--vote-from`), in case that this does not hold.
-    /// `None` without a claim, and once it is judged.
+    /// A second `Synchroniser` that ignores the operator's claim (`--vote-from`), and replaces
+    /// `rules` if the claim is refuted. `None` without a claim, and once the claim is judged.
     unclaimed: Option<Synchroniser>,
-    /// A claim that does not hold: its height, and the block that speaks against it.
+    /// A refuted `--vote-from`: the claimed height, and the height of the block that contradicts
+    /// it.
     refuted: Option<(Height, Height)>,
     started: Instant,
     /// The head that the `Synchroniser` knows.
     head: Height,
     /// The peers that were asked where they stand, and have not answered yet.
     asked: BTreeSet<Identity>,
-    /// The header that is being processed, and the highest one of each peer that this node has not
-    /// reached yet. All are verified, and have only the signatures of a quorum.
+    /// The header that is being processed. It is verified, and has only the signatures of a quorum.
     showing: Option<CertifiedHeader>,
+    /// Each peer's highest header that this node has not reached yet. All are verified, and have
+    /// only the signatures of a quorum.
     shown: BTreeMap<Identity, CertifiedHeader>,
-    /// Peers that said that they stand at this height, which is too far ahead to be verified. They
+    /// The heights that peers have claimed, but that are too far ahead to be verified. These peers
     /// are asked for a lower header.
     below: BTreeMap<Identity, Height>,
     /// The peer that the log named last as the source of blocks.
@@ -185,6 +189,7 @@ impl Sync {
             settings.record = VoteRecord::Kept(from);
             unclaimed
         });
+
         Self {
             me: settings.me.clone(),
             validators: Arc::new(settings.validators.clone()),
@@ -236,6 +241,7 @@ impl Sync {
                     ctx,
                 );
             }
+
             self.feed(Input::Committed(BlockId { height: head.height, block: head.hash }), ctx);
             self.shown.retain(|_, shown| shown.header.height > head.height);
         }
@@ -245,19 +251,21 @@ impl Sync {
         let outputs = self.ask_rules(input);
         outputs.into_iter().for_each(|output| self.carry_out(output, ctx));
         self.compare_heights();
+
         let absences = self.rules.absences();
         if *self.links.absences.borrow() != absences {
             self.links.absences.send_replace(absences);
         }
     }
 
-    /// Finds out whether this node is behind, for all who ask.
+    /// Determines whether this node is behind, and publishes the result.
     fn compare_heights(&mut self) {
         let height = self.head;
         let others = self.rules.height_of_others().max(self.head);
         let lacking = others.get() - height.get();
         self.metrics.blocks_behind.set(i64::try_from(lacking).unwrap_or(i64::MAX));
         self.metrics.validator.set(i64::from(self.validators.get(&self.me).is_some()));
+
         let was_there = *self.links.progress.borrow() == Progress::CaughtUp;
         let progress = if lacking > if was_there { FAR_BEHIND } else { NEARLY_THERE } {
             Progress::Behind { height, others }
@@ -267,12 +275,14 @@ impl Sync {
             Progress::Unknown
         };
         self.links.progress.send_replace(progress);
+
         if progress == Progress::CaughtUp && self.responder.take().is_some() {
             info!(height = height.get(); "height {height}: reached with blocks of other nodes");
         }
     }
 
-    /// Both sets of rules get all inputs, and differ only in when this node votes.
+    /// Passes an input to the `Synchroniser` and returns its outputs. `unclaimed` gets every input,
+    /// too, so the two differ only in when this node votes.
     fn ask_rules(&mut self, input: Input) -> Vec<Output> {
         let now = self.started.elapsed();
         let chain = OwnChain(&self.links.reader);
@@ -282,7 +292,7 @@ impl Sync {
         self.rules.step(now, input, &chain)
     }
 
-    /// Carries out all outputs except `Accept`, for which [`Self::on_blocks`] looks itself.
+    /// Carries out an output, except `Accept`, which [`Self::on_blocks`] handles.
     fn carry_out(&mut self, output: Output, ctx: &mut Context<Self>) {
         match output {
             Output::BroadcastAlive => {
@@ -337,6 +347,7 @@ impl Sync {
                     }
                     self.hand_over(self.links.vote_from.clone(), VoteFrom(from), ctx);
                 }
+
                 info!(
                     height = from.max(self.head.next()).get();
                     "this node takes part, from height {} on", from.max(self.head.next())
@@ -362,7 +373,7 @@ impl Sync {
         blocks.filter(|height| registry.validators_at(*height).get(&self.me).is_some()).max()
     }
 
-    /// Goes on as if the operator had claimed nothing.
+    /// Rejects `--vote-from`, and continues as if the operator had claimed nothing.
     fn refute(
         &mut self,
         from: Height,
@@ -376,6 +387,7 @@ impl Sync {
              have voted there before its votes were lost. It abstains until it knows by itself \
              from which height on it may vote"
         );
+
         self.refuted = Some((from, block));
         self.rules = unclaimed;
         match self.rules.participation() {
@@ -412,6 +424,7 @@ impl Sync {
         if self.fork.is_some() {
             return;
         }
+
         let shown = self.showing.iter().chain(self.shown.get(&peer));
         let theirs = shown.into_iter().find(|shown| shown.hash == place.block).cloned();
         let ours = self
@@ -420,8 +433,8 @@ impl Sync {
             .certified_header(place.height)
             .unwrap_or_else(|error| fatal::stop(error));
         let (Some(theirs), Some(ours)) = (theirs, ours) else {
-            // The peer has shown another header since. It is asked for this one again, which is the
-            // proof to keep.
+            // The peer has shown another header since. Ask again for the conflicting header, which
+            // is needed as proof.
             error!(
                 peer:%, height = place.height.get();
                 "{peer} has another block at height {}: this node does not vote any \
@@ -430,6 +443,7 @@ impl Sync {
             self.asked.insert(peer.clone());
             return self.tell(To::One(peer), SyncContent::Synchronise { at: Some(place.height) });
         };
+
         let fork = Fork { ours, theirs, shown_by: peer, seen: clock::now() };
         error!(
             peer:% = fork.shown_by, height = place.height.get(), block:% = fork.theirs.hash;
@@ -443,12 +457,15 @@ impl Sync {
             fork.equivocators().iter().map(Identity::to_string).collect::<Vec<_>>().join(", "),
             self.data_dir.join(fork::FORK_FILE).display(),
         );
+
         fork::store(&self.data_dir, &fork).unwrap_or_else(|error| {
             fatal::stop(format_args!("the proof of a fork cannot be kept: {error}"))
         });
         self.fork = Some(fork);
     }
 
+    /// Verifies the header with which a peer proves its standing, and passes the result to the
+    /// `Synchroniser`. No header means the genesis.
     fn on_standing(
         &mut self,
         peer: Identity,
@@ -458,10 +475,12 @@ impl Sync {
         if !self.asked.remove(&peer) {
             return count(&self.metrics.messages_refused, UNASKED_STANDING);
         }
+
         let height = shown.as_ref().map_or(Height::GENESIS, |shown| shown.header.height);
         let network = self.links.reader.lineage().network_at(height);
         let place = BlockId { height, block: shown.as_ref().map_or(network, |shown| shown.hash) };
         self.look_at_head(ctx);
+
         // A block on this node's own chain was checked before it was committed.
         if let Some(shown) = shown
             .filter(|_| place.height > self.head || !OwnChain(&self.links.reader).holds(&place))
@@ -476,6 +495,7 @@ impl Sync {
                 warn!(peer:%, error:% = reason; "{peer} reported an invalid position: {reason}");
                 return count(&self.metrics.messages_refused, BAD_STANDING);
             }
+
             if place.height <= self.head && *validators != *self.validators {
                 // Old keys can sign any block of the heights in which they voted, so this proves no
                 // fork.
@@ -487,12 +507,15 @@ impl Sync {
                 );
                 return count(&self.metrics.messages_refused, FORMER_VOTERS);
             }
+
             self.showing = Some(shown);
         }
+
         // `whole` is false if the peer stands higher than this, at a header that could not be
         // verified.
         let whole = self.below.remove(&peer).is_none_or(|said| said <= place.height);
         self.feed(Input::HeadProof { peer: peer.clone(), place, whole }, ctx);
+
         let ahead = self.showing.take().filter(|shown| shown.header.height > self.head);
         if let Some(shown) = ahead
             && self
@@ -514,6 +537,8 @@ impl Sync {
         self.tell(To::One(peer), SyncContent::Synchronise { at: Some(at) });
     }
 
+    /// Queues a peer's blocks for commit, as far as they are consecutive, if the `Synchroniser`
+    /// accepts the answer.
     fn on_blocks(
         &mut self,
         peer: Identity,
@@ -526,10 +551,12 @@ impl Sync {
         };
         let count = (0..).zip(&blocks).take_while(in_order).count();
         blocks.truncate(count);
+
         self.look_at_head(ctx);
         let bytes = blocks.iter().map(CertifiedBlock::about_bytes).sum();
         let input = Input::Answer { peer: peer.clone(), from, count: count as u64, bytes };
         let outputs = self.ask_rules(input);
+
         if outputs.contains(&Output::Accept) {
             self.fetched.extend(blocks.into_iter().map(|block| (peer.clone(), block)));
         }
@@ -544,6 +571,7 @@ impl Sync {
         }
         let Some((peer, block)) = self.fetched.pop_front() else { return };
         self.committing = true;
+
         let committed = self.links.fetched.send(FetchedBlock(block)).into_actor(self).map(
             move |answer, actor, ctx| {
                 actor.committing = false;

@@ -1,6 +1,6 @@
-//! What brings transactions into blocks: Mempool, Endorsement, Reporter, Consensus and Sync.
-//! Custody, too, which keeps what private records hold, the Bookkeeper, and Proposals, where
-//! transactions wait for people.
+//! Starts the actors that bring transactions into blocks: Mempool, Endorsement, Reporter, Consensus
+//! and Sync. Also starts Custody, which keeps the contents of private records, the Bookkeeper,
+//! which maintains private books, and Proposals, where transactions wait for people to sign.
 
 use std::time::Duration;
 
@@ -48,6 +48,8 @@ pub struct Blocks {
     pub progress: watch::Receiver<Progress>,
 }
 
+/// Starts each actor after those that it sends to. The two links in the other direction are set
+/// afterwards, by `Wake` and `Follow`.
 pub async fn start(
     node: &Node,
     arbiters: &Arbiters,
@@ -56,6 +58,7 @@ pub async fn start(
 ) -> Result<Blocks, StartError> {
     let Settings { store, endorse, pool, skip_slow_validators } = settings;
     let (mempool, arrivals) = start_mempool(node, arbiters, network, pool);
+
     let (progress, told_progress) = watch::channel(Progress::Unknown);
     let custody_links = custody::Links {
         reader: node.reader.clone(),
@@ -67,6 +70,7 @@ pub async fn start(
     };
     let custody = Custody::new(node.me.clone(), custody_links, node.metrics.clone());
     let custody = Custody::start_in_arbiter(&arbiters.endorsement.handle(), |_| custody);
+
     start_bookkeeper(node, arbiters, network, (&mempool, &custody), arrivals);
     let endorsement = start_endorsement(node, arbiters, network, (&mempool, &custody), endorse);
     let proposals = start_proposals(
@@ -76,6 +80,7 @@ pub async fn start(
         (&mempool, &endorsement, &custody),
         told_progress.clone(),
     );
+
     let reporter_links = reporter::Links {
         signer: network.signer.clone().recipient(),
         mempool: mempool.clone().recipient(),
@@ -83,6 +88,7 @@ pub async fn start(
     };
     let reporter = Reporter::new(node.me.clone(), reporter_links);
     let reporter = Reporter::start_in_arbiter(&arbiters.mempool.handle(), |_| reporter);
+
     let (absences, told_absences) = watch::channel(Absences::new());
     let consensus = start_consensus(
         node,
@@ -94,8 +100,10 @@ pub async fn start(
     )
     .await?;
     mempool.send(Wake(consensus.clone().recipient())).await?;
+
     let sync = start_sync(node, arbiters, network, (&consensus, progress, absences));
     consensus.send(Follow(sync.clone().recipient())).await?;
+
     Ok(Blocks {
         mempool,
         endorsement,
@@ -122,6 +130,7 @@ fn start_mempool(
         members: node.members.clone(),
         compiler: node.reader.compiler(),
     };
+
     let mempool = Mempool::new(node.me.clone(), Pool::new(bounds), links, node.metrics.clone());
     let arrivals = mempool.undecided();
     (Mempool::start_in_arbiter(&arbiters.mempool.handle(), |_| mempool), arrivals)
@@ -145,6 +154,7 @@ fn start_bookkeeper(
         custody: custody.clone().recipient(),
         peers: network.listener.clone().recipient(),
     };
+
     let bookkeeper = Bookkeeper::new(node.me.clone(), links, node.metrics.clone());
     arbiters.endorsement.spawn_fn(|| drop(actix_rt::spawn(bookkeeper.run())));
 }
@@ -170,6 +180,7 @@ fn start_endorsement(
             custody: custody.clone().recipient(),
         },
     };
+
     let limits = endorsement::Limits::default();
     let settings =
         endorsement::Settings { me: node.me.clone(), network: node.network, endorse, limits };
@@ -194,6 +205,7 @@ fn start_proposals(
         endorsement: endorsement.clone().recipient(),
         custody: custody.clone().recipient(),
     };
+
     let proposals = Proposals::new(links, node.metrics.clone());
     Proposals::start_in_arbiter(&arbiters.endorsement.handle(), |_| proposals)
 }
@@ -208,6 +220,7 @@ async fn start_consensus(
 ) -> Result<Addr<Consensus>, StartError> {
     let signer = &network.signer;
     let log = signer.send(ReadLog).await?;
+
     let links = consensus::Links {
         pick: mempool.clone().recipient(),
         assemble: mempool.clone().recipient(),
@@ -224,6 +237,7 @@ async fn start_consensus(
         proposal: signer.clone().recipient(),
         publish: signer.clone().recipient(),
     };
+
     let me = node.me.clone();
     let held = network.held.clone();
     let timeouts = timeouts(&node.genesis.timeouts);
@@ -259,6 +273,7 @@ fn start_sync(
         progress,
         absences,
     };
+
     let head = node.reader.head();
     let (validators, coming) = sync::validators(&node.members);
     let settings = minidlt_protocol::sync::Settings {
@@ -270,6 +285,7 @@ fn start_sync(
         head: BlockId { height: head.height, block: head.hash },
         recovered_at: node.reader.lineage().recovered_at(),
     };
+
     let data_dir = node.data_dir.clone();
     let seen_fork = seen_fork.clone();
     let metrics = node.metrics.clone();

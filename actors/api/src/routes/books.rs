@@ -1,5 +1,9 @@
 //! Balances and account statements. They are read from the state, or from the node's copy of a
 //! private book.
+//!
+//! A *posting* holds the movements that one block adds to a balance. A movement may have a *value
+//! date*, the day on which it counts. After the *closing* of a day, nothing more is posted with
+//! that date.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
@@ -50,8 +54,8 @@ struct Reading {
 }
 
 impl Reading {
-    /// The moment is fixed first. So the copy of a private book has reached it, and any closing up
-    /// to then.
+    /// Opens the book for a caller. `as_of` is fixed before the node waits for its copy of a
+    /// private book, so the copy includes that moment and every closing up to it.
     async fn open(
         state: &web::Data<State>,
         caller: &Identity,
@@ -70,13 +74,14 @@ impl Reading {
         Ok(DayEnd::read(&self.node.api.ledger.state(), &self.name, day, self.as_of.moment)?)
     }
 
-    /// The last block that matters. What a private book lacks after a closing leaves its days
-    /// intact.
+    /// Returns the last block that can affect the answer. For a closed day, this is the block of
+    /// its closing: later gaps in a private book leave the day intact.
     fn last_block(&self, end: Option<DayEnd>) -> Height {
         end.and_then(|end| end.closing).map_or(self.as_of.height, |closing| closing.height)
     }
 
-    /// Reads one account, or all, if the caller may and the node has them.
+    /// Runs `read` on the store that has this book. For a private book, it first checks that the
+    /// caller may read `account` (`None` means all) and that this node knows the balances.
     fn read<T>(
         &self,
         account: Option<&str>,
@@ -84,11 +89,13 @@ impl Reading {
         read: impl FnOnce(&dyn StateReader) -> Result<T, Problem>,
     ) -> Result<T, Problem> {
         let Some(private) = &self.private else { return read(&self.node.api.ledger.state()) };
+
         let height = Some(self.last_block(end));
         match account {
             Some(account) => private.check(&BalanceId::new(&self.name, account, ""), height)?,
             None => private.check_known(None, height)?,
         }
+
         let found = read(&self.node.api.vault.books)?;
         private.check_unchanged(&self.node)?;
         Ok(found)
@@ -137,6 +144,7 @@ fn page_limits(rows: Option<usize>) -> Result<PageLimits, Problem> {
     ))
 }
 
+/// Returns one page of a book's balances.
 pub async fn balances(
     state: web::Data<State>,
     By(caller): By,
@@ -154,9 +162,11 @@ pub async fn balances(
     if outstanding && account.is_some() {
         return Err(Problem::bad_request("outstanding with account: give one of them"));
     }
+
     let (name, book) = find_book(&state, &book, account.as_deref())?;
     check_question(&book, &BalanceId::new(&name, OUTSTANDING, ""), value_date)
         .map_err(Problem::bad_request)?;
+
     if let Some(height) = height {
         wait::block(&state, height).await;
     }
@@ -167,6 +177,7 @@ pub async fn balances(
         after.as_deref(),
     )?;
     let reading = Reading::open(&state, &caller.identity, (name, book), pages.as_of).await?;
+
     in_turn(&state.pages, &caller.identity, move || {
         let asset = asset.map(|asset| reading.whole_name(asset)).transpose()?;
         let accounts_of = match reading.private.as_ref().map(|private| &private.view) {
@@ -178,6 +189,7 @@ pub async fn balances(
             .or(outstanding.then_some(OUTSTANDING))
             .or(accounts_of.as_ref().map(Name::as_str));
         let end = value_date.map(|day| reading.end_of(day)).transpose()?;
+
         let page = reading.read(account, end, |books| {
             let mut list =
                 BalanceList::new(books, reading.as_of.moment, &reading.name, &reading.book);
@@ -187,6 +199,7 @@ pub async fn balances(
             list.value_date = end;
             Ok(list.page(pages.begin.clone(), limits)?)
         })?;
+
         let rows = page
             .rows
             .into_iter()
@@ -203,6 +216,7 @@ pub async fn balances(
     .await
 }
 
+/// Returns one page of the movements of a balance, by value date or by time of commit.
 pub async fn movements(
     state: web::Data<State>,
     By(caller): By,
@@ -217,9 +231,11 @@ pub async fn movements(
         return Err(Problem::bad_request("since is after until; swap them"));
     }
     require_asset(&query.asset, query.control)?;
+
     let book = find_book(&state, &book, query.account.as_deref())?;
     let moment = RecordQuery { height: None, time: until };
     let caller = &caller.identity;
+
     if let Some(day) = query.value_date {
         let pages = Pages::of(&state, &request, moment, query.after.as_deref())?;
         let reading = Reading::open(&state, caller, book, pages.as_of).await?;
@@ -227,6 +243,7 @@ pub async fn movements(
             move || by_value_date(&reading, &reading.subject(&query)?, since, day, &pages, limits);
         return in_turn(&state.pages, caller, make).await;
     }
+
     let pages = Pages::of(&state, &request, moment, query.after.as_deref())?;
     let reading = Reading::open(&state, caller, book, pages.as_of).await?;
     in_turn(&state.pages, caller, move || {
@@ -244,7 +261,8 @@ pub(super) fn require_asset(asset: &str, control: Option<Control>) -> Result<(),
     Ok(())
 }
 
-/// A page begins with a posting, and a position in it.
+/// Encodes one page of movements in the order of their commit. The cursor is the number of a
+/// posting and the position of a movement in that posting.
 fn by_commit(
     reading: &Reading,
     id: &BalanceId,
@@ -264,16 +282,19 @@ fn by_commit(
                 .transpose();
             previous.map(|posting| posting.and_then(|posting| posting.balance).unwrap_or_default())
         };
+
         let mut page =
             Movements { opening: before(first)?, closing, ..reading.empty_statement(None) };
         let begin = pages.begin.unwrap_or((first, 0));
         let mut after = before(begin.0)?;
+
         for number in begin.0..end {
             let (posting, movements) = id.movements(books, number)?;
             for (at, movement) in movements.into_iter().enumerate() {
                 if page.movements.len() == limits.rows {
                     return Ok(Movements { next: Some(pages.cursor((number, at))), ..page });
                 }
+
                 after = after
                     .plus(movement.change())
                     .ok_or_else(|| Problem::internal(format!("{id} overflows")))?;
@@ -283,11 +304,14 @@ fn by_commit(
                     created: posting.created,
                     after,
                 };
+                // Movements before the cursor only count towards the running balance.
                 page.movements.extend(((number, at) >= begin).then_some(line));
             }
         }
+
         Ok(page)
     })?;
+
     reading.encode_statement(page)
 }
 
@@ -302,9 +326,11 @@ fn by_value_date(
     let end = reading.end_of(day)?;
     let since = since.unwrap_or(Timestamp::from_millis(0));
     let period = DatedPeriod::new(Some(since), end).map_err(Problem::bad_request)?;
+
     let page = reading.read(Some(&id.account), Some(end), |books| {
         Ok(DatedPage::read(books, reading.as_of.moment, id, period, pages.begin, limits)?)
     })?;
+
     reading.encode_statement(Movements {
         summing: page.is_summing,
         opening: unreserved(page.opening),
@@ -315,7 +341,9 @@ fn by_value_date(
     })
 }
 
-/// A private book has the private id of a revision in place of its key. A purged record keeps that.
+/// Fills in the key and owner of the record behind a movement. In place of the key, a private book
+/// stores the revision's private id. That id stays if the record cannot be read, for example after
+/// a purge.
 fn name_record(
     state: &State,
     private: &BookAccess,
@@ -323,6 +351,7 @@ fn name_record(
 ) -> Result<(), Problem> {
     let Ok(id) = movement.key.parse() else { return Ok(()) };
     let Some(found) = state.api.ledger.private_record(&id)? else { return Ok(()) };
+
     if let Visibility::Content(content) = private.records.view().content(&id, &found.record)?
         && let Some((key, owner)) = key_and_owner(state, &found.record, &content.record, &found.by)?
     {
@@ -349,6 +378,7 @@ fn find_book(state: &State, book: &str, account: Option<&str>) -> Result<(Name, 
         .books
         .get(&name)
         .ok_or_else(|| Problem::not_found(format!("there is no book '{name}'")))?;
+
     if let Some(account) = account {
         let owner = check_key(account).ok().and(organisation_of(account));
         let owner = owner.ok_or_else(|| {
@@ -360,10 +390,12 @@ fn find_book(state: &State, book: &str, account: Option<&str>) -> Result<(Name, 
             )));
         }
     }
+
     Ok((name, book.clone()))
 }
 
-/// An asset that is a record may be named by its key alone, as in the routes of records.
+/// Returns the full name of an asset. The caller may name an asset that is a record by its key
+/// alone, as in the routes of records.
 fn whole_name(
     state: &State,
     book: &Name,
@@ -375,11 +407,13 @@ fn whole_name(
         .rsplitn(2, '@')
         .try_for_each(check_key)
         .map_err(|why| wrong("asset", &asset, format_args!("it {why}")))?;
+
     let Some(of) =
         state.api.members.registry().books.get(book).and_then(|book| book.assets.clone())
     else {
         return Ok(asset);
     };
+
     let selection = Selection::new(state, caller, &of, vec![], None)?;
     match selection
         .read(state, moment, |view, _| Ok(view.identify(&of, &asset, &caller.organisation)?))?

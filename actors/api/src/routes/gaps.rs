@@ -1,4 +1,8 @@
 //! Answers that lack private records, and the write-off of lost ones.
+//!
+//! A *gap* is a private record that could change an answer, but whose content this node lacks. An
+//! admin *writes off* a record to accept its loss, for one organisation and at this node only. A
+//! *secret* is the private record with which a set of holders hides the keys of a type's records.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
@@ -24,12 +28,12 @@ use crate::{
     },
 };
 
-/// The parameter `complete`.
+/// The query parameter `complete`: whether an incomplete answer must be refused.
 #[derive(Clone, Copy)]
 pub struct Completeness(Option<bool>);
 
 impl Completeness {
-    /// Also returns the rest of the query.
+    /// Splits the query string into the parameter `complete` and the remaining parameters.
     pub fn split(request: &HttpRequest) -> Result<(Self, String), Problem> {
         let (given, others): (Vec<_>, Vec<_>) =
             request.query_string().split('&').partition(|pair| pair.starts_with("complete="));
@@ -52,13 +56,16 @@ impl Completeness {
         Self(self.0.or(Some(true)))
     }
 
+    /// Attaches the gaps to an answer, or refuses an incomplete answer if completeness is required.
     pub fn answer<T>(self, answer: T, gaps: Gaps) -> Result<WithGaps<T>, Problem> {
         if self.0 != Some(true) || gaps.is_complete() {
             return Ok(WithGaps::new(answer, gaps));
         }
+
         if gaps.hidden {
             return Err(Problem::forbidden(gaps.to_string()));
         }
+
         let errors = gaps
             .awaited()
             .map(|gap| detail(&gap.private_id, "this node lacks a private record"))
@@ -71,19 +78,21 @@ fn detail(id: &Hash, message: &str) -> ErrorDetail {
     ErrorDetail::new(PrivateRefused::NotHere.kind(), &message).with("private_id", id)
 }
 
-/// Names a content that a request of `own` needs, and says what to do. `None` if it is probably
-/// about to arrive.
+/// Describes a missing private content that a request of the organisation `own` needs, and the
+/// remedy. Returns `None` if the content is probably about to arrive.
 pub fn explain(state: &State, id: &Hash, own: &Name) -> Result<Option<ErrorDetail>, Problem> {
     let ledger = &state.api.ledger;
     let Some(CommittedPrivate { transaction, record, .. }) = ledger.private_record(id)? else {
         return Ok(None);
     };
     let Some(located) = ledger.locate(&transaction)? else { return Ok(None) };
+
     if state.api.members.ledger_clock().now
         < ledger.moment(located.height)?.created.plus_millis(ARRIVAL_MILLIS)
     {
         return Ok(None);
     }
+
     let holders = record.holders.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
     let message = if record.is_secret() {
         format!(
@@ -104,6 +113,8 @@ pub fn explain(state: &State, id: &Hash, own: &Name) -> Result<Option<ErrorDetai
     Ok(Some(detail(id, &message)))
 }
 
+/// Writes off private records for the admin's organisation. Answers with the ids for which
+/// something was in fact missing.
 pub async fn write_off(
     state: web::Data<State>,
     By(caller): By,
@@ -112,12 +123,15 @@ pub async fn write_off(
 ) -> Result<HttpResponse, Problem> {
     caller.require(Role::Admin)?;
     let access = state.private.access(&caller.identity)?;
+
     let asked: WriteOff = body::json(&state, &caller.identity, &request, payload).await?;
     if asked.records.len() > NAMED_GAPS {
         return Err(Problem::bad_request(format!("records: at most {NAMED_GAPS} at a time")));
     }
+
     caller.confirms(&state, &request)?;
     is_up_to_date(&state).await?;
+
     let node = state.clone();
     let admin = caller.identity.clone();
     in_turn(&state.pages, &caller.identity, move || {
@@ -128,17 +142,19 @@ pub async fn write_off(
             missing.extend((!lost.is_empty()).then_some(id));
             all.extend(lost);
         }
+
         node.api.vault.write_off(&all, &admin.organisation)?;
         missing.iter().for_each(|id| {
             audit::note(&admin, format_args!("has written off the private record {id}"))
         });
+
         encode(&WriteOff::new(missing))
     })
     .await
 }
 
-/// What this node lacks under an id. An error if its list of missing contents would not show that
-/// id to this admin.
+/// Returns the contents and files that this node lacks under an id. Fails if the node's list of
+/// missing contents would not show that id to this admin.
 fn losses(state: &State, access: &Access, id: &Hash) -> Result<Vec<Loss>, Problem> {
     let api = &state.api;
     let view = access.view();
@@ -148,13 +164,15 @@ fn losses(state: &State, access: &Access, id: &Hash) -> Result<Vec<Loss>, Proble
         let documents = api.vault.losses(id, None)?;
         return if documents.is_empty() { Err(unknown()) } else { Ok(documents) };
     };
+
     let is_host = *view.organisation == api.me.organisation
         && api.vault.recipients(id, &record)?.iter().any(|recipient| api.serves(recipient));
     if !is_host && !view.receives(id, &record)? {
         return Err(unknown());
     }
+
     let mut losses = api.vault.losses(id, Some(&record))?;
-    // Reading it also finds damage.
+    // Reading the content also detects damage.
     if matches!(view.content(id, &record)?, Visibility::NotHere) {
         losses.push(Loss::new(*id, None));
     }

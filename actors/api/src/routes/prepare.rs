@@ -98,6 +98,7 @@ impl Preparations {
                 "{PREPARATIONS} transactions are being prepared already"
             )));
         };
+
         let done = self.threads.run(move || {
             // Held by the work, not by the request: the work continues if the caller disconnects.
             let _held = (turn, share);
@@ -112,8 +113,8 @@ const PREPARATION_OBJECTS: usize = MAX_OBJECTS;
 /// Parsing an object takes as long as so many other values.
 const VALUES_PER_OBJECT: usize = 2;
 
-/// Parses a large body and works on it, within the caller's share of the processor. The work takes
-/// `looks` for a value.
+/// Parses a large JSON body and runs `work` on it, within the CPU share of the caller's
+/// organisation. `looks` is the estimated cost of `work` for each JSON value.
 pub fn with_json<T>(
     state: &State,
     caller: &Identity,
@@ -122,13 +123,14 @@ pub fn with_json<T>(
     work: impl FnOnce(Value) -> Result<T, Problem>,
 ) -> Result<T, Problem> {
     let [braces, members, lists, commas] = exact::count(body, *b"{:[,");
-    // Empty ones take no memory.
+    // Empty objects take no memory, and every other object has at least one member.
     let objects = braces.min(members);
     if objects > PREPARATION_OBJECTS {
         return Err(Problem::payload_too_large(format!(
             "{objects} objects; send at most {PREPARATION_OBJECTS} at a time"
         )));
     }
+
     let values = VALUES_PER_OBJECT * objects + lists + commas;
     let looks = looks.saturating_mul(values as u64);
     let weight = Weight::of(looks, values, body.len());
@@ -140,6 +142,7 @@ pub fn with_json<T>(
     })
 }
 
+/// Builds and checks the unsigned transaction for a request, and returns the answer as JSON.
 fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Problem> {
     let registry = &state.api.members.registry();
     let shares = state.api.members.cpu_shares();
@@ -147,6 +150,7 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
     let longest_s = max_lifetime_millis(registry.rules) / 1_000;
     let (operation, lifetime_s) =
         with_json(state, author, asked, 1, |asked| operation(asked, longest_s))?;
+
     let created = now()?;
     let body = Body {
         network: state.network,
@@ -157,6 +161,7 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
         operation,
     };
     let encoded = codec::encode(&body);
+
     // The signature is not checked here. A placeholder gives the transaction its final size.
     let unsigned = SignedTransaction::new(encoded.clone(), Signature::from_bytes([0; 64]));
     let parsed = Transaction::parse(TransactionBytes::from(&unsigned), &state.network)?;
@@ -204,6 +209,7 @@ const OPERATIONS: [&str; 7] =
     ["record", "revise", "evidence", "change", "contract", "invoke", "withdraw"];
 const EXPECTED: &str = r#"expected {"record": {"content": …}}, {"record": {"type": …, "contents": […]}}, {"revise": [{"type": …, "content": …}]}, {"change": {…}}, {"contract": {…}}, {"invoke": {"contract": …, "function": …}}, {"withdraw": {"proposal": …, "user": …}} or {"evidence": {"votes": …}}"#;
 
+/// Parses a request into its single operation and the transaction's lifetime in seconds.
 fn operation(asked: Value, longest_s: u64) -> Result<(Operation, u64), Problem> {
     let Value::Object(mut members) = asked else { return Err(Problem::bad_request(EXPECTED)) };
     let lifetime_s = match members.remove("lifetime_s") {
@@ -214,6 +220,7 @@ fn operation(asked: Value, longest_s: u64) -> Result<(Operation, u64), Problem> 
             })?
         }
     };
+
     let mut given =
         OPERATIONS.into_iter().filter_map(|kind| members.remove(kind).map(|value| (kind, value)));
     let operation = match (given.next(), given.next()) {
@@ -235,6 +242,7 @@ fn operation(asked: Value, longest_s: u64) -> Result<(Operation, u64), Problem> 
         }
         _ => return Err(Problem::bad_request(EXPECTED)),
     };
+
     no_more(&members)?;
     Ok((operation, lifetime_s))
 }
@@ -244,6 +252,7 @@ fn records(mut record: Map<String, Value>) -> Result<Operation, Problem> {
         None => None,
         Some(name) => Some(member("record.type", &name)?),
     };
+
     let contents = match (record.remove("content"), record.remove("contents")) {
         (Some(content), None) => vec![Content::from_json(&content)],
         // Refuse early, before every record is encoded.
@@ -254,19 +263,21 @@ fn records(mut record: Map<String, Value>) -> Result<Operation, Problem> {
         (None, Some(Value::Array(contents))) => contents.iter().map(Content::from_json).collect(),
         _ => return Err(Problem::bad_request(EXPECTED)),
     };
+
     let documents =
         record.remove("documents").map(|list| member("record.documents", &list)).transpose()?;
     no_more(&record)?;
     Ok(Operation::Record { record_type, contents, documents: documents.unwrap_or_default() })
 }
 
-/// Replaces public keys in PEM by those in hexadecimal. A point in plain hexadecimal does not tell
-/// its curve, PEM does.
+/// Converts the PEM public keys in a change to hexadecimal. PEM is accepted because it names the
+/// curve, which a point in plain hexadecimal does not.
 fn read_keys(change: &mut Value) -> Result<(), Problem> {
     let Some((kind, change)) = change.as_object_mut().and_then(|change| change.iter_mut().next())
     else {
         return Ok(());
     };
+
     for (place, name) in [("/public_key", "public_key"), ("/admin/public_key", "admin.public_key")]
     {
         if let Some(Value::String(key)) = change.pointer_mut(place)

@@ -33,6 +33,7 @@ pub async fn get(
     let no_record = move || Problem::not_found(format!("transaction {id} holds no private record"));
     let access = wait::access(&state, &caller.identity, id).await?;
     let turn = Arc::new(state.shown.wait(&caller.identity).await?);
+
     let node = state.clone();
     let text = read(&state, &turn, access, id, no_record, move |access, found, content| {
         access.log(&id);
@@ -54,7 +55,8 @@ pub async fn get(
     text.await.map(json_text)
 }
 
-/// The secret with which holders hide keys. The operator chooses who can decrypt it, so the caller
+/// Returns a secret in encrypted form. A secret is the private record with which a set of holders
+/// hides the keys of a type's records. The operator chooses who can decrypt it, so the caller
 /// learns nothing.
 pub async fn secret(
     state: web::Data<State>,
@@ -69,6 +71,7 @@ pub async fn secret(
     else {
         return Err(super::archive::other_certificate());
     };
+
     let node = state.clone();
     let turn = state.shown.wait(&caller.identity).await?;
     let message = blocking(move || {
@@ -79,20 +82,23 @@ pub async fn secret(
         let record = record.ok_or_else(|| {
             Problem::not_found(format!("transaction {id} has no secret of this node"))
         })?;
+
         let content = node.api.vault.get(&ContentId { record: id, root: record.root })?;
         let content = content.ok_or_else(|| {
             Problem::not_ready(format!("this node lacks the secret of transaction {id}"))
         })?;
+
         access.log(&id);
         recipient
             .encrypt(&codec::encode(&content))
             .map_err(|error| Problem::internal(error.to_string()))
     });
+
     Ok(HttpResponse::Ok().content_type(OCTETS).body(message.await?))
 }
 
-/// Makes something of the content of a committed private record, in the caller's turn. If this node
-/// cannot show the content, the problem says why.
+/// Reads the content of a committed private record and passes it to `make`, while holding `turn`.
+/// If this node cannot show the content, the error says why.
 pub async fn read<T: Send + 'static>(
     state: &web::Data<State>,
     turn: &Arc<Turn>,
@@ -113,11 +119,13 @@ pub async fn read<T: Send + 'static>(
                 Problem::not_found(format!("transaction {id}: {hint}"))
             }));
         };
+
         match access.view().content(&id, &found.record)? {
             Visibility::Content(content) => make(&access, found, *content).map(Ok),
             Visibility::NotHere | Visibility::Nothing => Ok(Err((access, found.record))),
         }
     });
+
     match made.await? {
         Ok(made) => Ok(made),
         Err((access, record)) => Err(access.why_absent(id, record).await?.into()),

@@ -1,5 +1,10 @@
 //! A private book as one caller may read it: the node's own copy, once that has followed the
 //! ledger.
+//!
+//! The book's keeper accepts or rejects transactions in *decisions*. An *extract* is a private
+//! content that says what one decision does to one organisation's accounts. Accounts are *blocked*
+//! from the first extract that this node lacks. In a *restatement*, an admin of the keeper supplies
+//! extracts to make up for lost data.
 
 use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
@@ -35,12 +40,13 @@ pub struct BookAccess {
     blocked: Vec<BlockedAccounts>,
     false_restatements: BTreeMap<Name, Difference>,
     rules: RulesVersion,
-    /// That of the node's books, before they were read.
+    /// The generation of the node's books before they were read. A rebuild changes it.
     generation: u64,
 }
 
 impl BookAccess {
-    /// `None` for a public book.
+    /// Checks the caller's access, and waits until the node's copy of the book is up to date.
+    /// Returns `None` for a public book.
     pub async fn of(
         state: &web::Data<State>,
         caller: &Identity,
@@ -51,9 +57,11 @@ impl BookAccess {
         else {
             return Ok(None);
         };
+
         let records = state.private.access(caller)?;
         let generation = state.api.vault.books.generation();
         caught_up(state, &keeper).await?;
+
         let node = state.clone();
         let name = book.clone();
         let own = caller.organisation.clone();
@@ -61,6 +69,7 @@ impl BookAccess {
             Ok((view_of(books, &own, &name)?, books.false_restatements(&name)?))
         };
         let ((view, blocked), false_restatements) = blocking(move || read(&node, look)).await?;
+
         let rules = state.api.members.registry().rules;
         Ok(Some(Self {
             keeper,
@@ -74,8 +83,8 @@ impl BookAccess {
         }))
     }
 
-    /// Refuses to answer about blocked accounts: those of one organisation or of all, after a block
-    /// or now.
+    /// Fails if the accounts of `organisation` are blocked as of `height`, or if their restatement
+    /// contradicts this node's records. `None` means all organisations, or the present.
     pub fn check_known(
         &self,
         organisation: Option<&Name>,
@@ -93,11 +102,13 @@ impl BookAccess {
                  this node's records; have {keeper} correct it with minidlt book restate"
             )));
         }
+
         let mut asked =
             blocked.iter().filter(|gap| organisation.is_none_or(|name| *name == gap.organisation));
         let Some(gap) = asked.find(|gap| height.is_none_or(|height| gap.height <= height)) else {
             return Ok(());
         };
+
         let others =
             if organisation.is_none() { "; meanwhile, ask for other accounts by name" } else { "" };
         Err(Problem::not_ready(format!(
@@ -106,7 +117,8 @@ impl BookAccess {
         )))
     }
 
-    /// Refuses what was read if the node has begun to rebuild its books meanwhile.
+    /// Fails if the node has begun to rebuild its books since this access was granted. Anything
+    /// read meanwhile must then be discarded.
     pub fn check_unchanged(&self, state: &State) -> Result<(), Problem> {
         if state.api.vault.books.generation() == self.generation {
             Ok(())
@@ -115,12 +127,13 @@ impl BookAccess {
         }
     }
 
-    /// Refuses another's account, and one that is blocked after this block or now. It must not look
-    /// empty.
+    /// Fails if the caller may not see this balance, or if the node does not know it as of `height`
+    /// (`None` means now). Such an account must not look empty.
     pub fn check(&self, id: &BalanceId, height: Option<Height>) -> Result<(), Problem> {
         let (BookView::Accounts(own), false) = (&self.view, self.view.has(id)) else {
             return self.check_known(Some(&id.organisation(&self.keeper)), height);
         };
+
         let what =
             if id.account == OUTSTANDING { "the amounts outstanding" } else { "other accounts" };
         Err(Problem::forbidden(format!(
@@ -131,7 +144,7 @@ impl BookAccess {
     }
 }
 
-/// The books do not change meanwhile.
+/// Runs `read` on the node's private books, and keeps them from changing meanwhile.
 pub fn read<T>(
     state: &State,
     read: impl FnOnce(&Bookkeeping<'_>) -> Result<T, StateError>,
@@ -153,7 +166,7 @@ fn view_of(
     books.blocked(book, &view).map(|blocked| (view, blocked))
 }
 
-/// How many of a keeper's first decisions the node has yet to follow.
+/// Counts the keeper's decisions, up to number `decisions`, that this node has yet to follow.
 fn behind(books: &Bookkeeping<'_>, keeper: &Name, decisions: u64) -> Result<u64, StateError> {
     let position = Some(books.position(keeper)?)
         .filter(|position| !books.is_outdated(position))
@@ -166,6 +179,7 @@ pub async fn caught_up(state: &web::Data<State>, keeper: &Name) -> Result<(), Pr
     let deadline = Instant::now() + BOOKS_WAIT;
     let mut changes = state.api.vault.books.changes();
     let mut known = None;
+
     loop {
         changes.borrow_and_update();
         let node = state.clone();
@@ -179,6 +193,7 @@ pub async fn caught_up(state: &web::Data<State>, keeper: &Name) -> Result<(), Pr
         };
         let (decisions, left) = blocking(move || read(&node, look)).await?;
         known = Some(decisions);
+
         if left == 0 {
             return Ok(());
         }
@@ -191,7 +206,8 @@ pub async fn caught_up(state: &web::Data<State>, keeper: &Name) -> Result<(), Pr
     }
 }
 
-/// What an account has, if this node knows. For previews.
+/// Returns a function that looks up private balances for previews. It gives `None` for a balance
+/// that this node does not know, or that `own` may not see.
 pub fn balances(
     state: &State,
     own: &Name,
@@ -203,22 +219,26 @@ pub fn balances(
         let view = views
             .entry(id.book.clone())
             .or_insert_with(|| read(state, |books| view_of(books, own, &id.book)).ok());
+
         let table = BookTable::at(&state.api.vault.books, moment);
         let known = view.as_ref().filter(|(view, blocked)| view.knows(id, blocked));
         Ok(known.and_then(|_| table.balance(id).ok()))
     }
 }
 
-/// Whose accounts the status tells a caller about.
+/// Returns the organisation whose accounts the status describes: the caller's if this node serves
+/// it, otherwise the node's own.
 pub fn viewer<'a>(state: &'a State, caller: &'a Name) -> &'a Name {
     if state.api.serves(caller) { caller } else { &state.api.me.organisation }
 }
 
+/// Returns the status of each private book at this node.
 pub fn statuses(state: &State, caller: &Name, peers: &[Peer]) -> Result<Vec<PrivateBook>, Problem> {
     let own = viewer(state, caller);
     let registry = state.api.members.registry();
     let private =
         registry.books.iter().filter_map(|(name, book)| Some((name.clone(), book.keeper.clone()?)));
+
     let status = |(name, keeper): (Name, Name)| {
         let decisions = KeeperEntry::read(&*state.api.ledger.state(), &keeper)?.decisions;
         let found = read(state, |books| {
@@ -227,6 +247,7 @@ pub fn statuses(state: &State, caller: &Name, peers: &[Peer]) -> Result<Vec<Priv
                 behind(books, &keeper, decisions)? + books.count_unchecked(&name, &view)?;
             Ok((behind, view == BookView::Whole, books.audit(&name)?))
         });
+
         // The status must answer while damaged books are rebuilt. They then count as wholly behind.
         let (behind, whole, BookAudit { checked, from_extracts, difference, .. }) =
             found.unwrap_or((decisions, false, BookAudit::default()));
@@ -242,5 +263,6 @@ pub fn statuses(state: &State, caller: &Name, peers: &[Peer]) -> Result<Vec<Priv
             difference,
         })
     };
+
     private.map(status).collect()
 }

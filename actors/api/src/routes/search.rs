@@ -28,6 +28,7 @@ use crate::{
     },
 };
 
+/// Returns one page of the transactions that match a query.
 pub async fn list(
     state: web::Data<State>,
     By(caller): By,
@@ -38,6 +39,7 @@ pub async fn list(
     let mut asked = PagedQuery::parse(&parameters)?;
     let record_type = asked.question.record_type();
     apply_type(&mut asked.question.conditions, record_type.as_ref(), &state.api.members.registry());
+
     let head = state.api.ledger.head();
     if let Some(begin) = asked.begin.filter(|begin| begin.height > head.height) {
         let theirs = begin.height;
@@ -48,13 +50,16 @@ pub async fn list(
         );
         return Err(Problem::not_ready(detail));
     }
+
     let TransactionQuery { to, until, .. } = &asked.question;
     let goes_on =
         to.is_none_or(|to| to > head.height) && until.is_none_or(|until| until >= head.created);
     let lacks_blocks = goes_on && matches!(*state.api.progress.borrow(), Progress::Behind { .. });
+
     // The query waits until the index has reached the current head, so it finds everything that was
     // reported as committed. The answer is complete without later blocks.
     asked.question.to = Some(state.api.index.reach(asked.question.to, INDEX_WAIT).await);
+
     let reading = state.clone();
     let access = state.private.access(&caller.identity).ok();
     in_turn(&state.questions, &caller.identity, move || {
@@ -63,7 +68,8 @@ pub async fn list(
     .await
 }
 
-/// `lacks_blocks`: this node still fetches blocks that were asked for.
+/// Searches the index and encodes one page. `lacks_blocks` means that this node is still fetching
+/// blocks in the requested range, so the answer is marked as partial.
 fn page(
     state: &State,
     asked: &PagedQuery,
@@ -73,7 +79,9 @@ fn page(
 ) -> Result<String, Problem> {
     let private = access.map(Access::view);
     let page = state.api.index.search(&asked.question, asked.begin, asked.limit, private)?;
-    // Otherwise, the answer would leave out the blocks between, or say that there is nothing more.
+
+    // Refuse a cursor beyond the index. Otherwise the answer would skip the blocks in between, or
+    // claim that there are no more results.
     if let Some(begin) = asked.begin.filter(|begin| begin.height > page.to) {
         let theirs = begin.height;
         let own = page.to;
@@ -82,6 +90,7 @@ fn page(
         );
         return Err(Problem::not_ready(detail));
     }
+
     // Records are only stored, so their result is always `Ok` and need not be read from the ledger.
     let is_record = |hit: &Hit| matches!(hit.transaction.body.operation, Operation::Record { .. });
     let ids: Vec<Hash> =
@@ -94,6 +103,7 @@ fn page(
             Some(hit).zip(others.next())
         }
     };
+
     let mut transactions = PageItems::default();
     let mut next = page.next;
     for (hit, outcome) in page.hits.into_iter().map_while(outcome) {
@@ -101,6 +111,7 @@ fn page(
             next = Some(hit.place);
             break;
         }
+
         if let Some(access) = access {
             let shown = hit
                 .transaction
@@ -111,6 +122,7 @@ fn page(
         }
         transactions.push(&encode(&found(state, hit, outcome.readable())?)?);
     }
+
     let mut gaps = page.gaps;
     gaps.hidden = access.is_none() && has_private(state, &asked.question)?;
     let page = FoundTransactions::<()> {
@@ -134,6 +146,8 @@ fn has_private(state: &State, question: &TransactionQuery) -> Result<bool, Probl
     Ok(!page.hits.is_empty() || page.next.is_some())
 }
 
+/// Converts a hit of the index into an item of the answer, with the status of its matching
+/// revisions.
 fn found(state: &State, hit: Hit, result: ExecutionResult) -> Result<FoundTransaction, Problem> {
     let Hit { place, created, mut transaction, contents: matches } = hit;
     add_names(state, &mut transaction)?;
@@ -141,6 +155,7 @@ fn found(state: &State, hit: Hit, result: ExecutionResult) -> Result<FoundTransa
     let status = CommittedTag::Tag;
     let height = place.height;
     let position = place.position;
+
     let revisions = match &transaction.body.operation {
         Operation::Revise(edits) => {
             made_by_edits(state, &transaction.body, matches.iter().map(|at| &edits[*at]))?
@@ -151,6 +166,7 @@ fn found(state: &State, hit: Hit, result: ExecutionResult) -> Result<FoundTransa
             all.filter(|(at, _)| matches.contains(at)).map(|(_, revision)| revision).collect()
         }
     };
+
     Ok(FoundTransaction {
         id,
         status,

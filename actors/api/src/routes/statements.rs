@@ -1,5 +1,6 @@
-//! Statements. They have no bound on their size, so each piece is made when the caller has taken
-//! the one before.
+//! Statements: proofs that list all records of a period, all revisions of a record, or all
+//! movements of a balance. Their size is unbounded, so each piece is made only when the caller has
+//! taken the previous one.
 
 use std::io;
 
@@ -60,11 +61,13 @@ pub async fn of_period(
 ) -> Result<HttpResponse, Problem> {
     check_time("since", since)?;
     check_time("until", until)?;
+
     let record_type: Name = part("name", &name)?;
     let caller = &caller.identity;
     let organisation = organisation.unwrap_or_else(|| caller.organisation.clone());
     let account = Account { record_type: record_type.clone(), organisation };
     let disclose = names::of_parameter(disclose.as_deref());
+
     let view = View::new(&state, caller, !disclose.is_empty())?;
     respond(view, caller, &record_type, move |view| {
         Ok(Writer::period(&*view, account, (since, until), &disclose)?)
@@ -72,6 +75,7 @@ pub async fn of_period(
     .await
 }
 
+/// Sends the statement of all revisions of one keyed record.
 pub async fn of_record(
     state: web::Data<State>,
     By(caller): By,
@@ -86,6 +90,7 @@ pub async fn of_record(
         private,
     )?;
     let view = View::new(&state, caller, false)?;
+
     let record_type = target.record_type.clone();
     if state
         .api
@@ -99,6 +104,7 @@ pub async fn of_record(
             "records of type '{record_type}' have no key; ask for a period"
         )));
     }
+
     let who = caller.clone();
     respond(view, caller, &record_type, move |view| {
         let (record, key) = target.for_statement(&view.node)?;
@@ -112,6 +118,7 @@ pub async fn of_record(
     .await
 }
 
+/// Sends the statement of one balance in a public or a private book.
 pub async fn of_balance(
     state: web::Data<State>,
     By(caller): By,
@@ -121,17 +128,20 @@ pub async fn of_balance(
     check_time("since", query.since)?;
     check_time("at", query.at)?;
     require_asset(&query.asset, query.control)?;
+
     let value_date = query.value_date;
     let book: Name = part("book", &book)?;
     let caller = &caller.identity;
     let view = View::new(&state, caller, false)?;
     let span = query.span(&book);
+
     let Some(private) = BookAccess::of(&state, caller, &book).await? else {
         return respond(view, caller, &book, move |view| {
             Ok(Writer::balance_on(&*view, span, value_date)?)
         })
         .await;
     };
+
     private.check(&span.id(), None)?;
     let (opening, head) = open(&state, &private.keeper, span.id()).await?;
     respond(View { before: Some(head), ..view }, caller, &book, move |view| {
@@ -140,8 +150,9 @@ pub async fn of_balance(
     .await
 }
 
-/// The way to a private balance, and a head whose state has its root. The node keeps no earlier
-/// trees, so a decision in between takes another attempt.
+/// Returns the Merkle path of a private balance, and a head whose state has the path's root. The
+/// node keeps only the latest tree, so it tries again if the keeper changes the balances in
+/// between.
 async fn open(
     state: &web::Data<State>,
     keeper: &Name,
@@ -153,6 +164,7 @@ async fn open(
         let keeper = keeper.clone();
         let id = id.clone();
         caught_up(state, &keeper).await?;
+
         let (opening, decision) = blocking(move || {
             let reader = &node.api.vault.books;
             let organisation = &id.organisation(&keeper);
@@ -162,19 +174,23 @@ async fn open(
                      {keeper} has accepted another record that {organisation} holds in this book"
                 )));
             }
+
             let _unchanged = reader.hold();
             let opened = BalanceTree { reader, book: &id.book, organisation }.open(&id)?;
             let (opening, number) = opened.ok_or_else(|| Problem::not_found(unused(&id)))?;
             Ok((opening, DecisionEntry::read(&*node.api.ledger.state(), &keeper, number)?))
         })
         .await?;
+
         if decision.is_some_and(|decision| decision.height <= head.height) {
             return Ok((opening, head));
         }
     }
+
     Err(Problem::not_ready("the balances changed during each attempt to prove them; try again"))
 }
 
+/// Explains why a private book cannot prove a balance, credit limit or freeze that was never used.
 fn unused(id: &BalanceId) -> String {
     let control = match Control::of_asset(&id.asset) {
         None => {
@@ -191,6 +207,7 @@ fn unused(id: &BalanceId) -> String {
     )
 }
 
+/// Streams a statement as a file download. `begin` creates its writer, on a blocking thread.
 async fn respond(
     mut view: View,
     caller: &Identity,
@@ -199,7 +216,8 @@ async fn respond(
 ) -> Result<HttpResponse, Problem> {
     let turn = view.node.transfers.wait(caller).await?;
     wait::certified(&view.node).await;
-    // The work has the turn, because it goes on if the caller disconnects.
+
+    // The work holds the turn, because it continues if the caller disconnects.
     let mut work = blocking(move || Ok((begin(&mut view)?, view, turn))).await?;
     let mut is_prepared = false;
     while !is_prepared {
@@ -208,6 +226,7 @@ async fn respond(
             blocking(move || Ok((writer.prepare(&view, SCANNED_MOVEMENTS)?, (writer, view, turn))))
                 .await?;
     }
+
     let pieces = stream::try_unfold(
         (work, Throttle::default()),
         async |((mut writer, view, turn), mut throttle)| {
@@ -221,6 +240,7 @@ async fn respond(
             )
         },
     );
+
     Ok(HttpResponse::Ok()
         .content_type(OCTETS)
         .insert_header((

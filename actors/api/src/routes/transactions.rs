@@ -1,4 +1,6 @@
 //! The status of a transaction, and its receipt.
+//!
+//! A transaction is *dumped* if it expired before any block included it.
 
 use std::slice;
 
@@ -52,6 +54,7 @@ pub fn pending(id: Hash) -> PendingStatus {
     PendingStatus { id, status: PendingTag::Tag, missing: None, transaction: None }
 }
 
+/// Builds the status of an expired transaction, which explains why no block included it.
 pub fn dumped(id: Hash, expires: Timestamp, cause: &Cause) -> DumpedStatus {
     let nobody: &[Identity] = &[];
     let (reason, missing, because) = match cause {
@@ -88,6 +91,7 @@ pub fn dumped(id: Hash, expires: Timestamp, cause: &Cause) -> DumpedStatus {
             (DumpReason::NotSeen, nobody, because.to_owned())
         }
     };
+
     let detail = format!(
         "no block created up to {} held it, so none ever will; {because}",
         rfc3339(expires)
@@ -98,6 +102,7 @@ pub fn dumped(id: Hash, expires: Timestamp, cause: &Cause) -> DumpedStatus {
         }
         _ => None,
     };
+
     DumpedStatus {
         id,
         status: DumpedTag::Tag,
@@ -119,6 +124,7 @@ pub fn rejected(id: Hash, reason: &Refusal) -> RejectedStatus {
     }
 }
 
+/// Returns the status of a transaction, from the ledger or else from the mempool.
 pub async fn get(
     state: web::Data<State>,
     By(caller): By,
@@ -128,6 +134,7 @@ pub async fn get(
     if let Some(answer) = on_ledger(&state, id, &caller.identity).await? {
         return Ok(answer);
     }
+
     match state.ask("the mempool", &state.api.mempool.find, FindPending(id)).await? {
         PoolStatus::Pending(transaction) => {
             let consensus =
@@ -157,6 +164,8 @@ pub async fn get(
     }
 }
 
+/// Answers with a committed transaction and the private contents that the caller may read. Returns
+/// `None` if the transaction is not on the ledger.
 async fn on_ledger(
     state: &web::Data<State>,
     id: Hash,
@@ -167,11 +176,13 @@ async fn on_ledger(
     let made = made_in_turn(&state.shown, caller, move || {
         let id = transaction_of(&reading, id)?;
         let Some((located, bytes)) = reading.api.ledger.transaction(&id)? else { return Ok(None) };
+
         let mut transaction = view(&reading.lineage.network_at(located.height), &bytes)?;
         if let Some(access) = access {
             access.add_contents(slice::from_mut(&mut transaction), MAX_BULK_TRANSACTION_BYTES)?;
             super::contents::add_names(&reading, &mut transaction)?;
         }
+
         let revisions =
             if located.outcome.is_ok() { made_by(&reading, &transaction.body)? } else { vec![] };
         encode(&CommittedStatus {
@@ -181,6 +192,7 @@ async fn on_ledger(
         })
         .map(Some)
     });
+
     Ok(made.await?.map(json_text))
 }
 
@@ -191,6 +203,8 @@ fn view(network: &Hash, bytes: &TransactionBytes) -> Result<TransactionView, Pro
     })
 }
 
+/// Sends a transaction's receipt as a file. If some of its revisions have been replaced since, a
+/// header says how many.
 pub async fn receipt(
     state: web::Data<State>,
     By(caller): By,
@@ -198,13 +212,15 @@ pub async fn receipt(
 ) -> Result<HttpResponse, Problem> {
     let id = part("id", &path)?;
     let reading = state.clone();
-    // The first receipt of a block takes as long as a page of blocks.
+    // This takes a turn for pages, because the first receipt of a block costs as much as a page of
+    // blocks.
     let made = made_in_turn(&state.pages, &caller.identity, move || {
         let ledger = &reading.api.ledger;
         let id = transaction_of(&reading, id)?;
         if let Some(receipt) = ledger.receipt(&id)? {
             return Ok((receipt.to_text(), superseded(&reading, &receipt)?));
         }
+
         Err(match ledger.locate(&id)? {
             Some(Inclusion { height, .. }) => {
                 let detail = format!(
@@ -217,6 +233,7 @@ pub async fn receipt(
         })
     });
     let (text, superseded) = made.await?;
+
     // The text is canonical, so a client must write it to a file unchanged.
     let name = format!("attachment; filename=\"{id}.receipt.json\"");
     let mut response = HttpResponse::Ok();

@@ -1,5 +1,10 @@
 //! Takes the contents and attachments of private records from their authors, before the holders are
 //! asked to endorse.
+//!
+//! Contents are stored in the *vault*, apart from the ledger. A *change of custody* is either a
+//! *share*, which gives a record to another organisation, or a *purge*, which destroys its content.
+//! *Documents* are the attachments of a public transaction. A *tag* is the keyed hash that stands
+//! for a private record's key on the ledger.
 
 use std::{collections::BTreeSet, slice, sync::Arc};
 
@@ -33,8 +38,8 @@ pub enum Upload {
 
 impl PrivateRecords {
     /// Keeps the contents of private records that lack only endorsements, so that their holders can
-    /// be asked. Refuses those that nobody could hold, and changes of custody that the ledger
-    /// contradicts. `contents` has one for each admission, if it came.
+    /// be asked. Refuses records that nobody could hold, and changes of custody that the ledger
+    /// contradicts. `contents` has one entry for each admission, `None` if no content came with it.
     pub async fn keep(
         self: &Arc<Self>,
         caller: &Identity,
@@ -50,11 +55,14 @@ impl PrivateRecords {
         if !has_private && contents.iter().all(Option::is_none) {
             return Ok(admissions);
         }
+
         let records = self.clone();
         let caller = caller.clone();
         blocking::run(move || records.keep_all(&caller, admissions, contents)).await?
     }
 
+    /// Checks and stores the contents, and replaces each admission that fails with its refusal.
+    /// Blocks on the disk.
     fn keep_all(
         self: &Arc<Self>,
         caller: &Identity,
@@ -87,6 +95,7 @@ impl PrivateRecords {
                 Err(refusal) => *admission = Err(refusal),
             }
         }
+
         let full = self.vault.keep(&new)?;
         for admission in &mut admissions {
             if let Ok(Admission::LacksEndorsements { transaction, .. }) = admission
@@ -95,6 +104,7 @@ impl PrivateRecords {
                 *admission = Err(refusal);
             }
         }
+
         let kept = admissions.iter().flatten().filter_map(Admission::unendorsed);
         let is_unchecked = |holder: &Name| {
             *holder != caller.organisation && *registry.host_of(holder) == self.me.organisation
@@ -103,11 +113,13 @@ impl PrivateRecords {
             one.is_batch() && !one.holders().unwrap_or_default().iter().any(is_unchecked)
         })
         .for_each(|batch| self.vault.checks.add(batch.id, &registry));
+
         Ok(admissions)
     }
 
-    /// Lets the holders of a transaction's private record fetch its attachments. Refuses it if
-    /// something of it is not here.
+    /// Lets the recipients of a transaction's private records fetch the attachments before the
+    /// commit. Refuses the transaction if a content or attachment is not here. `full` lists the
+    /// contents for which the vault had no room.
     fn offer(
         &self,
         transaction: &Transaction,
@@ -128,6 +140,7 @@ impl PrivateRecords {
                 transaction.contents_for(self.members.registry().tenants(own)),
             ),
         };
+
         if let Err(refusal) = vault.complete((transaction, &ids), full, &self.ledger.state())? {
             return Ok(Err(refusal));
         }
@@ -135,7 +148,8 @@ impl PrivateRecords {
         Ok(Ok(()))
     }
 
-    /// Checks new private records, or what stands for documents. Returns the contents.
+    /// Checks the contents of new private records, or the content derived from a transaction's
+    /// documents. Returns the contents to store.
     fn check(
         self: &Arc<Self>,
         caller: &Identity,
@@ -145,14 +159,15 @@ impl PrivateRecords {
     ) -> Result<Result<Vec<New>, Refusal>, ServiceError> {
         let not_here = || Ok(Err(PrivateRefused::Gateway(self.me.clone()).into()));
         let ids = transaction.contents_for(registry.tenants(&self.me.organisation));
-        // What is here already is checked, too: it may have come with a share, which says nothing
-        // about its type.
+        // A content that is already stored is checked, too: it may have come with a share, which
+        // says nothing about its type.
         let found = content
             .or_else(|| transaction.documents().map(PrivateContents::from))
             .map_or_else(|| self.vault.get_all(&ids), |content| Ok(Some(content)))?;
         let Some(contents) = found.filter(|_| !ids.is_empty()) else { return not_here() };
-        // Refusals tell the caller, who need not be the author, whether a key has a tag, and what
-        // the revision before has.
+
+        // The caller need not be the author, and must be allowed to read keyed records: a refusal
+        // can reveal whether a key has a tag, and what the previous revision contains.
         let is_keyed = transaction.private_records().iter().any(|private| private.keyed.is_some());
         if is_keyed
             && (self.access(caller).is_err()
@@ -160,6 +175,7 @@ impl PrivateRecords {
         {
             return Ok(Err(PrivateRefused::Reader(caller.clone()).into()));
         }
+
         let payer = Payer::direct(&caller.organisation);
         let state = self.ledger.state();
         let check = || {
@@ -179,10 +195,12 @@ impl PrivateRecords {
             registry,
             check,
         );
+
         Ok(fits.map(|()| New::all(transaction, &ids, contents)))
     }
 
-    /// Why this id names no private record, if it is that of a committed batch.
+    /// If `id` names a committed batch rather than one of its private records, returns a hint that
+    /// says so.
     pub fn batch_hint(&self, id: &Hash) -> Result<Option<&'static str>, ReadError> {
         let opened =
             self.ledger.transaction(id)?.and_then(|(_, bytes)| open(bytes.as_slice()).ok());
@@ -194,8 +212,8 @@ impl PrivateRecords {
         ))
     }
 
-    /// Checks a change of custody against the record. This node signs a share that passes: that its
-    /// author may read the record.
+    /// Checks a change of custody against the record. If a share passes, this node later signs it
+    /// to attest that its author may read the record.
     fn check_custody(
         self: &Arc<Self>,
         transaction: &Transaction,
@@ -209,6 +227,7 @@ impl PrivateRecords {
         {
             return Ok(Err(PrivateRefused::Custody(hint).into()));
         }
+
         let check = ChangeCheck {
             change,
             author: &transaction.author,
@@ -221,9 +240,11 @@ impl PrivateRecords {
         if let Err(refused) = check.run(&*self.vault).map_err(ReadError::from)? {
             return Ok(Err(refused.into()));
         }
+
         if let (CustodyChange::Purge(purge), Some(private)) = (change, &private) {
             return Ok(self.vault.check_purge((&purge.record, private), &state, &registry)?);
         }
+
         let shared = match change {
             CustodyChange::Share(share) => transaction.contents_for(&share.with).pop(),
             CustodyChange::Purge(_) => None,
@@ -236,8 +257,8 @@ impl PrivateRecords {
         Ok(if is_here { Ok(()) } else { Err(PrivateRefused::Gateway(self.me.clone()).into()) })
     }
 
-    /// Begins to take an attachment of a record that waits here. So a node takes no file that no
-    /// signed transaction has announced.
+    /// Begins to receive an attachment of a record that waits here. The node accepts only files
+    /// that a signed transaction has announced.
     pub async fn begin_upload(
         self: &Arc<Self>,
         sender: Identity,
@@ -247,22 +268,25 @@ impl PrivateRecords {
         let vault = self.vault.clone();
         let may_read = self.access(&sender).is_ok();
         let begun = blocking::run(move || {
-            // Members of other organisations must not learn what there is.
+            // Members of other organisations must not learn which records and attachments exist.
             let found =
                 vault.with_attachments(&record)?.filter(|(_, by)| *by == sender.organisation);
             let Some((id, _)) = found else { return Ok(Upload::Unknown) };
             let Some(content) = vault.get(&id)? else { return Ok(Upload::Unknown) };
-            // Whoever submits a record for its author sends the attachments before it is on the
-            // ledger.
+
+            // Someone who submits a record for its author sends the attachments before the commit.
+            // Afterwards, only the author and users who may read private records can send them.
             if vault.is_held(&id)? && !may_read && content.author != sender {
                 return Ok(Upload::Unknown);
             }
+
             let Some(missing) =
                 vault.missing(&id)?.into_iter().find(|one| one.attachment.name == name)
             else {
                 let is_named = content.attachments.iter().any(|one| one.name == name);
                 return Ok(if is_named { Upload::Complete } else { Upload::Unknown });
             };
+
             Ok(match vault.receive(missing)? {
                 Some(incoming) => Upload::Open(incoming.into()),
                 None => Upload::NoRoom(vault.no_room(&id, &sender.organisation)?.into()),

@@ -1,7 +1,7 @@
 //! Takes proposals, endorsements, notes and withdrawals, from users and from other nodes.
 //!
-//! A proposal that waits is kept only when its content and all its attachments are here. So who is
-//! asked can read them, and a node that tells of it can give them.
+//! A waiting proposal is kept only when its content and all its attachments are here. So the people
+//! asked to sign can read them, and a node that announces the proposal can supply them.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use minidlt_storage::vault::New;
 use super::{Inbox, sure};
 use crate::cpu_shares::Payer;
 
-/// Who brings a proposal to the API, who is not always its author.
+/// The user who sends a proposal to the API, not always its author.
 #[derive(Debug, Clone)]
 pub struct Proposer {
     pub identity: Identity,
@@ -26,7 +26,8 @@ pub struct Proposer {
 }
 
 impl Inbox {
-    /// Takes a proposal from a user, or endorsements for one that is here. `bare` has none itself.
+    /// Takes a proposal from a user, or endorsements for a known one. `bare` is the transaction
+    /// without its endorsements.
     pub fn propose(
         &self,
         by: &Proposer,
@@ -36,8 +37,10 @@ impl Inbox {
         let registry = self.members.registry();
         let known = self.store.get(&bare.id);
         let new = known.as_deref().cloned().map_or_else(|| Proposal::new(bare, &registry), Ok)?;
+
         match new.transaction().private_records().first() {
-            // Refusals tell whether a key has a tag, and what the revision before has.
+            // This needs read access, because a refusal can reveal whether a key has a tag (its
+            // keyed hash on the ledger), and what the previous revision contains.
             Some(private) if private.keyed.is_some() || by.identity != new.transaction().author => {
                 let is_other_tenant = !new.is_for(&by.identity.organisation)
                     && !self.contents_of(new.transaction()).is_empty();
@@ -53,6 +56,7 @@ impl Inbox {
             }
             _ => {}
         }
+
         self.check_endorsements(new.transaction(), endorsements)?;
         let own =
             endorsements.iter().map(|one| &one.endorser).find(|endorser| **endorser == by.identity);
@@ -63,11 +67,13 @@ impl Inbox {
                 return Err(Refusal::from(WithdrawalRefused::Withdrawn(signer.clone())).into());
             }
         }
+
         if known.is_none() {
             self.store.now().check_privacy(&new)?;
             self.conflict(&new).map_or(Ok(()), Err)?;
             self.hold(&new, content, &by.identity.organisation, Payer::direct)?;
         }
+
         self.store.update(&new.id(), self.now(), |known| {
             let endorsed = self.endorsed(known.map_or(&new, |known| known), endorsements)?;
             match endorsed.ending() {
@@ -89,9 +95,9 @@ impl Inbox {
         self.after_withdrawals(known).as_ref().unwrap_or(known).endorsed(&left, &registry)
     }
 
-    /// Refuses endorsements that do not hold, so that whoever sends them learns of it. One that is
-    /// known may hold no more, since its signer has got another key: that is no fault of who sends
-    /// it again.
+    /// Refuses invalid endorsements, so that the sender learns of them. Known endorsements are
+    /// skipped: one may have become invalid because its signer has a new key, which is not the
+    /// sender's fault.
     fn check_endorsements(
         &self,
         known: &Transaction,
@@ -102,15 +108,16 @@ impl Inbox {
         if new.is_empty() {
             return Ok(());
         }
+
         let endorsed = SignedTransaction { endorsements: new, ..open(known.bytes.as_slice())?.0 };
         Transaction::parse((&endorsed).into(), &self.network)?
             .verify_all_signatures(&self.members.registry())
             .map(drop)
     }
 
-    /// Takes what a node of organisation `from` has of a proposal. `bare` is its transaction,
-    /// unless that is here already. Notes that do not hold, or have no room, are left out; that is
-    /// the error.
+    /// Merges the copy of a proposal that a node of organisation `from` sent. `bare` is its
+    /// transaction without endorsements, or `None` if that is here already. Notes that are invalid
+    /// or exceed a quota are left out: the rest is merged, and the error gives the reason.
     pub fn merge(
         &self,
         (id, from): (&Hash, &Name),
@@ -120,7 +127,7 @@ impl Inbox {
         let mut full = None;
         loop {
             match self.merge_whole((id, from), (bare.clone(), endorsements), &copy) {
-                // Who has filled his own room must not hold up the proposals of others by a note.
+                // A note from someone whose quota is full must not hold up the proposals of others.
                 Err(NotKept::Full(quota))
                     if copy.notes.iter().any(|one| quota.includes(&one.note.by)) =>
                 {
@@ -132,6 +139,7 @@ impl Inbox {
         }
     }
 
+    /// Makes one attempt to merge a copy with all its valid notes.
     fn merge_whole(
         &self,
         (id, from): (&Hash, &Name),
@@ -140,6 +148,7 @@ impl Inbox {
     ) -> Result<(), NotKept> {
         let registry = self.members.registry();
         let now = self.now();
+
         let mut left_out = None;
         let mut merged = |known: &Proposal| {
             let mut merged = self.endorsed(known, endorsements)?;
@@ -149,6 +158,7 @@ impl Inbox {
                     Err(refusal) => drop(left_out.get_or_insert(refusal)),
                 }
             }
+
             if copy.declined && merged.can_be_stopped_by(from, &registry) {
                 merged = merged.ended(Ending::new(
                     Outcome::Declined,
@@ -158,6 +168,7 @@ impl Inbox {
             }
             Ok::<_, NotKept>(merged)
         };
+
         let new = match bare {
             None => None,
             Some(bare) => {
@@ -166,8 +177,8 @@ impl Inbox {
                     .conflict(&new)
                     .map_or_else(|| new.clone(), |conflict| self.failed(&new, conflict));
                 let is_needed = self.store.now().needs_content(&new, now);
-                // One that has ended is worth having without its content, unless this node is no
-                // holder.
+                // A proposal that has ended is worth keeping without its content, unless this node
+                // serves none of its holders.
                 let is_optional =
                     new.ending().is_some() && new.is_for(registry.tenants(&self.me.organisation));
                 if is_needed || !is_optional {
@@ -177,6 +188,7 @@ impl Inbox {
                 Some(new)
             }
         };
+
         self.store.update(id, now, |known| match known {
             Some(known) => merged(known),
             None => new.ok_or(NotKept::Unknown(*id)),
@@ -197,6 +209,7 @@ impl Inbox {
         let vault = &self.vault;
         let own = &self.me.organisation;
         let refused = |refusal: PrivateRefused| Err(NotKept::Refused(refusal.into()));
+
         let ids = self.contents_of(transaction);
         if ids.is_empty() {
             return if proposal.is_for(own) {
@@ -205,9 +218,11 @@ impl Inbox {
                 refused(PrivateRefused::Gateway(self.me.clone()))
             };
         }
+
         self.store.now().check_room(proposal, self.now())?;
         let contents = transaction.documents().map(PrivateContents::from).or(content);
         let contents = contents.or_else(|| sure(vault.get_all(&ids))).ok_or(NotKept::NoContent)?;
+
         let registry = self.members.registry();
         let state = self.ledger.state();
         let check = || {
@@ -225,6 +240,7 @@ impl Inbox {
             &registry,
             check,
         )?;
+
         let full = sure(vault.keep_proposed(&New::all(transaction, &ids, contents), self.now()));
         sure(vault.complete((transaction, &ids), &full, &state))?;
         if let Some(holders) = proposal.holders() {
@@ -255,14 +271,15 @@ impl Inbox {
         })
     }
 
-    /// The caller has checked that its author's organisation wants this.
+    /// Withdraws a proposal, and discards its content unless that is still needed. The caller must
+    /// have checked that the request comes from the author's organisation.
     pub fn withdraw(&self, id: &Hash) -> Result<(), NotKept> {
         let withdrawn = self.change(id, |known| known.withdrawn(self.now()))?;
         self.discard_content(&withdrawn, self.now());
         Ok(())
     }
 
-    /// A proposal as a node of this organisation may have it.
+    /// Returns a copy of a proposal with only the parts that a node of `organisation` may have.
     pub fn copy_for(&self, id: &Hash, organisation: &Name) -> Option<ProposalCopy> {
         let registry = self.members.registry();
         let tenants = registry.tenants(organisation);
@@ -270,6 +287,7 @@ impl Inbox {
             one.is_told_to(tenants) && one.digest_for(tenants).endorsers.is_some()
         };
         let proposal = self.store.get(id).filter(is_given)?;
+
         let transaction = proposal.transaction();
         let declined = matches!(proposal.outcome(), Some(Outcome::Declined | Outcome::Replaced));
         let holders = proposal.holders().filter(|_| declined || proposal.ending().is_none());

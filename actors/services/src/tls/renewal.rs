@@ -71,6 +71,7 @@ impl Renewal {
             // node.
             let Ok(looked) = looking.await else { return };
             self = looked;
+
             if let Some(command) = &mut self.command {
                 command.tick(is_asked).await;
             }
@@ -82,6 +83,7 @@ impl Renewal {
     /// logged in any case.
     pub fn look(&mut self, is_asked: bool) -> RenewalOutcome {
         let looked = self.take_up().unwrap_or_else(RenewalOutcome::Refused);
+
         match &looked {
             RenewalOutcome::Same if is_asked => {
                 log::info!(
@@ -111,6 +113,7 @@ impl Renewal {
             }
             RenewalOutcome::Refused(_) => {}
         }
+
         self.refused = match &looked {
             RenewalOutcome::Refused(why) => Some(why.clone()),
             RenewalOutcome::Same | RenewalOutcome::Renewed => None,
@@ -118,19 +121,23 @@ impl Renewal {
         looked
     }
 
+    /// Reads the certificate and key, and switches to them if they are new and acceptable. The
+    /// error says why they are not used.
     fn take_up(&self) -> Result<RenewalOutcome, String> {
         let found = self.files.read().map_err(text)?;
         let current = self.live.now();
         if current.chain() == Some(found.chain()) {
             return Ok(RenewalOutcome::Same);
         }
+
         if let Some(revoked) = self.live.revocation(&found.chain()) {
             return Err(revoked.to_string());
         }
         match found.check(&current.authority, NODE) {
-            // No node connects with this one, because its certificate in use is invalid here or
-            // there. The other nodes may trust a new CA that is not on this node's ledger yet. This
-            // node can learn of that CA only if it connects with the new certificate.
+            // Accept a certificate that this node cannot verify if the current one is refused
+            // anyway, here or by the other nodes. They may trust a new CA that is not on this
+            // node's ledger yet. This node can learn of that CA only if it connects with the new
+            // certificate.
             Err(TlsFault { problem: Problem::Certificate { .. }, .. })
                 if current.refusal().is_some() || self.live.is_turned_away() => {}
             Err(TlsFault { problem: Problem::Expired { path, when, .. }, .. }) => {
@@ -139,16 +146,18 @@ impl Renewal {
             }
             checked => checked.map_err(text)?,
         }
+
         self.live.renew(Credentials::from(&found)).map_err(|error| error.to_string())?;
         Ok(RenewalOutcome::Renewed)
     }
 
-    /// Logs which certificates expire soon or have expired: at first once, then once a day. Returns
-    /// those that it has logged now.
+    /// Logs which certificates expire soon or have expired, and repeats each warning once a day.
+    /// Returns the names of the certificates logged by this call.
     pub fn say(&mut self, now: Instant) -> Vec<&'static str> {
         let lapses = self.lapses();
         let mut said_now = Vec::new();
         self.said.retain(|which, _| lapses.iter().any(|(other, _)| which == other));
+
         for (which, lapse) in lapses {
             let is_over = matches!(lapse, ExpiryNotice::Over(_));
             let said = self.said.get(which);
@@ -157,6 +166,7 @@ impl Renewal {
             {
                 continue;
             }
+
             match lapse {
                 ExpiryNotice::Soon(text) => log::warn!("{text}"),
                 ExpiryNotice::Over(text) => log::error!("{text}"),
@@ -164,6 +174,7 @@ impl Renewal {
             self.said.insert(which, (is_over, now));
             said_now.push(which);
         }
+
         said_now
     }
 
@@ -172,6 +183,7 @@ impl Renewal {
         let Certificates { own, ca, former_ca } = self.live.certificates();
         let own = own
             .filter(|own| if self.command.is_some() { own.is_urgent() } else { !own.is_routine() });
+
         let lapse =
             |which, validity: Option<Validity>, words: &dyn Fn(Option<String>) -> String| {
                 Some((which, validity?.lapse(words)?))
@@ -179,6 +191,7 @@ impl Renewal {
         let renewal = || issuer::renewal(&self.files, &self.live.now().authority);
         let path = self.files.certificate.display();
         let organisation = &self.files.identity.organisation;
+
         let mut lapses = vec![
             lapse("own", own, &|left| match left {
                 Some(left) => {
@@ -208,6 +221,7 @@ impl Renewal {
                 }
             }),
         ];
+
         lapses.push(self.distrust());
         lapses.into_iter().flatten().collect()
     }
@@ -223,6 +237,7 @@ impl Renewal {
                 ExpiryNotice::Over(format!("no node connects with this one: {revoked}")),
             ));
         }
+
         let refusal =
             NODE.iter().find_map(|purpose| current.authority.check_undated(own, *purpose).err())?;
         if let Refusal::UnknownOrganisation(organisation) = &refusal {
@@ -234,6 +249,7 @@ impl Renewal {
             );
             return Some(("issuer", ExpiryNotice::Soon(text)));
         }
+
         let renewal = issuer::renewal(&self.files, &current.authority);
         let path = self.files.certificate.display();
         if !self.live.is_turned_away() {
@@ -244,6 +260,7 @@ impl Renewal {
             );
             return Some(("issuer", ExpiryNotice::Soon(text)));
         }
+
         let text = format!(
             "{path}: {refusal}: no node and no client connects with this one; have a new one \
              issued: {renewal}"

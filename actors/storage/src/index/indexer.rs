@@ -2,7 +2,7 @@
 //! by which their transactions are found.
 //!
 //! ```text
-//! Store ──watch: the new head──▶ Follower ──blocks──▶ entries ──one write for each batch──▶ Table
+//! Store ──watch: the new head──▶ Indexer ──blocks──▶ entries ──one write for each batch──▶ Table
 //! ```
 //!
 //! Indexes that have reached the same height continue together. The index of a new field is made
@@ -64,7 +64,7 @@ const REST: Duration = Duration::from_millis(100);
 /// The pause after a failure, such as a full disk.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
-/// Writes the index. There is one follower for each index.
+/// Writes the index, as its only writer.
 pub struct Indexer {
     table: Arc<Table>,
     chain: Arc<dyn Chain>,
@@ -72,9 +72,9 @@ pub struct Indexer {
     /// Notified when a query waits for blocks that are not indexed yet.
     asked: Arc<Notify>,
     observer: Arc<dyn Observer>,
-    /// Those that the operator chose.
+    /// The fields that the operator chose to index.
     fields: Vec<String>,
-    /// The registry whose types have their indexes.
+    /// The registry for whose record types the current indexes were chosen.
     registry: Arc<Registry>,
     indexes: Indexes,
     /// How often indexes were removed since the start.
@@ -131,6 +131,7 @@ impl Indexer {
             table.empty()?;
             kept.clear();
         }
+
         kept.sort_by(|(one, _), (other, _)| one.cmp(other));
         let progress = watch::Sender::new(Progress { is_being_made: true, ..Progress::default() });
         let has_private = table.had_private;
@@ -148,6 +149,7 @@ impl Indexer {
             batches: 0,
             has_private,
         };
+
         follower.adopt(registry)?;
         Ok(follower)
     }
@@ -159,7 +161,7 @@ impl Indexer {
         let unwanted: Indexes =
             self.indexes.extract_if(.., |(subject, _)| !wanted.remove(subject)).collect();
         if !unwanted.is_empty() {
-            // Queries must know before the entries are gone.
+            // Queries must learn of the removal before the entries are gone.
             self.removals += 1;
             self.tell(None);
             let mut batch = Batch::new();
@@ -169,6 +171,7 @@ impl Indexer {
             }
             self.table.write(batch).inspect_err(|_| self.keep(unwanted))?;
         }
+
         let taken: BTreeSet<u16> =
             self.indexes.iter().map(|(_, standing)| standing.number).collect();
         let first = Height::GENESIS.next();
@@ -188,6 +191,7 @@ impl Indexer {
             let new = finish(entries)?;
             self.keep(new);
         }
+
         self.registry = registry;
         self.tell(None);
         Ok(())
@@ -198,7 +202,8 @@ impl Indexer {
         self.indexes.sort_by(|(one, _), (other, _)| one.cmp(other));
     }
 
-    /// The progress, and the means to tell the follower that a query waits.
+    /// Returns a receiver of the progress, and the signal by which a waiting query wakes the
+    /// indexer.
     pub(super) fn handles(&self) -> (watch::Receiver<Progress>, Arc<Notify>) {
         (self.progress.subscribe(), self.asked.clone())
     }
@@ -212,6 +217,7 @@ impl Indexer {
         Ok(IndexerHandle { stop, thread })
     }
 
+    /// Indexes new blocks until it is stopped. After a failure, it pauses and tries again.
     async fn run(&mut self, mut stop: watch::Receiver<bool>) {
         let mut heads = self.chain.heads();
         while !*stop.borrow() {
@@ -249,20 +255,24 @@ impl Indexer {
         if !Arc::ptr_eq(&registry, &self.registry) {
             self.adopt(registry)?;
         }
+
         let nexts: BTreeSet<Height> =
             self.indexes.iter().map(|(_, standing)| standing.next).collect();
         let mut nexts = nexts.into_iter();
         let last = nexts.next().unwrap_or_default();
         let second = nexts.next();
         let furthest = nexts.next_back().or(second).unwrap_or(last);
-        // Up to the height of the next index. From there on both continue together. Otherwise the
-        // slower one would always be behind by the blocks that the other one indexes meanwhile.
+
+        // The index furthest behind stops at the height of the next index, so that both continue
+        // together. Otherwise it would always lag by the blocks that the other one indexes
+        // meanwhile.
         if let Some(to) = second.and_then(Height::previous) {
             self.batch(last, to)?;
         }
         if furthest <= head {
             self.batch(furthest, head)?;
         }
+
         Ok(self.indexes.iter().any(|(_, standing)| standing.next <= head))
     }
 
@@ -280,10 +290,13 @@ impl Indexer {
         let mut total = self.table.transactions_up_to(before.unwrap_or_default())?;
         let mut piece_at = self.chain.pieces();
         let mut of_types = transactions_of_types(&self.table, &entries.indexes);
+
         for _ in 0..BATCH_BLOCKS {
             if height > to || read > BATCH_BYTES || entries.pending.batch.bytes() > BATCH_BYTES {
                 break;
             }
+
+            // Indexes of record types skip the blocks that have none of their records.
             if let Some(lists) = &mut of_types {
                 let earlier = |first: Height, rows: &mut Rows<'_>| {
                     Ok::<_, IndexError>(
@@ -292,12 +305,14 @@ impl Indexer {
                 };
                 height = lists.iter_mut().try_fold(to, earlier)?;
             }
+
             for (_, standing) in
                 entries.indexes.iter_mut().filter(|(_, standing)| standing.places >= PART_PLACES)
             {
                 standing.part = height;
                 standing.places = 0;
             }
+
             let (header, count) = match self.chain.recent(height) {
                 Some(block) => {
                     read += add_recent(&block, &mut entries, &mut self.has_private)?;
@@ -317,6 +332,7 @@ impl Indexer {
                     (header, transactions)
                 }
             };
+
             if always {
                 total += u64::from(count);
                 entries
@@ -324,16 +340,20 @@ impl Indexer {
                     .batch
                     .put_block(height, BlockFacts { created: header.created, transactions: total });
             }
+
             last = Some(header.hash(&self.chain.network_at(height)));
             height = height.next();
         }
+
         drop((piece_at, of_types));
         let Some(after) = last else { return Ok(()) };
+
         self.batches = self.batches.wrapping_add(1);
         let places = &entries.pending.places;
         let is_due =
             self.batches.is_multiple_of(PUT_TOGETHER_EVERY) && places.len() <= PUT_TOGETHER_ROWS;
         let added_to: Option<Vec<Vec<u8>>> = is_due.then(|| places.keys().cloned().collect());
+
         for (_, standing) in &mut entries.indexes {
             standing.next = height;
             standing.after = after;
@@ -342,13 +362,15 @@ impl Indexer {
         self.indexes.retain(|(_, standing)| standing.next != from);
         self.keep(these);
         self.tell(None);
+
         if let Some(Err(error)) = added_to.map(|rows| self.table.put_together(&rows)) {
-            // The rows say the same without this.
+            // A warning is enough: rewriting the rows only makes them faster to read.
             log::warn!(error:%; "rows that are often added to are not written whole: {error}");
         }
         Ok(())
     }
 
+    /// Publishes the progress of all indexes, and the failure if there is one.
     fn tell(&self, failed: Option<String>) {
         let up_to = |standing: &IndexProgress| standing.next.previous().unwrap_or_default();
         let Self { has_private, removals, .. } = *self;
@@ -365,9 +387,11 @@ impl Indexer {
                 Some(name) => progress.of_types.entry(name.clone()).or_default().push(index),
             }
         }
+
         // An index counts as complete once it has come near the head.
         progress.is_being_made = self.progress.borrow().is_being_made
             && progress.height.get() + (BATCH_BLOCKS as u64) < self.chain.head().get();
+
         self.observer.indexed(progress.height);
         progress
             .fields
@@ -388,8 +412,9 @@ fn finish(Entries { indexes, mut pending, .. }: Entries<'_>) -> Result<Indexes, 
     Ok(indexes)
 }
 
-/// The transactions that these indexes need, if each is of a type. They are then behind what is
-/// always indexed.
+/// Returns the lists of transactions of these indexes' record types, or `None` if an index is not
+/// limited to a type. The lists come from the [`ALWAYS`] index, which is then ahead of these
+/// indexes.
 fn transactions_of_types<'a>(table: &'a Table, indexes: &Indexes) -> Option<Vec<Rows<'a>>> {
     let types: Option<BTreeSet<_>> =
         indexes.iter().map(|(subject, _)| subject.record_type.as_ref()).collect();
@@ -401,8 +426,8 @@ fn transactions_of_types<'a>(table: &'a Table, indexes: &Indexes) -> Option<Vec<
     )
 }
 
-/// Adds the transactions of a block that is in memory. Their records are decoded only if they are
-/// needed. Returns their size.
+/// Adds the transactions of a block that is in memory, and returns their size in bytes. Their
+/// records are decoded only if an index needs them.
 fn add_recent(
     block: &DecidedBlock,
     entries: &mut Entries<'_>,
@@ -441,6 +466,7 @@ fn add_stored(
         if first != place.position {
             return Err(missing());
         }
+
         for transaction in transactions {
             let (_, body) = open(transaction).map_err(|error| broken(height, &error))?;
             let kind = body.operation.kind();

@@ -8,8 +8,7 @@
 //! knows where to resume, a frame without events tells how far the stream has come: when it first
 //! reaches the head, and later instead of pings.
 //!
-//! On request, a stream of blocks also tells when there are changes of proposals, so that whoever
-//! is asked to sign need not ask again and again.
+//! On request, a stream of blocks also reports changes of proposals, so that signers need not poll.
 //!
 //! A stream sends one frame at a time (back-pressure). A frame counts as taken when the connection
 //! asks for more data, which it does only after it has written its buffer to the socket. So a
@@ -75,6 +74,7 @@ use crate::{
 
 pub use self::frames::Frames;
 
+/// Determines what to stream, and refuses parameters that cannot be combined.
 fn subject(query: EventsQuery, conditions: Vec<Condition>) -> Result<Subject, Problem> {
     let is_filtered = query.record_type.is_some() || !conditions.is_empty();
     match query {
@@ -128,6 +128,7 @@ enum Subject {
     Revisions(Name, Vec<Condition>),
 }
 
+/// Checks the query, upgrades the connection to a websocket, and starts the stream in its own task.
 pub async fn get(
     state: web::Data<State>,
     By(caller): By,
@@ -141,6 +142,7 @@ pub async fn get(
         with_private: state.private.access(&caller.identity).is_ok(),
         told: None,
     });
+
     let registry = state.api.members.registry();
     let mut with_private = false;
     if let Some(name) = &query.revisions {
@@ -151,6 +153,7 @@ pub async fn get(
                 access => access.is_ok(),
             };
     }
+
     if let Some(name) =
         query.record_type.as_ref().filter(|name| !registry.record_types.contains_key(*name))
     {
@@ -158,6 +161,7 @@ pub async fn get(
     }
     apply_type(&mut conditions, query.revisions.as_ref().or(query.record_type.as_ref()), &registry);
     let subject = subject(query, conditions)?;
+
     let place = place(&state, &caller.identity)?;
     let (response, session, incoming) = actix_ws::handle(&request, payload).map_err(|error| {
         Problem::bad_request(format!("a websocket over HTTP/1.1 is expected here: {error}"))
@@ -166,6 +170,7 @@ pub async fn get(
     let (asked, taken) = watch::channel(());
     let response =
         response.map_body(|_, inner| ObservedBody { inner, asked }).map_into_boxed_body();
+
     // Without `from`, the stream begins with the next block after this moment.
     let next = from.unwrap_or_else(|| state.api.ledger.head().height.next());
     let turns = state.replays.of(&caller.identity);
@@ -186,6 +191,7 @@ pub async fn get(
         heard: Instant::now(),
         turns,
     };
+
     actix_web::rt::spawn(async move {
         let _place = place;
         stream.run(incoming).await;
@@ -193,6 +199,7 @@ pub async fn get(
     Ok(response)
 }
 
+/// Reserves one of the node's streams, within the quotas of the caller and its organisation.
 fn place(state: &State, caller: &Identity) -> Result<Reservation, Problem> {
     let subscribers = &state.subscribers;
     subscribers.take(caller, 1).map_err(|full| match full {
@@ -285,9 +292,10 @@ struct Stream {
     subject: Subject,
     /// Whether revisions include private ones.
     with_private: bool,
-    /// When it began to wait for their contents. The blocks of one catch-up share one wait.
+    /// When the stream began to wait for missing private contents. The blocks of one catch-up share
+    /// one wait.
     lacking_since: Option<Instant>,
-    /// If the reader wants to hear of them.
+    /// Set if the reader asked for notices about proposals.
     proposals: Option<ProposalChanges>,
     /// The height up to which the reader knows that it has everything. `None` before the first
     /// frame.
@@ -301,6 +309,8 @@ struct Stream {
 }
 
 impl Stream {
+    /// Serves the stream until it ends, then closes it with the reason and the height to resume
+    /// from.
     async fn run(mut self, incoming: MessageStream) {
         let state = self.state.clone();
         let session = self.session.clone();
@@ -309,9 +319,11 @@ impl Stream {
             end = listen(incoming, session) => end,
             () = state.closed() => End::Stopping,
         };
+
         if let Some(reason) = end.refused() {
             metrics::count(&state.api.metrics.requests_refused, reason);
         }
+
         let resume = format!("resume with from={}", self.next);
         let (code, description) = match end {
             End::Gone => (CloseCode::Normal, None),
@@ -328,6 +340,7 @@ impl Stream {
             End::Stopping => (CloseCode::Away, Some(format!("the node stops; {resume}"))),
             End::Failed => (CloseCode::Error, Some(format!("the node failed; {resume}"))),
         };
+
         // An error means that the connection is gone, or that the reader takes no data.
         let closing = self.session.close(Some(CloseReason { code, description }));
         let _ = timeout(state.api.limits.frame_time, closing).await;
@@ -342,6 +355,7 @@ impl Stream {
             if let Err(end) = self.catch_up(head).await {
                 return end;
             }
+
             let idle = tokio::select! {
                 changed = heads.changed() => changed.map_err(|_| End::Stopping),
                 _ = signed_out.changed() => Ok(()),
@@ -353,6 +367,7 @@ impl Stream {
             if let Err(end) = idle {
                 return end;
             }
+
             if let Some(why) = self.reader.why_dismissed(&self.state) {
                 return End::Dismissed(why);
             }
@@ -370,6 +385,7 @@ impl Stream {
                 self.say_something().await?;
             }
         }
+
         if !std::mem::replace(&mut self.has_caught_up, true) {
             self.say_how_far().await?;
         }
@@ -385,6 +401,7 @@ impl Stream {
         } else {
             None
         };
+
         let next = match &self.subject {
             Subject::Blocks(view) => {
                 let frame = state.frames.get(&state, self.next, *view, &self.reader.identity).await;
@@ -419,6 +436,7 @@ impl Stream {
                     access.map_err(|_| End::Dismissed("you may no longer read private records"))?;
                 let is_overdue =
                     self.lacking_since.is_some_and(|since| since.elapsed() > CONTENTS_WAIT);
+
                 let found = blocking(move || {
                     records::next(
                         &node,
@@ -432,6 +450,7 @@ impl Stream {
                 })
                 .await;
                 let Some(found) = found.transpose() else {
+                    // Private contents are missing. Other streams may use the turn during the wait.
                     drop(turn);
                     if is_overdue {
                         return Err(End::Lacking);
@@ -443,6 +462,7 @@ impl Stream {
                 found.map(|Scan { upto, frame }| (upto, frame.map(ByteString::from)))
             }
         };
+
         let (upto, frame) = next.map_err(|problem| {
             log::error!(error:% = problem; "API: a stream of events ends: {problem}");
             End::Failed
@@ -451,17 +471,21 @@ impl Stream {
             self.next = upto.next();
             return Ok(());
         };
+
         let is_large = frame.len() as u64 > SMALL_ANSWER_BYTES;
         let _turn = match turn {
-            // The frame was shared only until now. Then each connection has its own copy.
+            // Sending gives each connection its own copy of a shared frame, so a large one needs a
+            // turn.
             None if is_large => {
                 Some(state.replays.turn(self.turns.clone()).await.ok_or(End::Stopping)?)
             }
-            // Streams that follow the head do not wait for the reader of a small frame.
-            // It needs a name: with `_`, the turn would last until the frame is taken.
+            // Release the turn, so that streams that follow the head do not wait for the reader of
+            // a small frame. The binding needs a name: with `_`, the turn would last until the
+            // frame is taken.
             Some(_given_back) if !is_large && !is_old => None,
             turn => turn,
         };
+
         let frame = match self.integers {
             Integers::AsNumbers => frame,
             Integers::AsText => blocking(move || Ok(integers::as_text(&frame).into()))
@@ -474,8 +498,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Whether other streams may have the next frame, too. Each other frame is in memory once for
-    /// each stream.
+    /// Whether the next frame can be shared with other streams. An unshared frame is in memory once
+    /// for each stream.
     fn shares_frame(&self) -> bool {
         match self.subject {
             Subject::Blocks(view) => {
@@ -494,11 +518,13 @@ impl Stream {
     async fn say_how_far(&mut self) -> Result<bool, End> {
         let upto = self.next.previous().filter(|upto| self.reported < Some(*upto));
         let Some(upto) = upto else { return Ok(false) };
+
         match &self.subject {
             Subject::Blocks(_) | Subject::Matches(_) => return Ok(false),
             Subject::Events(filter) => self.say(&contract::mark(filter, upto)).await?,
             Subject::Revisions(name, _) => self.say(&records::mark(name, upto)).await?,
         }
+
         self.reported = Some(upto);
         Ok(true)
     }
@@ -530,12 +556,13 @@ impl Stream {
 struct ProposalChanges {
     changes: watch::Receiver<Changes>,
     with_private: bool,
-    /// The first frame, when the stream has reached the head, tells where the reader begins.
+    /// The last change number sent to the reader. It starts as `None`, so the reader gets the
+    /// current number once the stream has reached the head.
     told: Option<u64>,
 }
 
-/// The number of the next change that the reader may learn of. Waits for ever if it wants to hear
-/// of none.
+/// Waits for the next change of proposals that the reader may see, and returns its number. Never
+/// returns if the reader did not ask for these notices.
 async fn next_change(proposals: &mut Option<ProposalChanges>) -> u64 {
     if let Some(ProposalChanges { changes, with_private, told }) = proposals
         && let Ok(now) =
@@ -567,6 +594,7 @@ async fn listen(mut incoming: MessageStream, mut session: Session) -> End {
             Err(ProtocolError::Io(_)) => return End::Gone,
             Err(_) => return End::Unwelcome,
         };
+
         match message {
             Message::Ping(bytes) => {
                 if session.pong(&bytes).await.is_err() {

@@ -63,6 +63,7 @@ pub async fn get(
     .await
 }
 
+/// Sends a file that is attached to a proposal, if the caller may see it.
 pub async fn attachment(
     state: web::Data<State>,
     By(caller): By,
@@ -72,6 +73,7 @@ pub async fn attachment(
     let id: Hash = part("id", &id)?;
     let viewer = Viewer::new(&state, &caller.identity);
     let turn = state.transfers.wait(&caller.identity).await?;
+
     let node = state.clone();
     let wanted = name.clone();
     let file = blocking(move || {
@@ -85,19 +87,22 @@ pub async fn attachment(
             .get_by_prefix(&id)
             .filter(|proposal| viewer.sees(proposal));
         let proposal = proposal.ok_or(NotKept::Unknown(id))?;
+
         let named = proposal.transaction().private_ids().filter(|(record, _)| *record == id);
         let content =
             proposal.transaction().documents().or(viewer.contents(named, usize::MAX)?.pop());
         let content = content.ok_or_else(unknown)?;
+
         let attached = content.attached().unwrap_or_default();
         let (leaf, _) = attached.iter().find(|(_, one)| one.name == wanted).ok_or_else(unknown)?;
         node.api.vault.open_attachment(&ContentId { record: id, root: *leaf })?.ok_or_else(unknown)
     });
+
     Ok(attachments::respond(name, file.await?, Arc::new(turn)))
 }
 
-/// Takes a proposal, or endorsements for one that is there. Of those that nobody knows yet, a bad
-/// one is refused.
+/// Accepts a new proposal, or endorsements for a known one. An invalid endorsement is refused
+/// unless the proposal already has it.
 pub async fn post(
     state: web::Data<State>,
     By(caller): By,
@@ -106,6 +111,7 @@ pub async fn post(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     is_up_to_date(&state).await?;
+
     let body = body::read(&state, &caller.identity, &request, payload, PREPARATION_BYTES).await?;
     let registry = state.api.members.registry();
     let viewer = Viewer::new(&state, &caller.identity);
@@ -115,6 +121,7 @@ pub async fn post(
     } else {
         signed::from_json(&body.bytes, &registry)?.into()
     };
+
     if query.knows_versions != Some(true) && registry.rules >= RulesVersion::FIFTH {
         let transaction = submission.transaction.clone();
         let signer = caller.identity.clone();
@@ -123,17 +130,20 @@ pub async fn post(
         })
         .await?;
     }
+
     let by =
         Proposer { identity: caller.identity.clone(), may_read_private: viewer.may_read_private() };
     let taken = state.api.proposals.propose.send(Propose { by, submission }).await;
     let proposal = taken
         .map_err(|error| Problem::not_ready(format!("proposals are not taken: {error}")))??;
+
     let shown =
         made_in_turn(&state.shown, &caller.identity, move || viewer.whole(&proposal)).await?;
     Ok(HttpResponse::Accepted().content_type(JSON).body(shown))
 }
 
-/// Refuses another's proposal whose payments a library of 0.4.0 has shown wrongly to its signer.
+/// Refuses a proposal whose payments a client library of 0.4.0 would have shown wrongly to the
+/// signer, unless the signer is its author.
 fn check_readable(
     transaction: &TransactionBytes,
     signer: &Identity,
@@ -147,7 +157,8 @@ fn check_readable(
     }
 }
 
-/// Takes a note, which need not be the caller's own.
+/// Adds a signed note, such as a remark or a decline, to a proposal. The caller need not be the
+/// note's signer.
 pub async fn note(
     state: web::Data<State>,
     By(caller): By,
@@ -156,22 +167,25 @@ pub async fn note(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     is_up_to_date(&state).await?;
+
     let id: Hash = part("id", &path)?;
     let body = body::read(&state, &caller.identity, &request, payload, SMALL_BODY_BYTES).await?;
     let GivenNote { note, signature } = parameters::json(&body.bytes)?;
     let viewer = Viewer::new(&state, &caller.identity);
     let kind = state.api.members.registry().key_of(&note.by).map(|key| key.kind());
     let note = SignedNote { signature: signed::signature_of("signature", &signature, kind)?, note };
+
     if viewer.find(&id)?.waiting().is_some() && note.note.kind != NoteKind::Remark {
         check_not_submitted(&state, id).await?;
     }
+
     let inbox = state.api.proposals.inbox.clone();
     in_turn(&state.shown, &caller.identity, move || viewer.whole(&*inbox.add_note(&id, &note)?))
         .await
 }
 
-/// Ends a proposal off the ledger. Other nodes believe this only of nodes of its author's
-/// organisation.
+/// Withdraws a proposal without a transaction on the ledger. Other nodes accept the withdrawal only
+/// from a node of the author's organisation.
 pub async fn withdraw(
     state: web::Data<State>,
     By(caller): By,
@@ -180,6 +194,7 @@ pub async fn withdraw(
 ) -> Result<HttpResponse, Problem> {
     let id: Hash = part("id", &path)?;
     let author = Viewer::new(&state, &caller.identity).find(&id)?.transaction().author.clone();
+
     let own = &caller.identity;
     let organisation = &author.organisation;
     let is_admin = own.organisation == *organisation && caller.require(Role::Admin).is_ok();
@@ -196,6 +211,7 @@ pub async fn withdraw(
     }
     caller.confirms(&state, &request)?;
     check_not_submitted(&state, id).await?;
+
     let inbox = state.api.proposals.inbox.clone();
     made_in_turn(&state.shown, &caller.identity, move || Ok(inbox.withdraw(&id)?)).await?;
     Ok(HttpResponse::Ok().json(WithdrawnProposal { id, status: WithdrawnTag::Tag }))
@@ -207,7 +223,8 @@ async fn check_not_submitted(state: &State, id: Hash) -> Result<(), Problem> {
     {
         return Err(NotKept::Complete.into());
     }
-    // It leaves the mempool only after it is on the ledger.
+
+    // The order matters: a committed transaction is on the ledger before it leaves the mempool.
     state
         .api
         .ledger

@@ -50,12 +50,15 @@ pub async fn post(
     let name: Name = part("name", &path)?;
     let body = body::read(&state, &caller.identity, &request, payload, PREPARATION_BYTES).await?;
     is_up_to_date(&state).await?;
+
     let keeper = state.api.members.registry().keeper_of(&name).cloned();
-    // Without its books, the node leaves a shortfall to the keeper.
+    // If its copy of the private books is not up to date, the node leaves it to the keeper to
+    // detect insufficient balances.
     let has_books = match keeper {
         Some(keeper) => private_books::caught_up(&state, &keeper).await.is_ok(),
         None => false,
     };
+
     let question = Question {
         state: state.clone(),
         caller: caller.identity.clone(),
@@ -95,6 +98,7 @@ impl Question {
                 "{count} rows; at most {COMPARED_ROWS} are compared"
             )));
         }
+
         let registry = &*self.state.api.members.registry();
         let (moment, height) = moment(&self.state, RecordQuery::default())?;
         let request = Request {
@@ -108,6 +112,7 @@ impl Question {
             height,
             now: self.state.api.members.ledger_clock().now,
         };
+
         let has_no_key =
             registry.record_types.get(&self.record_type).is_some_and(|found| found.keyed.is_none());
         if has_no_key && !request.asked.cancel {
@@ -117,7 +122,8 @@ impl Question {
         }
     }
 
-    /// This tells nothing of what is held, so whoever submits may ask.
+    /// Checks rows of a type without a key. The answer reveals nothing about stored private
+    /// records, so anyone who submits may ask.
     fn without_key(&self, request: &Request<'_>) -> Result<ComparedRows, Problem> {
         let found = record_type::active(&self.record_type, request.registry);
         let found = found.map_err(|refused| Problem::refused(&Refusal::from(refused)))?;
@@ -125,6 +131,7 @@ impl Question {
         Ok(compare_unkeyed(request, found, &holders))
     }
 
+    /// Compares rows with the keyed records that the caller may read.
     fn with_key(&self, request: Request<'_>, moment: Moment) -> Result<ComparedRows, Problem> {
         let Self { state, caller, record_type, .. } = self;
         let holders = request.asked.holders.clone();
@@ -132,11 +139,13 @@ impl Question {
             Selection::new(state, caller, record_type, holders, Some(request.has_private()))?;
         // Only those who may read private records learn which keys are held.
         selection.access = selection.access.or_else(|| state.private.access(caller).ok());
+
         let (definition, rules) = type_named(record_type, request.registry)?;
         let own = &caller.organisation;
         let known = private_books::balances(state, own, moment);
         let balances = (self.has_books && selection.access.is_some())
             .then_some(&known as &PrivateBalances<'_>);
+
         selection.read(state, moment, |view, contents| {
             let mut node = LocalNode {
                 state,
@@ -179,7 +188,8 @@ impl ComparingNode for LocalNode<'_, '_> {
         Ok(self.causes.get(&id).cloned())
     }
 
-    /// What this row has missed must not explain the failure of another.
+    /// Forgets the content that this row lacked, so that it is not blamed for another row's
+    /// failure.
     fn finish_row(&mut self) {
         if let Some(contents) = self.contents {
             contents.take_missed();

@@ -1,4 +1,4 @@
-//! The revisions of a record, and what has become of those that a transaction made.
+//! The history of a record, and the current status of the revisions that a transaction made.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
@@ -47,6 +47,7 @@ pub async fn get(
         target.held_by(&state, &caller.identity, query.holders.as_deref(), query.private)?;
     let after = query.after.unwrap_or_default();
     let limit = page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?;
+
     in_turn(&state.pages, &caller.identity, move || {
         let (moment, height) = moment(&reading, RecordQuery::default())?;
         target.selection.read(&reading, moment, |view, contents| {
@@ -96,13 +97,16 @@ impl History<'_> {
         Ok(self.available(found)?.flatten())
     }
 
-    /// After a missing revision, it has no links and documents.
+    /// Converts a revision for the answer. Its links and documents are left out if an earlier
+    /// revision is missing.
     fn show(&mut self, found: ViewedRecord) -> Result<Record, Problem> {
         let other_owners = self.target.other_owners(self.view, &found)?;
         let found = self.available(complete(self.view, found.clone()))?.unwrap_or(found);
         Ok(Record { other_owners, ..self.target.selection.show(found) })
     }
 
+    /// Passes on the result of a read. If the read failed because this node lacks a private
+    /// content, notes that content in `gaps` and returns `None`.
     fn available<T>(&mut self, read: Result<T, HoldingsError>) -> Result<Option<T>, Problem> {
         if matches!(read, Err(HoldingsError::Refused(PrivateRefused::NotHere)))
             && let Some(access) = &self.target.selection.access
@@ -115,8 +119,8 @@ impl History<'_> {
     }
 }
 
-/// Skips the revisions that are missing, or were not for this organisation. The next one then shows
-/// no changes.
+/// Returns one page of the revisions that follow number `after`. It skips revisions that are
+/// missing, or were not for this organisation. The revision after a skipped one shows no changes.
 fn page(
     state: &State,
     history: &mut History<'_>,
@@ -131,32 +135,39 @@ fn page(
         Subject::Current(current) => current.revision.revision,
         Subject::Missing(held) => held.last.revision,
     };
+
     let mut revisions = Vec::new();
     let mut bytes = 0;
     for done in after..last {
         if revisions.len() >= limit || bytes >= PAGE_BYTES {
             return Ok(RecordHistory { revisions, next: Some(done) });
         }
+
         let Some(found) = history.revision(subject, done + 1)? else {
             before = None;
             bytes += REVISION_BYTES;
             continue;
         };
+
         let content = json(&found);
         let size = found.revision.content.as_bytes().len();
         let changes = before.map(|before| changes(&before, &content)).unwrap_or_default();
         let (endorsers, read) = endorsers(state, &found.revision)?.unzip();
-        // This bounds the work, and the answer. A private revision is completed from all earlier
-        // ones.
+
+        // `bytes` bounds both the work and the size of the answer. A private revision costs more,
+        // because completing it reads all earlier revisions.
         bytes += read.unwrap_or_default().max(size);
         bytes += found.private.as_ref().map_or(0, |_| done as usize * size.max(REVISION_BYTES));
+
         revisions.push(HistoricRecord { record: history.show(found)?, endorsers, changes });
         before = Some(content);
     }
+
     Ok(RecordHistory { revisions, next: None })
 }
 
-/// Who endorsed a revision, and the size of its transaction. `None` if that is not on this chain.
+/// Returns the endorsers of a revision and the size of its transaction, or `None` if the
+/// transaction is not on this chain.
 fn endorsers(
     state: &State,
     revision: &Revision,
@@ -191,7 +202,7 @@ pub fn superseded(state: &State, receipt: &Receipt) -> Result<usize, ReadError> 
     Ok(made_by(state, &body)?.iter().filter(|one| one.current > one.revision).count())
 }
 
-/// The revisions that some of its edits made.
+/// Returns the status of the revisions made by `edits`, which belong to the transaction `body`.
 pub fn made_by_edits<'a>(
     state: &State,
     body: &Body,
@@ -199,6 +210,7 @@ pub fn made_by_edits<'a>(
 ) -> Result<Vec<RevisionStatus>, ReadError> {
     let registry = state.api.members.registry();
     let reader = state.api.ledger.state();
+
     let status = |edit: &Edit| {
         // A type is never removed, and its key never changes.
         let rules = keyed_type(&edit.record_type, &registry).ok();
@@ -211,14 +223,17 @@ pub fn made_by_edits<'a>(
         let (id, (current, cancelled)) = id
             .zip(found)
             .ok_or_else(|| ReadError("a record that was committed is missing".into()))?;
+
         let name = id.name();
         let revision = edit.replaces.unwrap_or_default() + 1;
         Ok(RevisionStatus { record_type: id.record_type, name, revision, current, cancelled })
     };
+
     edits.map(status).collect()
 }
 
-/// The same for a private record, as far as all members see it. `None` if it is no revision.
+/// Returns the status of a private revision, as far as all members see it: the record is named by
+/// its tag, a keyed hash of its key. Returns `None` if the private record is not a revision.
 fn private_status(
     state: &State,
     private: &PrivateRecord,

@@ -1,5 +1,5 @@
-//! Keyed records. What their routes share: finding the type, the moment and the record that a
-//! request means.
+//! The routes of keyed records, and their shared code, which finds the type, the moment and the
+//! record that a request refers to.
 
 pub mod compare;
 pub mod cursor;
@@ -38,7 +38,7 @@ use crate::{
     },
 };
 
-/// A type with a key.
+/// Looks up a record type and its key rules. Fails if the type is unknown or has no key.
 pub fn type_named<'a>(
     name: &Name,
     registry: &'a Registry,
@@ -63,7 +63,8 @@ pub fn ambiguous(record_type: &Name, name: &str, ids: &[RecordId]) -> Problem {
     Problem::new(ProblemKind::AmbiguousKey, detail)
 }
 
-/// The moment that was asked for, or else that of the head; and the last block that can count.
+/// Returns the requested moment (by default the head's), and the height of the last block that can
+/// affect the answer.
 fn moment(
     state: &State,
     RecordQuery { height, time }: RecordQuery,
@@ -71,6 +72,7 @@ fn moment(
     let head = state.api.ledger.head();
     let latest = Moment { created: head.created, height: head.height };
     check_time("time", time)?;
+
     match (height, time) {
         (Some(_), Some(_)) => Err(Problem::bad_request("height with time: give one of them")),
         (Some(height), None) if height > head.height => {
@@ -83,7 +85,7 @@ fn moment(
     }
 }
 
-/// A record as a path names it, and who asks.
+/// The record that a request's path names, with the caller's organisation and access.
 pub(super) struct Target {
     pub record_type: Name,
     name: String,
@@ -91,8 +93,8 @@ pub(super) struct Target {
     selection: Selection,
 }
 
-/// Adds the links and documents of a private revision. In a type without `private`, it is shown
-/// even without them.
+/// Adds the links and documents of a private revision. If this node lacks a content needed for
+/// them, and the type does not declare `private`, the revision is returned without them.
 fn complete(view: &View<'_>, found: ViewedRecord) -> Result<ViewedRecord, HoldingsError> {
     match view.complete(found.clone()) {
         Err(HoldingsError::Refused(PrivateRefused::NotHere))
@@ -104,7 +106,8 @@ fn complete(view: &View<'_>, found: ViewedRecord) -> Result<ViewedRecord, Holdin
     }
 }
 
-/// What to add to the answer that a record was not found.
+/// Returns the clause to append to "not found" if this node lacks private revisions. They are
+/// either still being fetched, or written off (accepted as lost by an admin).
 fn lacking(contents: Option<&IndexedContents<'_>>) -> String {
     let gaps = contents.map(IndexedContents::gaps).unwrap_or_default();
     match gaps.missing {
@@ -139,14 +142,15 @@ impl Target {
         })
     }
 
-    /// The other organisations whose records a key alone might have meant. A public record needs no
-    /// private index.
+    /// Returns the other organisations that own a record with this key, if the request named no
+    /// owner. For a public record, the private index is not consulted.
     fn other_owners(&self, view: &View<'_>, found: &ViewedRecord) -> Result<Vec<Name>, Problem> {
         let view = View { private: view.private.filter(|_| found.private.is_some()), ..*view };
         Ok(if self.name == found.id.key { view.other_owners(&found.id)? } else { vec![] })
     }
 
-    /// The record that is meant, without its content. `None` if there is none.
+    /// Resolves the name to a record, without its content. Returns `None` if there is no such
+    /// record.
     fn identify(
         &self,
         view: &View<'_>,
@@ -156,10 +160,12 @@ impl Target {
         let (RecordType { schema, .. }, rules) = type_named(record_type, view.registry)?;
         let (key, _) = split_name(name, rules, view.registry);
         check_key(key).map_err(|why| wrong("key", name, format_args!("it {why}")))?;
+
         match view.identify(record_type, name, own)? {
             Lookup::Found(id, held) => Ok(Some((id, *held))),
             Lookup::Missing => {
-                // Only now: a record may be from an earlier schema.
+                // Check the spelling only after the look-up has failed: an existing record may have
+                // a key from an earlier schema.
                 check_spelling(key, rules, schema.content())
                     .map_err(|why| wrong("key", name, why))?;
                 if contents.map_or(Ok(false), |contents| contents.lacks_held(record_type))? {
@@ -175,6 +181,7 @@ impl Target {
         }
     }
 
+    /// Builds the "not found" error, with hints on why the record may exist nonetheless.
     fn absent(
         &self,
         view: &View<'_>,
@@ -188,6 +195,7 @@ impl Target {
         } else {
             format!(" that exactly {} hold", listed(holders))
         };
+
         let Self { record_type, name, .. } = self;
         let is_private =
             type_named(record_type, view.registry).is_ok_and(|(_, rules)| rules.private.is_some());
@@ -198,6 +206,7 @@ impl Target {
         } else {
             ""
         };
+
         Problem::not_found(format!(
             "there is no {record_type} {name}{held} {when}{}{hint}",
             lacking(contents)
@@ -205,7 +214,8 @@ impl Target {
         .at(height)
     }
 
-    /// Its latest revision. `when` is the last block that counts, and whether a time was asked for.
+    /// Returns the record's latest revision. `when` is for the error: the last block that counts,
+    /// and whether the request gave a time.
     fn find(
         &self,
         view: &View<'_>,
@@ -236,18 +246,21 @@ impl Target {
             let Some(HeldRecord { scope: Scope { record_type, holders }, tag, .. }) = held else {
                 return Ok((RecordName::Public(id), vec![]));
             };
+
             let (_, rules) = type_named(&record_type, view.registry)?;
-            // A key within an object is not shown unasked, because the whole object would be.
+            // A nested key field is not disclosed by default, because that would disclose the whole
+            // object around it.
             let fields = rules.key.iter().filter(|field| !field.contains('.')).cloned().collect();
             Ok((RecordName::Private { record_type, holders, tag }, fields))
         })
     }
 
-    /// The proof of its current revision, or of its absence.
+    /// Returns a proof of the record's current revision, or of its absence.
     fn prove(&self, state: &State, disclose: Option<&str>) -> Result<RecordProof, Problem> {
         let ledger = &state.api.ledger;
         let head = ledger.head();
         let certified = head.height.previous().ok_or_else(Problem::nothing_certified)?;
+
         self.selection.read(state, ledger.moment(certified)?, |view, contents| {
             let (_, rules) = type_named(&self.record_type, view.registry)?;
             let ids = match (self.identify(view, contents)?, contents) {
@@ -258,6 +271,7 @@ impl Target {
                     {
                         return Err(ProveError::NotHeld(held.last.revision).into());
                     }
+
                     let head = ledger.certified_at(head.height, head.certified_version)?;
                     let head = head.ok_or_else(Problem::nothing_certified)?;
                     let disclose = minidlt_parse::names::of_parameter(disclose);
@@ -273,11 +287,12 @@ impl Target {
                 }
                 _ => self.candidates(view.registry)?,
             };
+
             ledger.record_proof(&head, &ids)?.ok_or_else(Problem::nothing_certified)
         })
     }
 
-    /// The records whose absence shows that there is none of this name.
+    /// Returns every id that the name could refer to. A proof of absence must cover them all.
     fn candidates(&self, registry: &Registry) -> Result<Vec<RecordId>, Problem> {
         let (_, rules) = type_named(&self.record_type, registry)?;
         let (key, owner) = split_name(&self.name, rules, registry);
@@ -292,6 +307,7 @@ impl Target {
                 "too many organisations might have it; name one, as in KEY@OWNER",
             ));
         }
+
         Ok(owners
             .into_iter()
             .map(|owner| RecordId::new(&self.record_type, rules, key.into(), owner))
@@ -308,6 +324,7 @@ pub async fn get(
     let target = Target::new(path.into_inner(), &caller.identity)?;
     let reading = state.clone();
     let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
+
     in_turn(&state.shown, &caller.identity, move || {
         let (moment, height) = moment(&reading, RecordQuery { height, time })?;
         target.selection.read(&reading, moment, |view, contents| {
@@ -327,10 +344,12 @@ pub async fn proof(
     let reading = state.clone();
     let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
     let file = format!("attachment; filename=\"{}.proof.json\"", target.record_type);
+
     wait::certified(&state).await;
     let made = made_in_turn(&state.pages, &caller.identity, move || {
         Ok(target.prove(&reading, disclose.as_deref())?.to_text())
     });
+
     // The text is canonical, so a client must write it to a file unchanged.
     let text = made.await?;
     Ok(HttpResponse::Ok()

@@ -1,5 +1,5 @@
-//! Invitations. Accepting one grants nothing: its login counts once somebody who may has put its
-//! key on the ledger.
+//! Invitations. Accepting one creates a login, but grants nothing: the login takes effect only once
+//! an authorised user has put its key on the ledger.
 
 use std::collections::BTreeSet;
 
@@ -32,6 +32,7 @@ use crate::{
     },
 };
 
+/// Returns the node's sign-in service, if the caller may invite users here.
 fn inviting<'a>(state: &'a State, caller: &Caller) -> Result<&'a SignIn, Problem> {
     let (sign_in, _) = at_home(state, caller)?;
     caller.require(Role::UserInvoker).or_else(|_| caller.require(Role::Admin))?;
@@ -72,6 +73,7 @@ fn may_host(
             sign_in.organisation
         )));
     }
+
     let checked = match registry.host_of(organisation) {
         _ if registry.rules < JoinRequest::SINCE => Err(JoinRefusal::Rules(registry.rules).into()),
         host if host == organisation => check_new_name(organisation, registry),
@@ -96,13 +98,14 @@ fn check_join(
     let join = join.filter(fits).ok_or_else(|| {
         Problem::bad_request("join: it is missing, or does not match the invitation")
     })?;
+
     let change = Change::Join(join.clone().into());
     let members = &state.api.members;
     let entries = governance::entries(&change, &members.registry(), members.ledger_clock().now);
     entries.map(drop).map_err(|refused| Problem::refused(&Refusal::from(refused)))
 }
 
-/// Those that are open or wait to be confirmed.
+/// Returns the invitations that are open or await confirmation.
 fn open(sign_in: &SignIn, registry: &Registry) -> Vec<(UserName, Invitation)> {
     let logins = sign_in.logins.now();
     let open = |user: &UserName| {
@@ -147,6 +150,7 @@ pub async fn list(state: web::Data<State>, By(caller): By) -> Result<HttpRespons
     }))
 }
 
+/// Invites a user, or the admin of an organisation to be hosted, and returns the link to send them.
 pub async fn invite(
     state: web::Data<State>,
     By(caller): By,
@@ -158,6 +162,7 @@ pub async fn invite(
         body::json(&state, &caller.identity, &request, payload).await?;
     let name = display_name.as_deref().map(str::parse::<DisplayName>).transpose();
     name.map_err(|error| Problem::bad_request(format!("display_name: {error}")))?;
+
     let identity =
         Identity::new(user, organisation.unwrap_or_else(|| caller.identity.organisation.clone()));
     let registry = state.api.members.registry();
@@ -166,6 +171,7 @@ pub async fn invite(
         may_host(sign_in, &caller, &identity.organisation, &registry)?;
         roles = [Role::Admin].into();
     }
+
     let is_revoked =
         registry.users.get(&identity).is_some_and(|user| user.standing == MemberStatus::Revoked);
     if (is_revoked && identity.organisation == caller.identity.organisation)
@@ -176,6 +182,7 @@ pub async fn invite(
         )));
     }
     caller.confirms(&state, &request)?;
+
     let token = token();
     let expires = after(INVITATION_TIME);
     let invitation = Invitation {
@@ -189,6 +196,7 @@ pub async fn invite(
         account: None,
         join: None,
     };
+
     let by = caller.clone();
     let invited = identity.clone();
     change(&state, move |logins| {
@@ -196,11 +204,13 @@ pub async fn invite(
         Ok(logins.invite(user, invitation)?)
     })
     .await?;
+
     audit::note(&caller.identity, format_args!("has invited {identity}"));
     Ok(HttpResponse::Ok()
         .json(Link { url: format!("{}/#/invitation/{token}", sign_in.settings.url), expires }))
 }
 
+/// Withdraws an invitation that the caller's organisation made.
 pub async fn withdraw(
     state: web::Data<State>,
     By(caller): By,
@@ -215,6 +225,7 @@ pub async fn withdraw(
         Identity::new(part("user", &path)?, own.clone())
     };
     caller.confirms(&state, &request)?;
+
     let user = sign_in.name_of(&identity);
     let none = Problem::not_found(format!("{identity} has no open invitation"));
     let by = caller.clone();
@@ -228,6 +239,7 @@ pub async fn withdraw(
         logins.withdraw(&user).then_some(()).ok_or(none)
     })
     .await?;
+
     audit::note(&caller.identity, format_args!("has withdrawn the invitation of {identity}"));
     Ok(HttpResponse::NoContent().finish())
 }
@@ -257,20 +269,24 @@ pub async fn read(visit: SignInRequest, payload: web::Payload) -> Result<HttpRes
     )))
 }
 
+/// Accepts an invitation: uses up its token, stores the new login, and opens a session.
 pub async fn accept(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let Acceptance { token, login, join } = visit.body(payload).await?;
     let (user, Invitation { token, invited_by, .. }) = with_token(&visit, &token)?;
     let sign_in = &visit.sign_in;
     let identity = sign_in.identity(&user);
     let public_key = login.public_key;
-    // Otherwise the key that the user has on the ledger could be named, and the login would count
-    // at once.
+
+    // The caller must prove that it has the key. Otherwise it could name the key that the user
+    // already has on the ledger, and the login would take effect at once.
     sign_in.confirm(&visit.request, &visit.state.network, &identity, &public_key)?;
+
     let is_of_organisation = invited_by.organisation != identity.organisation;
     let needs_provider = sign_in.needs_provider(&user);
     if is_of_organisation {
         check_join(&visit.state, join.as_ref(), &identity, public_key)?;
     }
+
     let at_provider = visit.session().filter(|_| needs_provider).and_then(|session| match session
         .holder
         .clone()
@@ -287,10 +303,11 @@ pub async fn accept(visit: SignInRequest, payload: web::Payload) -> Result<HttpR
             additions.passkey().ok_or_else(|| Problem::bad_request("passkey: it is missing"))?,
         )
     };
+
     let account = session.account.clone();
     let used = used(sign_in);
     change(&visit.state, move |logins| {
-        // Two may accept it at once.
+        // Check the token again, because two requests may accept the invitation at once.
         let invitation = logins
             .invitations
             .get_mut(&user)
@@ -303,10 +320,12 @@ pub async fn accept(visit: SignInRequest, payload: web::Payload) -> Result<HttpR
         additions.add_to(logins)
     })
     .await?;
-    // The account's login goes on with the new key, and so would its sessions.
+
+    // The login of a provider's account continues with the new key. Its old sessions must not.
     if needs_provider {
         end_sessions(&visit.state, sign_in, &sign_in.name_of(&identity), None);
     }
+
     audit::note(&identity, format_args!("has accepted an invitation"));
     let mut response = HttpResponse::Ok();
     let person = visit.open(session, &mut response)?;

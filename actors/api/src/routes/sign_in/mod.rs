@@ -1,5 +1,7 @@
-//! Signing in and out. Anybody may use these routes at the address for signing in, and nobody
-//! elsewhere.
+//! Signing in and out. These routes are open to anybody, but only at the node's sign-in address.
+//!
+//! A person signs in with a passkey, with a single-use link, or through the *provider*, the
+//! company's OpenID Connect service. A *login* ties a passkey or a provider's account to a user.
 
 pub mod invitations;
 pub mod logins;
@@ -136,6 +138,7 @@ impl SignInRequest {
     }
 }
 
+/// Describes how to sign in at this node, and the browser's session if it has one.
 pub async fn get(state: web::Data<State>, visit: Option<SignInRequest>) -> HttpResponse {
     let sign_in = state.sign_in.as_deref();
     let sign_out_url = visit.as_ref().and_then(|visit| visit.session()?.sign_out_url);
@@ -143,6 +146,7 @@ pub async fn get(state: web::Data<State>, visit: Option<SignInRequest>) -> HttpR
     let own = &state.api.me.organisation;
     let is_hosted =
         session.iter().flat_map(|session| &session.user).any(|user| user.organisation != *own);
+
     HttpResponse::Ok().json(wire::SignIn {
         hosts: state.api.members.registry().tenants(own).hosted().next().is_some(),
         url: sign_in.map(|sign_in| sign_in.settings.url.clone()),
@@ -152,12 +156,13 @@ pub async fn get(state: web::Data<State>, visit: Option<SignInRequest>) -> HttpR
             .filter(|_| !is_hosted)
             .and_then(|sign_in| Some(sign_in.settings.provider.as_ref()?.issuer.clone())),
         challenge: sign_in.map(|sign_in| sign_in.challenges.issue()).unwrap_or_default(),
-        // Its passkey was removed.
+        // Omit a session whose passkey was removed.
         session: session.filter(|session| session.user.is_some() || session.passkey.is_none()),
         sign_out_url,
     })
 }
 
+/// Verifies a passkey's response to a challenge, and opens a session.
 pub async fn by_passkey(
     visit: SignInRequest,
     payload: web::Payload,
@@ -165,12 +170,15 @@ pub async fn by_passkey(
     let assertion: Assertion = visit.body(payload).await?;
     let sign_in = &visit.sign_in;
     let logins = sign_in.logins.now();
-    // Otherwise whoever has left the company would still get in.
+
+    // With a provider, only users of hosted organisations may sign in by passkey. Otherwise someone
+    // who has left the company would still get in.
     if sign_in.provider.is_some()
         && logins.with_passkey(&assertion.id).is_none_or(|login| !login.user.is_hosted())
     {
         return Err(refused("here, everybody signs in with the company's account"));
     }
+
     let Some(Login {
         user, credential: credential @ Credential::Passkey { public_key, .. }, ..
     }) = logins.with_passkey(&assertion.id)
@@ -180,10 +188,12 @@ pub async fn by_passkey(
             format!("choose another, or ask an administrator of {organisation} for an invitation");
         return Err(refused(format!("this node does not know this passkey; {advice}")));
     };
+
     let challenge = passkey::verify(&assertion, public_key, &sign_in.settings.url);
     let challenge = challenge
         .ok_or_else(|| refused("the passkey has not verified you for this page; try again"))?;
     sign_in.challenges.spend(&challenge, &user.to_string()).map_err(refused)?;
+
     let mut response = HttpResponse::Ok();
     let person = visit.open(Session::of(credential.clone()), &mut response)?;
     Ok(response.json(person))
@@ -198,6 +208,7 @@ pub async fn by_link(visit: SignInRequest, payload: web::Payload) -> Result<Http
         )
     };
     let (session, sealed_key) = visit.sign_in.sessions.follow(&token).ok_or_else(used)?;
+
     let mut response = HttpResponse::Ok();
     let session = visit.open(session, &mut response)?;
     Ok(response.json(OpenedLink { session, sealed_key }))
@@ -216,7 +227,8 @@ pub async fn to_provider(visit: SignInRequest) -> HttpResponse {
     visit.shown(answer.await)
 }
 
-/// Providers add parameters of their own.
+/// The query with which the provider sends the browser back. Unknown parameters are allowed,
+/// because providers add their own.
 #[derive(Deserialize)]
 pub struct Callback {
     code: Option<String>,
@@ -225,10 +237,12 @@ pub struct Callback {
     error_description: Option<String>,
 }
 
+/// Completes a sign-in at the provider: checks `state`, redeems the code, and opens a session.
 pub async fn from_provider(visit: SignInRequest, Query(callback): Query<Callback>) -> HttpResponse {
     let Callback { code, state, error, error_description } = callback;
     let sign_in = &visit.sign_in;
     let challenges = &visit.sign_in.challenges;
+
     let answer = async {
         let provider = visit.provider()?;
         let own = sign_in.cookie(&visit.request, STATE_COOKIE);
@@ -236,6 +250,7 @@ pub async fn from_provider(visit: SignInRequest, Query(callback): Query<Callback
         let stale = "this sign-in was used before, took too long, or began in another browser; \
                      sign in again";
         let state = state.ok_or_else(|| refused(stale))?;
+
         let said = error_text(&error.unwrap_or_default(), error_description.as_deref());
         let denied = format!(
             "the provider has not signed you in ({said}); try again, or ask those who run it"
@@ -245,6 +260,7 @@ pub async fn from_provider(visit: SignInRequest, Query(callback): Query<Callback
         challenges
             .spend(&state, session.account.as_deref().unwrap_or_default())
             .map_err(refused)?;
+
         let mut response = HttpResponse::SeeOther();
         visit.open(session, &mut response)?;
         Ok(response
@@ -252,6 +268,7 @@ pub async fn from_provider(visit: SignInRequest, Query(callback): Query<Callback
             .append_header(sign_in.set_cookie(STATE_COOKIE, None))
             .finish())
     };
+
     visit.shown(answer.await)
 }
 
@@ -260,6 +277,7 @@ pub async fn end(visit: SignInRequest) -> HttpResponse {
     HttpResponse::NoContent().append_header(visit.sign_in.set_cookie(SESSION_COOKIE, None)).finish()
 }
 
+/// Creates a single-use link that opens a session as the caller.
 pub async fn make_link(
     state: web::Data<State>,
     By(caller): By,
@@ -270,6 +288,7 @@ pub async fn make_link(
     let NewLink { sealed_key } = body::json(&state, &caller.identity, &request, payload).await?;
     logins::check_size("sealed_key", sealed_key.as_deref())?;
     caller.confirms(&state, &request)?;
+
     // No session outlasts the one that it came from, or links would be a way around the provider.
     let expires = match &caller.proof {
         Proof::Certificate(_) => after(SESSION_TIME),
@@ -285,17 +304,21 @@ pub async fn make_link(
         sign_out_url: None,
     };
     let (token, expires) = sign_in.sessions.link(session, user, sealed_key)?;
+
     // A revocation may have come while the body was read.
     caller.why_dismissed(&state).map_or(Ok(()), |why| Err(Problem::forbidden(why)))?;
+
     audit::note(&caller.identity, format_args!("has made a link to sign in"));
     Ok(HttpResponse::Ok()
         .json(Link { url: format!("{}/#/link/{token}", sign_in.settings.url), expires }))
 }
 
-/// The node's sign-in, if the caller is one of those whom it is for.
+/// Returns the node's sign-in service and the caller's name in it. Fails unless the caller is a
+/// user of an organisation that this node serves.
 fn at_home<'a>(state: &'a State, caller: &Caller) -> Result<(&'a SignIn, UserName), Problem> {
     let none = "nobody signs in at this node; its operator can give it the setting sign_in";
     let sign_in = state.sign_in.as_deref().ok_or_else(|| Problem::not_found(none))?;
+
     let who = &caller.identity;
     if !state.api.serves(&who.organisation) || !state.api.members.registry().users.contains_key(who)
     {
@@ -305,11 +328,12 @@ fn at_home<'a>(state: &'a State, caller: &Caller) -> Result<(&'a SignIn, UserNam
         );
         return Err(Problem::forbidden(detail));
     }
+
     Ok((sign_in, sign_in.name_of(who)))
 }
 
-/// Changes the logins. A node that is behind does not: it would forget those of users whom it does
-/// not know yet.
+/// Changes the logins. A node that is behind refuses, because it would prune the logins of users
+/// that it does not know yet.
 async fn change<T: Send + 'static>(
     state: &State,
     change: impl FnOnce(&mut Logins) -> Result<T, Problem> + Send + 'static,
@@ -317,7 +341,8 @@ async fn change<T: Send + 'static>(
     is_up_to_date(state).await?;
     let sign_in: Arc<SignIn> =
         state.sign_in.clone().ok_or_else(|| Problem::internal("nobody signs in here"))?;
-    // What it forgets, the other nodes of its organisation forget, too.
+
+    // Prune only when caught up: the organisation's other nodes also forget the pruned logins.
     let members = state.api.members.clone();
     let is_current = *state.api.progress.borrow() == Progress::CaughtUp;
     let changed = blocking(move || {
@@ -330,6 +355,7 @@ async fn change<T: Send + 'static>(
                 .or_else(|| registry.reader_at(&user, &sign_in.organisation))
                 .map(|user| user.public_key)
         };
+
         sign_in.logins.change(|logins| {
             if is_current {
                 logins.prune(key_of);
@@ -340,7 +366,7 @@ async fn change<T: Send + 'static>(
     changed.await
 }
 
-/// A device that is lost may hold any session of its user, or a link.
+/// Ends a user's links and sessions, except the session `but`. A lost device may hold any of them.
 fn end_sessions(state: &State, sign_in: &SignIn, user: &UserName, but: Option<&Hash>) {
     sign_in.sessions.end_of(user, but);
     state.signed_out.send_replace(());

@@ -1,6 +1,6 @@
 //! The company's provider (OpenID Connect): the code flow with PKCE for people, and bearer tokens
-//! of programs. The node calls only the issuer that its settings name, and the addresses that this
-//! names.
+//! of programs. The node calls only the issuer in its settings, and the addresses in that issuer's
+//! metadata.
 
 use std::{
     error::Error,
@@ -103,9 +103,9 @@ impl AdditionalProviderMetadata for ExtraMetadata {}
 pub struct Provider {
     settings: minidlt_config::Provider,
     callback: String,
-    /// What the provider said of itself last, and when.
+    /// The provider's latest metadata, and when it was fetched.
     described: Mutex<Option<(Instant, Arc<Metadata>)>>,
-    /// Held while it is asked for that. When that failed last.
+    /// Locked while the metadata is fetched. Holds the time of the last fetch, if that failed.
     asking: tokio::sync::Mutex<Option<Instant>>,
     redeeming: Semaphore,
     log: Mutex<LogLimit>,
@@ -136,7 +136,8 @@ impl Provider {
         Ok(request.add_scope(Scope::new("email".into())).url().0.into())
     }
 
-    /// The session of whoever came back with this code.
+    /// Exchanges an authorisation code for an ID token, verifies the token, and returns a session
+    /// for its account.
     pub async fn redeem(
         &self,
         code: String,
@@ -146,6 +147,7 @@ impl Provider {
         let busy =
             |_| Problem::too_many_requests("too many are signing in at this moment; try again");
         let _turn = timeout(PROVIDER_TIME, self.redeeming.acquire()).await.map_err(busy)?;
+
         let (verifier, nonce) = secrets(state, challenges);
         let client = self.client().await?;
         let request = client
@@ -173,6 +175,7 @@ impl Provider {
                     error => self.down(&error),
                 }
             })?;
+
         let token = tokens
             .id_token()
             .ok_or_else(|| refused("the provider gave no ID token; it must allow openid"))?;
@@ -180,12 +183,13 @@ impl Provider {
         let claims = self.verify(&token, false, &nonce).await?;
         let claims =
             claims.map_err(|why| refused(format!("the provider's token {why}; sign in again")))?;
+
         let sign_out_url = self.sign_out_url(&*self.description(PROVIDER_KEYS_TIME).await?, &token);
         Ok(Session { account: Some(account_name(&claims)), sign_out_url, ..self.session(&claims) })
     }
 
-    /// It has no `post_logout_redirect_uri`: providers refuse to sign out with one that is not
-    /// registered.
+    /// Returns the URL that signs the user out at the provider. It has no
+    /// `post_logout_redirect_uri`, because providers refuse one that is not registered.
     fn sign_out_url(&self, provider: &Metadata, token: &str) -> Option<String> {
         let endpoint = provider.additional_metadata().end_session_endpoint.as_ref()?;
         let mut url = Url::parse(endpoint).ok().filter(minidlt_config::is_protected)?;
@@ -205,6 +209,7 @@ impl Provider {
         if claims.nonce().is_some_and(|nonce| nonce.secret().starts_with(NONCE_PREFIX)) {
             return Err(wrong("is the ID token of a session, not an access token"));
         }
+
         let expires = Timestamp::from_millis(
             claims.expiration().timestamp_millis().try_into().unwrap_or_default(),
         );
@@ -219,7 +224,8 @@ impl Provider {
         })
     }
 
-    /// The claims of a token, or what is wrong with it.
+    /// Verifies a token and returns its claims. The inner error says what is wrong with the token;
+    /// the outer error means that the provider is unavailable.
     async fn verify(
         &self,
         token: &str,
@@ -229,6 +235,7 @@ impl Provider {
         let Ok(token) = token.parse::<Token>() else {
             return Ok(Err("is not a JWT with iss, sub, aud, iat and exp".into()));
         };
+
         let audience = if is_bearer { &self.settings.audience } else { &self.settings.client };
         let types = ["JWT", "at+jwt"].map(|name| JsonWebTokenType::new(name.into()).normalize());
         let judge = |provider: &Metadata| {
@@ -241,10 +248,11 @@ impl Provider {
             )
             .set_allowed_algs(ALGORITHMS)
             .set_allowed_jose_types(types.iter().flatten().cloned())
-            // Both are checked below.
+            // The issuer and any further audiences are checked below.
             .require_issuer_match(false)
             .set_other_audience_verifier_fn(|_| true);
             let claims = token.claims(&verifier, nonce)?;
+
             let others = [
                 &self.settings.access_token_issuer,
                 &provider.additional_metadata().access_token_issuer,
@@ -257,20 +265,24 @@ impl Provider {
             }
             Ok(claims.clone())
         };
+
         let mut judged = judge(&*self.description(PROVIDER_KEYS_TIME).await?);
         if let Err(ClaimsVerificationError::SignatureVerification(
             SignatureVerificationError::NoMatchingKey,
         )) = judged
         {
+            // The provider may have rotated its keys since they were cached.
             judged = judge(&*self.description(PROVIDER_PAUSE).await?);
         }
+
         if judged.as_ref().is_ok_and(is_ahead) {
             return Ok(Err("is not valid yet, by the node's clock".into()));
         }
         if !is_bearer && judged.as_ref().is_ok_and(|claims| !is_issued_to(claims, audience)) {
             return Ok(Err(format!("has several audiences, and does not name {audience} in azp")));
         }
-        // The library's own words would repeat what the token claims.
+
+        // The library's error messages are not used, because they would echo the token's claims.
         Ok(judged.map_err(|error| match error {
             ClaimsVerificationError::Expired(_) => "has expired".into(),
             ClaimsVerificationError::InvalidAudience(_) => {
@@ -291,7 +303,8 @@ impl Provider {
         }))
     }
 
-    /// Asks the provider first, so that nobody is sent to one that is down.
+    /// Builds an OpenID client from fresh metadata, so that nobody is sent to a provider that is
+    /// down.
     async fn client(&self) -> Result<Client, Problem> {
         let description = Metadata::clone(&*self.description(PROVIDER_PAUSE).await?);
         let id = ClientId::new(self.settings.client.clone());
@@ -302,8 +315,8 @@ impl Provider {
             .set_redirect_uri(callback))
     }
 
-    /// The provider's addresses and keys, at most so old. One caller asks, and the others wait for
-    /// that answer.
+    /// Returns the provider's addresses and keys, from the cache if they are newer than `age`.
+    /// Otherwise one caller fetches them, and the others wait for the result.
     async fn description(&self, age: Duration) -> Result<Arc<Metadata>, Problem> {
         let described = || self.described.lock().unwrap_or_else(PoisonError::into_inner);
         let known = || {
@@ -315,6 +328,7 @@ impl Provider {
         if let Some(description) = known() {
             return Ok(description);
         }
+
         let mut failed = self.asking.lock().await;
         match known() {
             Some(description) => return Ok(description),
@@ -323,10 +337,12 @@ impl Provider {
             }
             None => {}
         }
+
         let issuer =
             IssuerUrl::new(self.settings.issuer.clone()).map_err(|error| self.down(&error))?;
         let answer = Metadata::discover_async(issuer, &send).await;
         *failed = answer.is_err().then(Instant::now);
+
         let description = Arc::new(answer.map_err(|error| self.down(&error))?);
         *described() = Some((Instant::now(), description.clone()));
         Ok(description)
@@ -366,8 +382,8 @@ pub fn error_text(error: &str, description: Option<&str>) -> String {
     format!("{error:.64}{description}").replace(char::is_control, " ")
 }
 
-/// The verifier of PKCE and the nonce of one sign-in. They follow from its state, so nothing is
-/// kept meanwhile.
+/// Derives the PKCE verifier and the nonce of one sign-in from its `state`, so that the node need
+/// not store them.
 fn secrets(state: &str, challenges: &Challenges) -> (PkceCodeVerifier, Nonce) {
     let nonce = format!("{NONCE_PREFIX}{}", challenges.derive("nonce", state));
     (PkceCodeVerifier::new(challenges.derive("verifier", state)), Nonce::new(nonce))
@@ -384,6 +400,7 @@ fn http_client() -> Result<awc::Client, ErrorStack> {
     Ok(minidlt_proxy::http::client(tls.build(), Timeouts { connect: PROVIDER_TIME, answer: None }))
 }
 
+/// Sends an HTTP request of the OpenID library, with limits on the time and the answer's size.
 async fn send(request: HttpRequest) -> io::Result<HttpResponse> {
     let failed = |error: &dyn Error| io::Error::other(error.to_string());
     let (head, body) = request.into_parts();
@@ -391,15 +408,17 @@ async fn send(request: HttpRequest) -> io::Result<HttpResponse> {
     if !url.parse().is_ok_and(|url| minidlt_config::is_protected(&url)) {
         return Err(io::Error::other(format!("it names {url}, which lacks https")));
     }
+
     let method = head.method.as_str().parse().map_err(|error| failed(&error))?;
     let http = HTTP.with(Clone::clone)?;
-    // A kept connection without TLS could be used again for an address with it.
+    // Close each connection: a pooled one without TLS could be reused for an https address.
     let request = http
         .request(method, url)
         .force_close()
         .insert_header((USER_AGENT, minidlt_proxy::USER_AGENT));
     let headers = head.headers.iter().map(|(name, value)| (name.as_str(), value.as_bytes()));
     let request = headers.fold(request, awc::ClientRequest::append_header);
+
     let exchange = async {
         let mut answer = request.send_body(body).await.map_err(|error| failed(&error))?;
         let body = answer.body().limit(PROVIDER_BYTES).await.map_err(|error| failed(&error))?;

@@ -3,6 +3,9 @@
 //! Blocks come in pages from one node. Each must be the next one, and must hold the hash of the one
 //! before, so none can be left out. Each has all its transactions and their records. The node makes
 //! the next page while one is written, so two are in memory.
+//!
+//! A missing private record is *written off* if the node has given it up as lost. The export skips
+//! such records instead of waiting for them.
 
 use std::{collections::BTreeMap, path::Path, time::Duration};
 
@@ -63,8 +66,8 @@ pub struct Export<'a> {
 }
 
 impl Export<'_> {
-    /// `begun` is the last block of an export that is continued. A node had it, so the range is not
-    /// checked again.
+    /// Returns the selection to export. If an export is being continued, `begun` is the last block
+    /// of its range. A node had that block, so the range is not checked again.
     fn asked(&self, begun: Option<Height>) -> Result<Selection, ExportError> {
         // The same time may mean a later block now.
         let same = begun.filter(|_| self.until.is_some());
@@ -72,6 +75,7 @@ impl Export<'_> {
         if begun.is_none() {
             self.check_range(to)?;
         }
+
         let what = self.what;
         let format = self.format;
         let fields = self.fields.clone();
@@ -99,7 +103,8 @@ impl Export<'_> {
         self.run_with_lines(None, progress).await
     }
 
-    /// The same. If the type gives the columns, each item of the list `lines` gets a row.
+    /// Writes or continues the file, and also returns the fields that no record has. If the type
+    /// gives the columns, each item of the list `lines` gets a row.
     pub async fn run_with_lines(
         &self,
         lines: Option<&str>,
@@ -113,6 +118,7 @@ impl Export<'_> {
             Start::Part(part) => part,
             Start::Whole(state) => return Ok((state, Vec::new())),
         };
+
         let from = part.state.asked.from;
         let to = part.state.asked.to;
         let total = to.get() - from.get() + 1;
@@ -123,8 +129,9 @@ impl Export<'_> {
                 Some(page) => page?,
                 None => self.page(part.state.next, to).await?,
             };
+
             let after = Height::new(part.state.next.get().saturating_add(page.blocks));
-            // Its failure counts only when this page is written.
+            // A failure to fetch the next page is reported only after this page is written.
             let asking =
                 async { Ok(if after <= to { Some(self.page(after, to).await) } else { None }) };
             let writing = async {
@@ -141,6 +148,7 @@ impl Export<'_> {
             };
             (ahead, ()) = tokio::try_join!(asking, writing)?;
         }
+
         part.finish(&table.sheet_columns())
     }
 
@@ -172,10 +180,12 @@ impl Export<'_> {
         }
     }
 
-    /// The blocks of a page, with the user's private records. Lost ones are waited for in vain only
-    /// once.
+    /// Returns the blocks of a page, with the user's private records. `waited` is set once the
+    /// export has given up waiting for lost records, so that later pages wait only briefly.
     async fn read(&self, page: &BlockPage, waited: &mut bool) -> Result<Vec<Block>, ExportError> {
         let Blocks::<Block> { mut blocks, .. } = self.node.json(&page.text)?;
+
+        // Another organisation's node is not trusted for the contents of private records.
         if let Some(stranger) = page.stranger.clone() {
             self.check_shown(&blocks, stranger)?;
             for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
@@ -189,6 +199,7 @@ impl Export<'_> {
                     .for_each(|row| *row = json!({ "private_id": row["private_id"] }));
             }
         }
+
         let patience = if *waited { 1 } else { TRIES };
         let completing = patiently(async |tries| {
             let gives_up = self.without_lost && tries >= patience;
@@ -198,8 +209,8 @@ impl Export<'_> {
         Ok(blocks)
     }
 
-    /// Only nodes of the user's organisation show its private records. At others, these would be
-    /// missing without a word.
+    /// Refuses blocks from another organisation's node if the user's organisation holds a private
+    /// record in them. Only its own nodes show these records, so they would be silently missing.
     fn check_shown(&self, blocks: &[Block], stranger: ForeignNode) -> Result<(), ExportError> {
         match first_private_of(&self.own, blocks) {
             None => Ok(()),
@@ -220,10 +231,13 @@ impl Export<'_> {
             if omitted.is_empty() && transaction.content != Some(Value::Null) {
                 continue;
             }
+
             let id: Hash = transaction
                 .id
                 .parse()
                 .map_err(|_| self.node.unexpected("a transaction without its id"))?;
+
+            // The transaction is a single private record.
             if omitted.is_empty() {
                 let mut found = self.content(&id, gives_up).await;
                 if found.as_ref().is_err_and(|error| error.is(ProblemKind::NotReady))
@@ -242,6 +256,7 @@ impl Export<'_> {
                 }
                 continue;
             }
+
             let all = self
                 .node
                 .private_contents_with_gaps(&id, false, |id| omitted.get(id).map(|(_, root)| *root))
@@ -254,6 +269,7 @@ impl Export<'_> {
                 .into_iter()
                 .map(|held| (held.private_id, held))
                 .collect();
+
             for (id, (at, _)) in omitted {
                 // A request for the record alone tells why it is missing.
                 let found = match all.remove(&id) {
@@ -272,6 +288,8 @@ impl Export<'_> {
         Ok(())
     }
 
+    /// Fetches one private record. Returns `None` if it is gone, or if the node lacks it and
+    /// `gives_up` is set.
     async fn content(&self, id: &Hash, gives_up: bool) -> Result<Option<HeldContent>, ClientError> {
         match self.node.private(id).await {
             Ok(PrivateRecordContent { content, key, owner, .. }) => {
@@ -295,6 +313,7 @@ impl Export<'_> {
         Ok(None)
     }
 
+    /// Checks that the blocks of a page continue the chain, and appends their rows to the file.
     fn write(
         &self,
         part: &mut Part,
@@ -308,9 +327,11 @@ impl Export<'_> {
         let mut next = part.state.next;
         let mut last = part.state.last;
         let to = part.state.asked.to;
+
         if part.state.bytes == 0 {
             put_heading(&mut text, table)?;
         }
+
         let mut wholes = match self.what {
             What::Records => Vec::new().into_iter(),
             _ => self.node.json::<Blocks<RawBlock>>(&page.text)?.blocks.into_iter(),
@@ -326,6 +347,7 @@ impl Export<'_> {
             rows += more as u64;
             private += more_private as u64;
         }
+
         if self.format == Format::Xlsx {
             workbook::check_rows(part.state.rows + rows)?;
         }
@@ -338,7 +360,8 @@ impl Export<'_> {
         }
     }
 
-    /// Returns the number of rows, and of the private ones among them.
+    /// Appends the rows for a block's records. Returns the number of rows, and how many of them are
+    /// private.
     fn put_records(
         &self,
         text: &mut Vec<u8>,
@@ -363,8 +386,8 @@ impl Export<'_> {
         ))
     }
 
-    /// The same for a block or its transactions. `raw` has all that the node says, and `block` the
-    /// private records.
+    /// Appends the rows for a block or its transactions. Returns the number of rows, and how many
+    /// of them are private. `raw` has the node's whole answer, and `block` has the private records.
     fn put_whole(
         &self,
         text: &mut Vec<u8>,
@@ -378,6 +401,7 @@ impl Export<'_> {
             .into_iter()
             .zip(&mut raw.content)
             .for_each(|(one, whole)| one.put_private(whole));
+
         let (rows, private) = match self.what {
             // Tables of blocks have only the number of transactions.
             What::Blocks => {
@@ -394,7 +418,8 @@ fn are_written_off(gaps: &Gaps) -> bool {
     gaps.is_complete() && gaps.written_off > 0
 }
 
-/// Asks a busy node again. `ask` is told how often it has failed.
+/// Repeats a request while its error is transient, up to [`TRIES`] times. `ask` receives the number
+/// of failures so far.
 async fn patiently<T>(
     mut ask: impl AsyncFnMut(u32) -> Result<T, ClientError>,
 ) -> Result<T, ClientError> {

@@ -52,7 +52,7 @@ pub struct State {
     pub bytes: u64,
     /// Lines or rows written, without the header.
     pub rows: u64,
-    /// How many of them are private records.
+    /// How many of the rows are private records.
     #[serde(default)]
     pub private: u64,
 }
@@ -92,7 +92,7 @@ impl State {
     }
 }
 
-/// What gets the name of the complete export.
+/// Returns the path of the file that becomes `out` when the export is complete.
 fn complete(out: &Path, format: Format) -> PathBuf {
     if format == Format::Xlsx { beside(out, ".part.xlsx") } else { part(out) }
 }
@@ -117,8 +117,9 @@ pub fn failed(path: &Path, action: &'static str) -> impl Fn(io::Error) -> Client
 }
 
 impl Part {
-    /// Continues an export that was begun, if it is the same, or begins one. `asked` gets the last
-    /// block of the export that was begun, or `None`.
+    /// Continues an interrupted export with the same selection, or begins a new one. `asked`
+    /// returns the selection. It receives the last block in the range of the interrupted export, if
+    /// there is one.
     pub fn open(
         out: &Path,
         asked: impl Fn(Option<Height>) -> Result<Selection, ExportError>,
@@ -132,6 +133,8 @@ impl Part {
         {
             return Err(FileError::Other(out.into()).into());
         }
+
+        // An earlier run may have been killed after it named the file, but before it cleaned up.
         if out.symlink_metadata().is_ok() {
             return match earlier {
                 Some(state) if is_named(&state, out) => {
@@ -143,6 +146,7 @@ impl Part {
                 _ => Err(FileError::Exists(out.into()).into()),
             };
         }
+
         let state = earlier.clone().map_or_else(|| asked(None).map(State::begin), Ok)?;
         let file = File::options().create(true).truncate(false).read(true).write(true).open(&path);
         let mut file = file.map_err(failed(&path, "be opened"))?;
@@ -151,11 +155,13 @@ impl Part {
             Err(TryLockError::WouldBlock) => return Err(FileError::Busy(out.into()).into()),
             Err(TryLockError::Error(error)) => return Err(failed(&path, "be locked")(error).into()),
         }
+
         // Another process may have had the lock, and continued or completed the export after the
         // checks above. A complete file must not be cut.
         if out.symlink_metadata().is_ok() || begun()? != earlier {
             return Err(FileError::Busy(out.into()).into());
         }
+
         let length = file.metadata().map_err(failed(&path, "be read"))?.len();
         if length < state.bytes {
             let what = format!("it records {} bytes, but there are {length}", state.bytes);
@@ -183,6 +189,7 @@ impl Part {
             .write_all(text)
             .and_then(|()| self.file.sync_data())
             .map_err(failed(&path, "be written"))?;
+
         self.state.bytes += text.len() as u64;
         self.state.rows += rows;
         self.state.next = next;
@@ -190,6 +197,7 @@ impl Part {
         self.keep()
     }
 
+    /// Saves the state in `FILE.part.json`.
     fn keep(&self) -> Result<(), ExportError> {
         Ok(write_atomic(
             &state_path(&self.out),
@@ -205,6 +213,7 @@ impl Part {
         self.keep()?;
         let empty = check_whole(&path, &self.state)?;
         self.file.sync_all().map_err(failed(&path, "be written"))?;
+
         let complete = complete(&self.out, self.state.asked.format);
         if complete != path {
             let made = File::open(&path).and_then(|rows| {
@@ -216,6 +225,7 @@ impl Part {
             });
             made.map_err(failed(&complete, "be written"))?;
         }
+
         match name(&complete, &self.out).and_then(|()| sync_parent(&self.out)) {
             Ok(()) => {}
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
@@ -223,6 +233,7 @@ impl Part {
             }
             Err(error) => return Err(failed(&self.out, "be made")(error).into()),
         }
+
         remove(&path)?;
         remove(&complete)?;
         remove(&state_path(&self.out))?;
@@ -230,8 +241,8 @@ impl Part {
     }
 }
 
-/// For files with private records, which only the holders may have. Not every file system has modes
-/// that can be set.
+/// Makes a file accessible only to its owner, because only holders may have private records. A
+/// failure is ignored: not every file system has modes that can be set.
 pub fn only_for_owner(file: &File) {
     let _is_set = file.set_permissions(Permissions::from_mode(0o600));
 }
@@ -288,6 +299,7 @@ fn check_whole(path: &Path, state: &State) -> Result<Vec<String>, ExportError> {
         Err(ExportError::from(FileError::NotWhole { path: path.into(), found, expected, unit }))
     };
     not_whole(file.metadata().map_err(&unreadable)?.len(), state.bytes, "bytes")?;
+
     let fields = &state.asked.fields;
     let mut empty: Vec<usize> = (0..fields.len()).collect();
     let rows = match state.asked.format {
@@ -327,6 +339,7 @@ fn check_whole(path: &Path, state: &State) -> Result<Vec<String>, ExportError> {
             rows
         }
     };
+
     not_whole(rows, state.rows, "rows")?;
     Ok(empty.into_iter().filter(|_| rows > 0).map(|field| fields[field].clone()).collect())
 }

@@ -54,15 +54,15 @@ pub enum Style {
     General,
     /// For milliseconds since 1970.
     Time,
-    /// What people type stays text, too.
+    /// For texts. Values that people type into the column stay text, too.
     Text,
     /// For texts such as `2024-01-31`.
     Date,
     /// For numbers such as `27.0`.
     Float,
     Heading,
-    /// For texts such as `2.50`, which become numbers with these decimals. What people type gets at
-    /// least so many.
+    /// For texts such as `2.50`, which become numbers and keep their decimals. Numbers that people
+    /// type are shown with at least the given number of decimals.
     Amount(usize),
 }
 
@@ -84,13 +84,13 @@ pub struct Column {
     pub style: Style,
     /// What a drop-down offers.
     pub choices: Vec<String>,
-    /// With this, each text that is a date or a time becomes one. It returns milliseconds
-    /// since 1970.
+    /// Parses a time into milliseconds since 1970. If this is set, each text that is a date or a
+    /// time is written as a date or time cell.
     pub find_time: Option<fn(&str) -> Option<u64>>,
 }
 
 impl Column {
-    /// For a field of a schema.
+    /// Returns the column for a field of a schema.
     pub fn of(writer: &CellWriter) -> Self {
         let Shape { choices, moment, .. } = &writer.field.shape;
         let style = match writer.kind() {
@@ -145,11 +145,12 @@ pub fn write<W: Write + Seek>(
     to: W,
     columns: &[Column],
 ) -> io::Result<W> {
-    // LibreOffice 7.4 opens no Zip64, so only a sheet that needs it gets it. This must be known
-    // before it is written.
+    // LibreOffice 7.4 cannot open Zip64, so it is used only for a sheet that needs it. The size
+    // must be known in advance, so a first pass only counts the bytes.
     let mut size = Size(0);
     write_sheet(&mut rows, &mut size, columns)?;
     rows.rewind()?;
+
     let mut zip = ZipWriter::new(to);
     let options = SimpleFileOptions::default();
     for (name, content) in [
@@ -165,6 +166,7 @@ pub fn write<W: Write + Seek>(
         zip.start_file(name, options)?;
         write!(zip, "{HEAD}{content}")?;
     }
+
     zip.start_file("xl/worksheets/sheet1.xml", options.large_file(size.0 >= ZIP64_BYTES_THR))?;
     write_sheet(rows, BufWriter::new(&mut zip), columns)?;
     Ok(zip.finish()?)
@@ -197,6 +199,7 @@ fn write_sheet(rows: impl BufRead, mut sheet: impl Write, columns: &[Column]) ->
             r#"<col min="{number}" max="{number}" width="19" customWidth="1" style="{style}"/>"#
         )?;
     }
+
     sheet.write_all(b"</cols><sheetData>")?;
     for (at, line) in rows.lines().enumerate() {
         let row: Vec<Value> = serde_json::from_str(&line?)?;
@@ -213,11 +216,13 @@ fn write_sheet(rows: impl BufRead, mut sheet: impl Write, columns: &[Column]) ->
         }
         sheet.write_all(b"</row>")?;
     }
+
     write!(sheet, "</sheetData>{}</worksheet>", drop_downs(columns))?;
     sheet.flush()
 }
 
-/// The lists of columns that have choices, if a workbook can hold them.
+/// Returns the XML of the drop-downs for columns with choices. Lists that a workbook cannot hold
+/// are left out.
 fn drop_downs(columns: &[Column]) -> String {
     let drop_down = |(at, Column { choices, .. }): (usize, &Column)| {
         let list = choices.join(",");
@@ -232,6 +237,7 @@ fn drop_downs(columns: &[Column]) -> String {
             )
         })
     };
+
     let lists: String = columns.iter().enumerate().filter_map(drop_down).collect();
     if lists.is_empty() { lists } else { format!("<dataValidations>{lists}</dataValidations>") }
 }
@@ -245,6 +251,7 @@ fn column_name(at: usize) -> String {
 fn write_cell(sheet: &mut impl Write, value: &Value, style: Style) -> io::Result<()> {
     let is_whole_float = value.is_f64() && value.as_f64().and_then(exact::whole).is_some();
     let s = if is_whole_float { Style::Float } else { style }.index();
+
     if let (Style::Amount(_), Value::String(text)) = (style, value) {
         let places = text.split_once('.').map_or(0, |(_, fraction)| fraction.len());
         if places > MAX_PLACES
@@ -256,9 +263,11 @@ fn write_cell(sheet: &mut impl Write, value: &Value, style: Style) -> io::Result
         }
         return write!(sheet, r#"<c s="{}"><v>{text}</v></c>"#, Style::PLAIN.len() + places);
     }
+
     if let Some(days) = value.as_str().filter(|_| style == Style::Date).and_then(Day::serial) {
         return write!(sheet, r#"<c s="{s}"><v>{days}</v></c>"#);
     }
+
     match value {
         Value::Number(millis) if style == Style::Time => {
             let days = EPOCH_DAYS + millis.as_f64().unwrap_or_default() / DAY_MILLIS;
@@ -277,8 +286,8 @@ fn write_cell(sheet: &mut impl Write, value: &Value, style: Style) -> io::Result
     }
 }
 
-/// Escapes what XML gives a meaning to, and what it cannot hold: a workbook has `_x0007_` for the
-/// character 7.
+/// Escapes the characters that are special in XML, or that XML cannot hold. For example, a workbook
+/// has `_x0007_` for the character 7.
 fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for (at, letter) in text.char_indices() {
@@ -335,7 +344,7 @@ fn workbook() -> String {
     )
 }
 
-/// One for each [`Style`].
+/// Returns the style sheet, with a cell format for each [`Style`].
 fn styles() -> String {
     let mut formats = String::new();
     let mut cells = String::new();
@@ -348,6 +357,7 @@ fn styles() -> String {
         formats += &format!(r###"<numFmt numFmtId="{id}" formatCode="#,##0{fraction}"/>"###);
         cells += &format!(r#"<xf numFmtId="{id}" applyNumberFormat="1" xfId="0"/>"#);
     }
+
     format!(
         r#"<styleSheet xmlns="{MAIN}"><numFmts count="{}"><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/><numFmt numFmtId="165" formatCode="yyyy\-mm\-dd"/><numFmt numFmtId="166" formatCode="{FLOAT_FORMAT}"/>{formats}</numFmts><fonts count="2"><font><sz val="11"/><name val="Calibri"/></font><font><b/><sz val="11"/><name val="Calibri"/></font></fonts><fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills><borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs><cellXfs count="{}"><xf xfId="0"/><xf numFmtId="164" applyNumberFormat="1" xfId="0"/><xf numFmtId="49" applyNumberFormat="1" xfId="0"/><xf numFmtId="165" applyNumberFormat="1" xfId="0"/><xf numFmtId="166" applyNumberFormat="1" xfId="0"/><xf fontId="1" applyFont="1" xfId="0"/>{cells}</cellXfs><cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>"#,
         4 + MAX_PLACES,

@@ -19,7 +19,7 @@ const DEFAULT: &str = "default";
 /// Limit: deepest nesting of the conditions in a path.
 const MAX_NESTING: usize = 8;
 
-/// URIs by prefix. One that ends in `*` stands for all that begin so.
+/// URIs by prefix. A URI that ends in `*` matches all URIs that begin with the text before the `*`.
 pub type Namespaces = BTreeMap<String, String>;
 
 pub struct Path(Vec<Vec<Step>>);
@@ -55,7 +55,7 @@ impl Path {
         Err(format!("path {text:?}: {what}"))
     }
 
-    /// The nodes that it leads to from any of these, in the order of the document.
+    /// Returns the nodes that the path leads to from any node in `from`, in document order.
     pub fn select(&self, tree: &Tree, from: &[usize]) -> Result<Vec<usize>, DocumentError> {
         let mut found = Vec::new();
         for route in &self.0 {
@@ -99,6 +99,7 @@ impl Axis {
             children.sort_unstable();
             Ok(children)
         };
+
         match self {
             Self::Root => Ok(vec![ROOT]),
             Self::Same => Ok(vec![from]),
@@ -159,6 +160,7 @@ impl<'a> Parser<'a> {
                 return Ok(steps);
             }
         }
+
         loop {
             let mut step = Step { axis: self.axis()?, predicates: Vec::new() };
             while self.skip("[") {
@@ -180,8 +182,10 @@ impl<'a> Parser<'a> {
                 return Ok(axis);
             }
         }
+
         let mark = if self.skip("@") { "@" } else { "" };
         let first = self.name()?;
+        // The default namespace applies to elements, but not to attributes.
         if !self.skip(":") {
             let namespace = self
                 .namespaces
@@ -191,6 +195,7 @@ impl<'a> Parser<'a> {
                 .unwrap_or_default();
             return Ok(Axis::Child { name: format!("{mark}{first}"), namespace });
         }
+
         let namespace = self
             .namespaces
             .get(first)
@@ -205,16 +210,19 @@ impl<'a> Parser<'a> {
                 .map(Predicate::Position)
                 .ok_or_else(|| "positions are numbers from 1".into());
         }
+
         let left = self.path(nesting)?;
         if !self.skip("=") {
             return Ok(Predicate::Exists(left));
         }
+
         if let Some(quote) = ["'", "\""].into_iter().find(|quote| self.skip(quote)) {
             let (text, rest) =
                 self.rest.split_once(quote).ok_or("a quotation mark is not closed")?;
             self.rest = rest;
             return Ok(Predicate::HasText(left, text.into()));
         }
+
         // Otherwise a text without its quotation marks would be a path that silently finds nothing.
         if !self.rest.starts_with(['/', '.']) {
             return Err(
@@ -231,6 +239,7 @@ impl<'a> Parser<'a> {
         if name.is_empty() { Err(self.expected("a name")) } else { Ok(name) }
     }
 
+    /// Consumes any whitespace, then `sign` if it comes next. Returns whether `sign` was there.
     fn skip(&mut self, sign: &str) -> bool {
         self.rest = self.rest.trim_start();
         self.rest.strip_prefix(sign).map(|rest| self.rest = rest).is_some()

@@ -1,4 +1,4 @@
-//! The rows of blocks that follow each other.
+//! Converts consecutive blocks into batches of database rows. A block can span several batches.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -36,10 +36,11 @@ const MEMBER_BYTES: usize = 1_024;
 
 #[derive(Default)]
 pub struct Batch {
-    /// The last whole block before it, and with it. `None` before the genesis.
+    /// The last complete block before this batch. `None` before the genesis.
     pub after: Option<Position>,
+    /// The last block that is complete once this batch is written. `None` before the genesis.
     pub last: Option<Position>,
-    /// Its last transaction, if that block goes on in the next batch.
+    /// The batch's last transaction, if its block continues in the next batch.
     pub partial: Option<Place>,
     /// The record types that were set.
     pub types: Vec<Name>,
@@ -49,12 +50,12 @@ pub struct Batch {
     bytes: usize,
 }
 
-/// A block on its way into batches.
+/// A block whose transactions are being added to batches.
 pub struct Block {
     checked: Box<CheckedBlock>,
     /// The position of the next transaction.
     next: usize,
-    /// Records are judged by the types before their block.
+    /// The registry before the block. Its types apply to all records of the block.
     before: Arc<Registry>,
 }
 
@@ -71,8 +72,8 @@ impl Batch {
         self.bytes >= BATCH_BYTES
     }
 
-    /// The rows of a table. The database must have this batch's rows of those before it in
-    /// [`crate::layout::CHAIN`].
+    /// Takes the batch's rows for a table. The database must already have this batch's rows for the
+    /// tables that precede it in [`crate::layout::CHAIN`].
     pub async fn take(
         &mut self,
         table: Table,
@@ -98,17 +99,20 @@ impl Batch {
                 .plain(0)
                 .row(),
         );
+
         for key in registry
             .keys()
             .filter(|key| !matches!(key, EntryKey::Contract(_) | EntryKey::ValidatorSet(_)))
         {
             self.add_entry(Height::GENESIS, None, &key, &registry);
         }
+
         self.last = Some(position);
         registry
     }
 
-    /// `registry` is the one before the block, and becomes the one after it.
+    /// Starts a block. `registry` must be the registry before the block. This function and
+    /// [`Self::add_block`] update it to the registry after the block.
     pub fn begin_block(
         &mut self,
         checked: Box<CheckedBlock>,
@@ -117,7 +121,8 @@ impl Batch {
     ) -> Block {
         let rules = checked.certified.block.header.rules;
         let height = checked.position.height;
-        // A recovery has suspended the nodes that were gone.
+
+        // If the block follows a recovery, the new genesis has suspended the nodes that were gone.
         for node in lineage
             .successor_after(Height::new(height.get() - 1))
             .iter()
@@ -127,18 +132,20 @@ impl Batch {
                 self.put((height, None), Entry::Node(node.clone()), registry);
             }
         }
-        // New rules count only after their first block, but their row comes before its
+
+        // New rules apply only after their first block, but their row comes before that block's
         // transactions.
         if rules != registry.rules {
             let mut adopted = Registry::clone(registry);
             adopted.rules = rules;
             self.add_entry(height, None, &EntryKey::Rules, &adopted);
         }
+
         Block { checked, next: 0, before: registry.clone() }
     }
 
-    /// Adds as much as it has room for, and returns the rest. An error says why `registry` cannot
-    /// be this chain's.
+    /// Adds transactions of a block until the batch is full, and returns the block if it is
+    /// unfinished. An error says why `registry` cannot belong to this chain.
     pub fn add_block(
         &mut self,
         mut block: Block,
@@ -157,18 +164,22 @@ impl Batch {
                 return Ok(Some(block));
             }
         }
+
         if header.rules != registry.rules {
             Arc::make_mut(registry).rules = header.rules;
         }
+        // Referrers keep the replaced registry in memory, so it counts towards the batch's size.
         if !self.referrers.is_empty() && !Arc::ptr_eq(registry, &block.before) {
             self.bytes += MEMBER_BYTES * registry.keys().count();
         }
+
         let cells = block_cells(position).time(Some(header.created)).plain(&header.proposer);
         self.add(BLOCKS, cells.plain(block.next).row());
         self.last = Some(position);
         Ok(None)
     }
 
+    /// Adds the rows for a transaction and its endorsements and, if it succeeded, for its effects.
     fn add_transaction(
         &mut self,
         place: Place,
@@ -178,6 +189,7 @@ impl Batch {
         let CheckedBlock { certified, transactions, results, .. } = &*block.checked;
         let (id, body) = &transactions[place.1];
         let result = &results[place.1];
+
         self.add(TRANSACTIONS, transaction_row(place, id, body, result));
         for (signed, _) in open(certified.block.transactions[place.1].as_slice()).iter() {
             for endorser in signed.endorsements.iter().map(|endorsement| &endorsement.endorser) {
@@ -187,6 +199,7 @@ impl Batch {
                 );
             }
         }
+
         if result.is_ok() {
             self.add_inventory(place, id, body);
         }
@@ -236,6 +249,8 @@ impl Batch {
         }
     }
 
+    /// Adds a row for each revision of a keyed record. Edits that may affect links or balances are
+    /// also kept as referrers, because those rows need look-ups in the database.
     fn add_edits(
         &mut self,
         place: Place,
@@ -252,6 +267,7 @@ impl Batch {
                 edit.id(rules, &author.organisation).map_err(|refused| refused.to_string())?.key;
             let owner = edit.owner(&author.organisation);
             let revision = edit.replaces.unwrap_or_default() + 1;
+
             let cells = cells_at(place)
                 .plain(item)
                 .plain(&edit.record_type)
@@ -264,6 +280,7 @@ impl Batch {
                 cells.flag(edit.content.is_none()).json("content", content).with_original(),
             );
             self.add_documents(place, item, &edit.documents);
+
             if edit.content.is_none() || !rules.references.is_empty() || !rules.moves.is_empty() {
                 let source = (edit.record_type.clone(), key, owner.clone());
                 let edit = edit.clone();
@@ -286,7 +303,9 @@ impl Batch {
         }
     }
 
-    /// A copy has no secrets.
+    /// Adds the rows that track private contents: holders, commitments, purges and
+    /// [extracts](crate::extracts). The secrets from which holders derive the tags of private keys
+    /// are never copied.
     fn add_inventory(&mut self, place: Place, id: &Hash, body: &Body) {
         let changes = InventoryChange::of_body(*id, body, true);
         for change in &changes {
@@ -303,6 +322,7 @@ impl Batch {
                 _ => {}
             }
         }
+
         let Operation::Decide(decision) = &body.operation else { return };
         for (extract, holding) in
             decision.extracts.iter().zip(changes.iter().filter_map(InventoryChange::holding))
@@ -314,7 +334,7 @@ impl Batch {
             let cells =
                 cells.optional((!extract.readers.is_empty()).then(|| names(&extract.readers)));
             if decision.restatement().is_some_and(|restatement| restatement.released().is_none()) {
-                // One row stands for all its replacements.
+                // One row stands for all extracts that the restatement replaces.
                 self.add(EXTRACTS, cells.plain(id).plain(Hash::ZERO).row());
                 break;
             }
@@ -328,6 +348,7 @@ impl Batch {
         } = private;
         let first = if first_holders.is_empty() { holders } else { first_holders };
         let after = private.holders_after();
+
         let cells = cells_at(place)
             .plain(id)
             .plain(root)

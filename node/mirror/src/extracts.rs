@@ -1,12 +1,14 @@
-//! The movements in private books. They come from the keeper's extracts, which outlive a purge of
-//! the records.
+//! Copies the movements in private books. They come from *extracts*: with each decision on
+//! transactions, the keeper of a book lists the movements in an organisation's accounts. Extracts
+//! outlive a purge of the records.
 //!
-//! A balance is right only after all earlier extracts of its book and organisation. So those are
-//! copied in order, and the extracts of other organisations only while the copy's own gets every
-//! extract of the book.
+//! A balance is correct only after all earlier extracts of its book and organisation, so extracts
+//! are copied in order. Extracts of other organisations are copied only while the copy's own
+//! organisation receives every extract of the book.
 //!
-//! A restatement that replaces extracts has one row in `ledger_extracts`, with its transaction's id
-//! and a root of zeros. Its contents are copied under the ids of the extracts that they replace.
+//! The keeper can replace lost extracts with a *restatement*. Such a restatement has one row in
+//! `ledger_extracts`, with its transaction's id and a root of zeros. Its contents are copied under
+//! the ids of the extracts that they replace.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +39,7 @@ pub type Accounts = (Name, Name);
 /// Which extracts belong in an organisation's copy.
 pub struct Extracts {
     own: Name,
-    /// The books with an extract that it does not get.
+    /// The books with an extract that this organisation does not receive.
     partial: BTreeSet<String>,
     /// The latest replacement of each restated extract.
     replacements: BTreeMap<(Accounts, Hash), ContentId>,
@@ -55,7 +57,8 @@ impl Extracts {
         Ok(extracts)
     }
 
-    /// Notes those from this block on. Returns the accounts that they restate.
+    /// Records the replacements of all restatements from this block on. Returns the restated
+    /// accounts.
     async fn read_restatements(
         &mut self,
         database: &Database,
@@ -67,6 +70,7 @@ impl Extracts {
              order by e.height, e.position",
             Hash::ZERO
         );
+
         let mut restated = BTreeSet::new();
         for row in &database.query(&select).await? {
             let Ok(Operation::Decide(decision)) = serde_json::from_value(database.cell(row, 2)?)
@@ -74,6 +78,7 @@ impl Extracts {
                 continue;
             };
             let Some(restatement) = decision.restatement() else { continue };
+
             let accounts = (restatement.book.clone(), restatement.organisation.clone());
             let keeper: Name = database.cell(row, 1)?;
             for (lost, (record, private)) in
@@ -88,7 +93,8 @@ impl Extracts {
     }
 
     /// Takes new rows of `ledger_extracts`, and deletes the movements of the accounts that they
-    /// restate. Returns whether there were any, which must be copied again.
+    /// restate. Returns whether there was a restatement, in which case the movements must be copied
+    /// again.
     pub async fn restate(
         &mut self,
         database: &Database,
@@ -98,6 +104,7 @@ impl Extracts {
         let Some(first) = rows.iter().find(|row| row.last() == Some(&zeros)) else {
             return Ok(false);
         };
+
         for (book, organisation) in
             self.read_restatements(database, database.cell(first, 0)?).await?
         {
@@ -108,8 +115,8 @@ impl Extracts {
         Ok(true)
     }
 
-    /// Adds the contents of a page to those that were found: of each extract, or of its
-    /// replacement.
+    /// Fetches the extracts of a page that are not in `found` yet, and adds them. For a restated
+    /// extract, it fetches the replacement.
     pub async fn fetch(
         &self,
         session: &Session,
@@ -127,6 +134,7 @@ impl Extracts {
             ids.push(holding.id);
             sources.push(Holding::alone(holding.place, source.record, source.root));
         }
+
         let mut fetched = BTreeMap::new();
         contents(session, &sources, &mut fetched).await?;
         found.extend(
@@ -137,8 +145,8 @@ impl Extracts {
         Ok(())
     }
 
-    /// `cells` are book, organisation, keeper and readers. Returns whether the organisation gets
-    /// that extract.
+    /// Returns whether the organisation receives an extract, and marks the book as partial if not.
+    /// `cells` are the extract's book, organisation, keeper and readers.
     fn note(&mut self, cells: &[Option<String>]) -> bool {
         let gets = cells[1..4]
             .iter()
@@ -149,7 +157,7 @@ impl Extracts {
         gets
     }
 
-    /// Whether the extract `e` belongs in the copy.
+    /// Returns the SQL condition that the extract `e` belongs in the copy.
     pub fn is_wanted(&self) -> String {
         let partial: String =
             self.partial.iter().map(|book| format!(", {}", literal(book))).collect();
@@ -160,8 +168,8 @@ impl Extracts {
         )
     }
 
-    /// Takes new rows of `ledger_extracts`, and deletes the balances that can no longer be kept up.
-    /// Returns whether there may be something to fetch.
+    /// Takes new rows of `ledger_extracts`, and deletes the balances that can no longer be kept up
+    /// to date. Returns whether there may be extracts to fetch.
     pub async fn heed(
         &mut self,
         database: &Database,
@@ -175,7 +183,8 @@ impl Extracts {
         Ok(given > 0)
     }
 
-    /// The next page of those that are wanted and meet a condition. It ends with a whole decision.
+    /// Returns the next page of extracts that belong in the copy and meet an SQL condition. A page
+    /// never ends within a decision.
     pub async fn page(
         &self,
         database: &Database,
@@ -193,6 +202,7 @@ impl Extracts {
         let Some(end) = places.last() else { return Ok(Default::default()) };
         let height: u64 = database.cell(end, 0)?;
         let position: u64 = database.cell(end, 1)?;
+
         let select = format!(
             "select height, position, book, organisation, id, root {from}
              and (height, position) <= ({height}, {position}) order by 1, 2, 3, 4"
@@ -215,8 +225,8 @@ async fn delete(database: &Database, condition: &str) -> Result<(), MirrorError>
     Ok(())
 }
 
-/// Whether the decision at this place repeats the last root of these accounts, which says that
-/// their extract is empty.
+/// Whether the decision at this place repeats the previous root of these accounts' balances. A
+/// repeated root marks their extract as empty.
 pub async fn is_marked(
     database: &Database,
     (height, position): Place,
@@ -229,13 +239,14 @@ pub async fn is_marked(
         literal(book.as_str()),
         literal(organisation.as_str())
     );
+
     let mut roots = Vec::<Hash>::new();
     for row in &database.query(&select).await? {
         let Ok(Operation::Decide(decision)) = serde_json::from_value(database.cell(row, 1)?) else {
             continue;
         };
         if decision.restatement().is_some() {
-            // It has no root, so its id stands for one.
+            // A restatement has no root of balances, so its transaction's id stands for one.
             roots.push(database.cell(row, 0)?);
         } else {
             let own = decision
@@ -245,17 +256,19 @@ pub async fn is_marked(
             roots.extend(own.map(|roots| roots.balances));
         }
     }
+
     Ok(matches!(roots[..], [root, previous] if root == previous))
 }
 
-/// The postings of one extract. The database must have the earlier ones. `None` if no honest keeper
-/// wrote it.
+/// Returns the postings of one extract. The database must have the earlier postings. Returns `None`
+/// if no honest keeper could have written the extract.
 pub async fn rows(
     database: &Database,
     (holding, (book, organisation)): (&Holding, &Accounts),
     content: &PrivateContent,
 ) -> Result<Option<Vec<SqlRow>>, MirrorError> {
     let Some(Extract { lines, .. }) = Extract::of(content) else { return Ok(None) };
+
     // The keeper's extract also has the amounts outstanding.
     let lines = lines
         .iter()
@@ -269,9 +282,11 @@ pub async fn rows(
     }) {
         return Ok(None);
     }
+
     let height = holding.place.0;
     let ids = lines.iter().map(|(_, id, _)| id).collect();
     let mut balances = Balances::before(database, PRIVATE_POSTINGS, holding.place, ids).await?;
+
     let wanted: BTreeSet<_> = lines.iter().map(|(.., movement)| movement.transaction).collect();
     let found = format!("ledger_transactions t where t.id = w.value ->> 0 and t.height = {height}");
     let mut positions = BTreeMap::<Hash, usize>::new();
@@ -281,6 +296,7 @@ pub async fn rows(
     {
         positions.insert(database.cell(row, 0)?, database.cell(row, 1)?);
     }
+
     let rows = lines.iter().map(|(ordinal, id, movement)| {
         let record = movement.key.parse::<Hash>().ok()?;
         // The release of a reservation or a control names a record of an earlier block.
@@ -290,6 +306,7 @@ pub async fn rows(
         let is_record = |item: Option<u16>| private_id(&movement.transaction, item) == record;
         let item =
             if is_record(None) { 0 } else { (0..u16::MAX).find(|item| is_record(Some(*item)))? };
+
         let posting = Posting {
             id,
             counterparty: movement.counterparty.as_ref(),

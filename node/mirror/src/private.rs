@@ -1,5 +1,10 @@
-//! The contents of private records. The public tables say which ones an organisation holds, so this
-//! needs no position of its own: it fetches what is missing, and deletes what must go.
+//! Copies the contents of private records, and the [`extracts`] of private books. The public tables
+//! say which contents an organisation holds, so this module stores no position of its own. It
+//! fetches the missing contents, and deletes the purged and expired ones.
+//!
+//! A *holding* is a content that the ledger gives to the organisation. A *gap* is a holding that
+//! the copy lacks. It is *written off* if the nodes have given it up as lost. A record's *term* is
+//! the time at which it expires.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -54,32 +59,34 @@ pub struct Contents {
     records: Search,
     movements: Search,
     extracts: Extracts,
-    /// Those of which an extract is lacking, so that their later ones must wait.
+    /// The accounts for which an extract is missing, so that their later extracts must wait.
     stalled: BTreeSet<Accounts>,
     /// The table of gaps covers the blocks up to this one.
     gaps_height: u64,
     are_gaps_current: bool,
-    /// Whether movements are being caught up or copied again. Then a new extract is a gap at once.
-    /// Otherwise it is asked for first, or each decision would make queries fail for a moment.
+    /// Whether movements are being caught up or copied again. If so, a new extract counts as a gap
+    /// at once. Otherwise it is requested first, or each decision would make queries fail for a
+    /// moment.
     is_backfilling: bool,
-    /// Whether nodes are to be asked what they have written off.
+    /// Whether the nodes must be asked which contents they have written off.
     needs_write_offs: bool,
     lacking: u64,
     expired_at: Option<Instant>,
-    /// Whether rows were deleted that the files may still show.
+    /// Whether deleted rows may still be readable in the database's files.
     has_remains: bool,
 }
 
-/// How far the missing contents of one kind were asked for.
+/// The progress in requesting the missing contents of one kind: records or extracts.
 struct Search {
-    /// Holdings up to here were asked for.
+    /// The holdings up to this place have been requested.
     asked: Place,
-    /// Whether there may be later ones, and when they may be asked for.
+    /// When the next page may be requested. `None` if there are no later holdings.
     due: Option<Instant>,
-    /// How many of them no node gave, and when and where it begins again for these.
+    /// The number of contents that no node supplied, the time of the retry, and the place where the
+    /// retry starts.
     lack: Option<(u64, Instant, Place)>,
     pause: Duration,
-    /// That count when all had been asked for.
+    /// The number of contents that were still missing after the last complete pass.
     lacking: u64,
 }
 
@@ -98,7 +105,8 @@ impl Search {
         self.due.is_some_and(|due| due <= Instant::now())
     }
 
-    /// Goes back to those that no node gave, if it is time. Returns whether it did.
+    /// Restarts the search at the contents that no node supplied, if the retry is due. Returns
+    /// whether it restarted.
     fn retry(&mut self) -> bool {
         let is_time = |(_, again, _): &mut (u64, Instant, Place)| {
             self.due.is_none() && *again <= Instant::now()
@@ -115,8 +123,8 @@ impl Search {
         error.into()
     }
 
-    /// Notes a page, of which so many are lacking. After the last page, returns how many are in
-    /// all, if that has grown.
+    /// Moves past a page, of which `lacks` contents are missing. After the last page, returns the
+    /// total number of missing contents, if it has grown.
     fn advance(&mut self, page: &[Holding], lacks: usize) -> Option<u64> {
         if lacks > 0 {
             self.lack.get_or_insert((0, Instant::now() + self.pause, self.asked)).0 += lacks as u64;
@@ -125,6 +133,7 @@ impl Search {
         if page.len() >= PAGE {
             return None;
         }
+
         let before = self.lacking;
         let lacking = self.lack.map_or(0, |(count, ..)| count);
         if lacking == 0 {
@@ -137,7 +146,8 @@ impl Search {
 }
 
 impl Contents {
-    /// `None` if the database has no private records, and is to get none.
+    /// Creates or upgrades the private tables. Returns `None` if the database has no private
+    /// records, and none are wanted.
     pub async fn open(
         database: &Database,
         (lineage, own): (&Lineage, &Name),
@@ -156,11 +166,13 @@ impl Contents {
                 keeping
             }
         };
-        // Earlier runs may have had no private records. Release 0.3.0 missed purges under a role
-        // that did not own the table.
+
+        // Apply all purges again: earlier runs may have had no private records, and release 0.3.0
+        // missed purges under a role that did not own the table.
         database.begin().await?;
         purges::apply(database, keeping, own, Place::default()).await?;
         database.execute("commit").await?;
+
         if !database.has("ledger_private_by_key").await? {
             database.begin().await?;
             database.execute(&keeping.of(&database.dialect().of(PRIVATE_KEYS_STEP))).await?;
@@ -170,10 +182,12 @@ impl Contents {
         if !database.has(PRIVATE_POSTINGS.name).await? {
             book_layout::add_private(database, keeping).await?;
         }
+
         let extracts = Extracts::of(database, own).await?;
         gaps::add_extracts(database, &extracts.is_wanted(), 0).await?;
         let fetches = wanted.is_some();
-        // A run that was killed may have left remains.
+        // `has_remains` starts as true, because a killed run may have left deleted rows in the
+        // files.
         Ok(Some(Self {
             own: own.clone(),
             keeping,
@@ -208,7 +222,7 @@ impl Contents {
         self.lacking
     }
 
-    /// Notes what is missing, once all was asked for or the nodes have failed.
+    /// Updates the table of gaps, once all contents have been requested or the nodes have failed.
     pub async fn note_gaps(
         &mut self,
         database: &Database,
@@ -217,20 +231,22 @@ impl Contents {
         if self.are_gaps_current || self.is_due() {
             return Ok(());
         }
+
         let own = &session.user.identity.organisation;
         self.gaps_height =
             gaps::update(database, own, &self.extracts.is_wanted(), self.gaps_height).await?;
         if std::mem::take(&mut self.needs_write_offs) {
             gaps::note_write_offs(database, session).await?;
         }
+
         self.lacking = gaps::count(database).await?;
         self.are_gaps_current = true;
         self.is_backfilling = !self.fetches;
         Ok(())
     }
 
-    /// Is called within the transaction that writes these rows, so a purge is never there without
-    /// its effect.
+    /// Reacts to new rows of a public table. It is called within the database transaction that
+    /// writes them, so a purge is never visible without its effect.
     pub async fn heed(
         &mut self,
         database: &Database,
@@ -272,7 +288,7 @@ impl Contents {
         Ok(())
     }
 
-    /// Deletes what has reached its term.
+    /// Deletes the expired records, and tries to clear deleted rows from the database's log.
     pub async fn expire(&mut self, database: &Database) -> Result<(), MirrorError> {
         if self.expired_at.is_none_or(|last| last.elapsed() >= EXPIRE_EVERY) {
             self.expired_at = Some(Instant::now());
@@ -288,7 +304,7 @@ impl Contents {
         Ok(())
     }
 
-    /// Fetches the next page of those that are missing, if that is due.
+    /// Fetches the next page of missing records and of missing extracts, if they are due.
     pub async fn fetch(
         &mut self,
         database: &Database,
@@ -300,6 +316,7 @@ impl Contents {
             self.stalled.clear();
         }
         self.are_gaps_current &= !self.is_due();
+
         // Records first, so that a new movement has its key.
         let mut reached = None;
         if self.records.is_due() {
@@ -310,6 +327,7 @@ impl Contents {
             self.fetch_movements(database, session).await?;
             reached = reached.or(self.movements.due.map(|_| self.movements.asked.0));
         }
+
         if let Some(reached) = reached {
             let last =
                 database.value("select max(height) from ledger_holders").await?.unwrap_or_default();
@@ -326,12 +344,14 @@ impl Contents {
         let missing = "not exists (select 1 from ledger_private p where p.id = c.id)";
         let page = holdings(database, session, self.records.asked, missing).await?;
         let (rows, failure) = rows(session, &page).await;
+
         database.begin().await?;
         database.insert(PRIVATE, &rows.values().cloned().collect::<Vec<_>>()).await?;
         database.execute("commit").await?;
         failure.map_or(Ok(()), |error| Err(self.records.fail(error)))?;
+
         let lacks = page.iter().filter(|holding| !rows.contains_key(&holding.id)).count();
-        // A query reports only the gaps that concern it.
+        // Storage in memory serves a query, which reports only the gaps that concern it.
         if let Some(lacking) = self.records.advance(&page, lacks)
             && self.keeping == PrivateStorage::Database
         {
@@ -345,6 +365,8 @@ impl Contents {
         Ok(())
     }
 
+    /// Fetches the next page of extracts, and stores their postings. A missing or invalid extract
+    /// stalls its accounts.
     async fn fetch_movements(
         &mut self,
         database: &Database,
@@ -352,6 +374,7 @@ impl Contents {
     ) -> Result<(), MirrorError> {
         let (page, accounts) =
             self.extracts.page(database, self.movements.asked, &format!("not {IS_COPIED}")).await?;
+
         let mut found = BTreeMap::new();
         let mut lacks = 0;
         let waits = if self.stalled.is_empty() && self.movements.lacking == 0 {
@@ -369,9 +392,12 @@ impl Contents {
             }
             sleep(EXTRACT_WAITS.1).await;
         }
+
+        // A missing extract is not needed if its decision marks it as empty.
         let may_have_marks = found.len() < page.len()
             && registry::load(database, &Lineage::of(&session.user.genesis)).await?.rules
                 >= Restatement::SINCE;
+
         let mut copied = Vec::new();
         database.begin().await?;
         for (holding, accounts) in page.iter().zip(accounts) {
@@ -396,6 +422,7 @@ impl Contents {
         }
         gaps::close(database, &copied).await?;
         database.execute("commit").await?;
+
         if self.movements.advance(&page, lacks).is_some() {
             let books: Vec<_> = self
                 .stalled
@@ -425,6 +452,7 @@ pub async fn purges(
     let found = "ledger_commitments c where c.id = w.value ->> 0";
     let named = database.look_up("c.id, c.type, c.holders, c.tag", wanted, found).await?;
     let named: BTreeMap<_, _> = named.iter().map(|row| (row[0].clone(), &row[1..])).collect();
+
     let row = |(place, record): &(Place, Hash)| {
         let series = named.get(&Some(record.to_string())).copied().unwrap_or(&[None, None, None]);
         [&cells_at(*place).plain(record).row(), series].concat()
@@ -432,8 +460,8 @@ pub async fn purges(
     Ok(purges.iter().map(row).collect())
 }
 
-/// The next page of what an organisation holds, as far as it meets a condition. It ends with a
-/// whole transaction.
+/// Returns the next page of the organisation's holdings that meet an SQL condition. A page never
+/// ends within a transaction.
 pub async fn holdings(
     database: &Database,
     session: &Session,
@@ -451,11 +479,13 @@ pub async fn holdings(
     let Some(end) = places.last() else { return Ok(Vec::new()) };
     let height: u64 = database.cell(end, 0)?;
     let position: u64 = database.cell(end, 1)?;
+
     let select = format!(
         "select {TYPE_COLUMNS}, h.height, h.position, c.id, c.root, c.until,
          (select t.id from ledger_transactions t where t.height = c.height and t.position = c.position)
          {from} and (h.height, h.position) <= ({height}, {position}) order by h.height, h.position"
     );
+
     let lineage = Lineage::of(&session.user.genesis);
     let mut page = Vec::new();
     let mut last = None;
@@ -474,8 +504,8 @@ pub async fn holdings(
     Ok(page)
 }
 
-/// The rows of those that the organisation's nodes give. If some are missing because a node has
-/// failed, also its error.
+/// Fetches these holdings, and returns rows for the contents that the organisation's nodes supply.
+/// If some are missing because a node failed, also returns that node's error.
 pub async fn rows(
     session: &Session,
     holdings: &[Holding],

@@ -1,5 +1,9 @@
-//! Applies [`Purges`] to a copy. A purge erases all revisions, except those in
-//! `ledger_private_kept`. That table is made with its first row.
+//! Applies [`Purges`] to a copy. A purge erases the contents of all revisions of a private record.
+//! But a former holder that the purge does not bind may keep revisions. These are listed in
+//! `ledger_private_kept`, which is created with its first row.
+//!
+//! A *commitment* is the public row for one private revision. The revisions of a record have the
+//! same tag, type and first holders.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +26,7 @@ pub const KEPT: Table = Table::new("ledger_private_kept", 1, "id");
 /// Whether the purge `p` is of a revision of the same record as the commitment `c`.
 const IS_OF_SERIES: &str = "p.tag = c.tag and p.type = c.type and p.holders = c.holders";
 
-/// Whether no purge has erased the commitment `c`.
+/// Returns the SQL condition that no purge has erased the commitment `c`.
 pub async fn is_spared(database: &Database) -> Result<String, MirrorError> {
     Ok(format!(
         "(not exists (select 1 from ledger_purges p where p.record = c.id)
@@ -47,8 +51,8 @@ fn purges_from((height, position): Place) -> String {
     format!("ledger_purges where (height, position) >= ({height}, {position})")
 }
 
-/// Deletes the contents that the purges from this place on erase for `own`. Returns whether there
-/// were any.
+/// Deletes the contents that the organisation `own` must erase because of the purges from this
+/// place on. Returns whether any were deleted.
 pub async fn apply(
     database: &Database,
     storage: PrivateStorage,
@@ -61,6 +65,7 @@ pub async fn apply(
          select c.id from (select distinct tag, type, holders from {new}) p cross join ledger_commitments c
          where {IS_OF_SERIES})"
     );
+
     let kept = kept(database, own, from).await?;
     if has_table(database).await? {
         database.delete(&format!("delete from ledger_private_kept where {is_purged}")).await?;
@@ -72,6 +77,7 @@ pub async fn apply(
     if !kept.is_empty() {
         database.insert(KEPT, &kept).await?;
     }
+
     let is_kept = is_kept(database, "ledger_private.id").await?;
     Ok(database
         .delete(&format!("delete from ledger_private where {is_purged} and not {is_kept}"))
@@ -85,19 +91,21 @@ pub async fn kept(
     own: &Name,
     from: Place,
 ) -> Result<Vec<SqlRow>, MirrorError> {
-    // Only where the holders have changed can there be former ones.
+    // Only a record whose holders have changed can have former holders.
     let records = format!(
         "(select distinct tag, type, holders from (select * from {}) p where exists
          (select 1 from ledger_commitments c where {IS_OF_SERIES} and c.new_holders is not null))",
         purges_from(from)
     );
     let purges = read(database, &records).await?;
+
     let revisions = format!(
         "select c.tag, c.type, c.holders, c.id, coalesce(c.new_holders, c.holders) || ',' || coalesce(
          (select b.new_holders from ledger_commitments b
           where b.tag = c.tag and b.type = c.type and b.holders = c.holders and b.revision = c.revision - 1), c.holders)
          from {records} p cross join ledger_commitments c where {IS_OF_SERIES}"
     );
+
     let mut kept = BTreeSet::new();
     for row in database.query(&revisions).await? {
         let holders: Result<Vec<Name>, _> =
@@ -110,7 +118,8 @@ pub async fn kept(
     Ok(kept.into_iter().collect::<Vec<_>>())
 }
 
-/// All purges of these records, by tag, type and first holders.
+/// Reads all purges of the records that the subquery `records` selects, by tag, type and first
+/// holders.
 async fn read(database: &Database, records: &str) -> Result<BTreeMap<SqlRow, Purges>, MirrorError> {
     let select = "select name, height from ledger_registry where kind = 'organisation' and \
                   standing = 'revoked'";
@@ -118,6 +127,7 @@ async fn read(database: &Database, records: &str) -> Result<BTreeMap<SqlRow, Pur
     for row in database.query(select).await? {
         removals.push((database.cell(&row, 0)?, database.cell(&row, 1)?));
     }
+
     let select = format!(
         "select p.tag, p.type, p.holders, p.height, t.details -> 'custody' -> 'purge',
          (select r.entry from ledger_registry r where r.kind = 'rules' and r.height < p.height
@@ -125,6 +135,7 @@ async fn read(database: &Database, records: &str) -> Result<BTreeMap<SqlRow, Pur
          from {records} c cross join ledger_purges p cross join ledger_transactions t
          where {IS_OF_SERIES} and t.height = p.height and t.position = p.position order by p.height, p.position"
     );
+
     let mut all = BTreeMap::<SqlRow, Purges>::new();
     for row in database.query(&select).await? {
         let height: u64 = database.cell(&row, 3)?;
@@ -144,8 +155,8 @@ fn unreadable(database: &Database) -> MirrorError {
     database.fault(Fault::Edited("the holders of a purged record cannot be read".into()))
 }
 
-/// Whether an organisation holds the commitment `c` at a time, if the row `h` of `ledger_holders`
-/// is about it.
+/// Returns the SQL condition that an organisation holds the commitment `c` at a time. The query
+/// must join `c` with its row `h` of `ledger_holders`.
 pub async fn is_held(
     database: &Database,
     organisation: &Name,

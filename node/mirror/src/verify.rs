@@ -1,5 +1,5 @@
-//! Checks a copy: reads the chain again from the genesis, and compares its rows with those that are
-//! there. It writes nothing, and a mirror may run meanwhile.
+//! Checks a copy: reads the chain again from the genesis, and compares the resulting rows with the
+//! stored ones. It writes nothing, and a mirror may run meanwhile.
 
 use std::collections::BTreeMap;
 
@@ -34,18 +34,19 @@ const END: usize = i32::MAX as usize;
 pub struct Verdict {
     /// The last block of the copy.
     pub height: Height,
-    /// How many were compared.
+    /// The number of rows that were compared.
     pub rows: u64,
-    /// Each names a row, and never shows a content.
+    /// Each difference names a row, and never shows its content.
     pub differences: Vec<String>,
     /// All rows before this block are right.
     pub redo_from: Option<Height>,
-    /// Private records and extracts that were not compared: it was not asked for, or the copy or
-    /// the nodes lack them.
+    /// The number of private records and extracts (a keeper's lists of movements) that were not
+    /// compared, because that was not requested, or because the copy or the nodes lack them.
     pub unchecked: u64,
 }
 
-/// With `private`, the contents of private records are fetched again, too.
+/// Compares a copy with the ledger. With `private`, it also fetches and compares the contents of
+/// private records.
 pub async fn verify(
     session: &Session,
     target: &Target,
@@ -56,11 +57,13 @@ pub async fn verify(
     database.begin_snapshot().await?;
     layout::check_version(database).await?;
     layout::check_network(database, &Lineage::of(&session.user.genesis)).await?;
+
     let last = database.value::<u64>("select max(height) from ledger_blocks").await?;
     let height = Height::new(last.ok_or_else(|| database.fault(Fault::Empty))?);
     let mut check =
         Check { database, began: now(), verdict: Verdict { height, ..Verdict::default() } };
     check.chain(session, progress).await?;
+
     if database.has(PRIVATE.name).await? && check.verdict.differences.is_empty() {
         let is_filtered = "select 1 where row_security_active('ledger_private')";
         if database.dialect() == Dialect::Postgres && !database.query(is_filtered).await?.is_empty()
@@ -69,12 +72,14 @@ pub async fn verify(
                            verify as the tables' owner";
             session.notices.warn(format_args!("{warning}"));
         }
+
         if private {
             check.contents(session).await?;
         } else {
             check.verdict.unchecked =
                 database.value("select count(*) from ledger_private").await?.unwrap_or(0)
         }
+
         match (database.has(PRIVATE_POSTINGS.name).await?, private) {
             (false, _) => {}
             (true, true) => check.movements(session).await?,
@@ -86,6 +91,7 @@ pub async fn verify(
             }
         }
     }
+
     Ok(check.verdict)
 }
 
@@ -96,6 +102,7 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
+    /// Compares the public tables with the chain, one batch at a time.
     async fn chain(
         &mut self,
         session: &Session,
@@ -113,13 +120,15 @@ impl Check<'_> {
             for table in CHAIN {
                 let condition = between(table, reached, Some(end));
                 match batch.take(table, database).await {
-                    // These are found among others, which have differences.
+                    // These rows are derived from other tables, in which differences were already
+                    // found.
                     Err(_) if self.verdict.redo_from.is_some() => {
                         self.doubt(reached.unwrap_or_default().0)
                     }
                     rows => self.compare(table, rows?, &condition).await?,
                 }
             }
+
             reached = Some(end);
             progress.update(last.get(), goal.get(), "compared");
             match news {
@@ -135,12 +144,16 @@ impl Check<'_> {
                 _ => {}
             }
         }
+
+        // No table may have rows after the last block.
         for table in CHAIN {
             self.compare(table, Vec::new(), &between(table, reached, None)).await?;
         }
         Ok(())
     }
 
+    /// Compares the stored private records with the nodes' contents, and reports records that the
+    /// copy should not have.
     async fn contents(&mut self, session: &Session) -> Result<(), MirrorError> {
         let database = self.database;
         let own = &session.user.identity.organisation;
@@ -148,6 +161,7 @@ impl Check<'_> {
         if database.has(KEPT.name).await? {
             self.compare(KEPT, kept(database, own, Place::default()).await?, "true").await?;
         }
+
         let is_held = is_held(
             database,
             own,
@@ -164,20 +178,24 @@ impl Check<'_> {
             &format!("id in (select id from ledger_private except {held})"),
         )
         .await?;
-        // A mirror fetches by itself what is missing.
+
+        // A missing record is not a difference, because a mirror fetches it by itself.
         let is_there = "exists (select 1 from ledger_private p where p.id = c.id)";
         self.verdict.unchecked = database
             .value(&format!("select count(*) from ({held} and not {is_there}) m"))
             .await?
             .unwrap_or(0);
+
         while self.verdict.differences.len() < MOST_NAMED {
             let page = holdings(database, session, after, is_there).await?;
             let Some(last) = page.last() else { break };
             after = last.place;
+
             let (rows, failure) = rows(session, &page).await;
             failure.map_or(Ok(()), Err)?;
             self.verdict.unchecked +=
                 page.iter().filter(|holding| !rows.contains_key(&holding.id)).count() as u64;
+
             let ids: Vec<String> =
                 rows.keys().map(|id| literal(&id.to_string())).chain(["null".into()]).collect();
             self.compare(
@@ -190,6 +208,7 @@ impl Check<'_> {
         Ok(())
     }
 
+    /// Compares the stored postings of private books with the nodes' extracts.
     async fn movements(&mut self, session: &Session) -> Result<(), MirrorError> {
         let database = self.database;
         let mut after = Place::default();
@@ -201,13 +220,16 @@ impl Check<'_> {
             &format!("extract_id not in ({wanted} and {IS_COPIED})"),
         )
         .await?;
+
         let missing = format!("select count(*) from ({wanted} and not {IS_COPIED}) m");
         self.verdict.unchecked += database.value(&missing).await?.unwrap_or(0);
+
         while self.verdict.differences.len() < MOST_NAMED {
             let (page, accounts) = extracts.page(database, after, IS_COPIED).await?;
             let mut found = BTreeMap::new();
             let Some(last) = page.last() else { break };
             after = last.place;
+
             extracts.fetch(session, (&page, &accounts), &mut found).await?;
             for extract @ (holding, _) in page.iter().zip(&accounts) {
                 let Some(content) = found.get(&holding.id) else {
@@ -222,7 +244,7 @@ impl Check<'_> {
         Ok(())
     }
 
-    /// Compares these rows with all that meet a condition.
+    /// Compares the expected `rows` with the stored rows that meet an SQL condition.
     async fn compare(
         &mut self,
         table: Table,
@@ -233,6 +255,7 @@ impl Check<'_> {
             self.note(table, &rows[0], "the table lacks the columns for dates and controls");
             return Ok(());
         };
+
         let Table { name, columns, key } = stored;
         let order = table.column_names().take(key).collect::<Vec<_>>().join(", ");
         let most = rows.len() + MOST_NAMED;
@@ -240,6 +263,7 @@ impl Check<'_> {
             format!("select {columns} from {name} where {condition} order by {order} limit {most}");
         self.database.normalise(stored, &mut rows).await?;
         self.verdict.rows += rows.len() as u64;
+
         let mut expected: BTreeMap<&[Option<String>], &SqlRow> =
             rows.iter().map(|row| (&row[..key], row)).collect();
         for found in self.database.query(&select).await? {
@@ -260,18 +284,20 @@ impl Check<'_> {
         Ok(())
     }
 
+    /// Records that the copy must be redone from this block, or an earlier one.
     fn doubt(&mut self, from: Height) {
         self.verdict.redo_from =
             Some(self.verdict.redo_from.map_or(from, |earlier| earlier.min(from)));
     }
 
     fn note(&mut self, table: Table, row: &SqlRow, what: &str) {
-        // Any redo fetches all private records again.
+        // A private row needs no block redone, because any redo fetches all private records again.
         let height = row[0]
             .as_deref()
             .filter(|_| CHAIN.contains(&table))
             .map(|text| Height::new(text.parse().unwrap_or(0)));
         self.doubt(height.unwrap_or(self.verdict.height.next()));
+
         let differences = &mut self.verdict.differences;
         if differences.len() < MOST_NAMED {
             let cells = table.column_names().zip(row).take(table.key);
@@ -283,8 +309,8 @@ impl Check<'_> {
     }
 }
 
-/// The condition for the rows after one place, up to and with another. A block's own row comes at
-/// its end.
+/// Returns the SQL condition for the rows after `after`, up to and including `last`. A block's own
+/// row comes after its transactions.
 fn between(table: Table, after: Option<Place>, last: Option<Place>) -> String {
     let bound = |(place, sign): (Option<Place>, &str)| {
         place.map(|(height, position)| match table {

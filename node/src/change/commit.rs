@@ -52,7 +52,7 @@ enum NotDone {
 #[error("this needs the signature of {0}; use --propose to collect signatures")]
 pub struct NeedsPeople(pub String);
 
-/// Refuses what the rules in force do not have yet.
+/// Returns the error for a feature that needs a later version of the rules than the one in force.
 pub fn needs_rules(what: &str, needed: RulesVersion, in_force: RulesVersion) -> ClientError {
     ClientError::Usage(format!(
         "{what} requires version {needed} of the rules, and version {in_force} is in force; the \
@@ -89,6 +89,7 @@ pub async fn submit(
             return Err(Failure::interrupted(signal, NotDone::Interrupted { signal, id: draft.id }));
         }
     };
+
     let lacks_signatures = |error: &ClientError| match error {
         ClientError::Refused { problem, .. } => is_lack_of_signatures(problem.kind()),
         _ => false,
@@ -106,6 +107,7 @@ pub async fn submit(
         }
         fate => fate?,
     };
+
     let line =
         described(summary(nodes, &draft.body.operation).await, fate).map_err(Failure::failed)?;
     let standing = match &draft.body.operation {
@@ -113,7 +115,9 @@ pub async fn submit(
         _ => String::new(),
     };
     let line = format!("{line}{standing}");
-    // It is done. Who sees this fail must know that before repeating it.
+
+    // The transaction is committed. If printing fails, the user must still learn that, or they
+    // might repeat it.
     writeln!(say::out(), "{line}").inspect_err(|_| say::note(&line))?;
     Ok(())
 }
@@ -135,6 +139,7 @@ async fn standing(nodes: &[NodeClient], change: &ContractChange, id: &Hash) -> S
         ContractChange::Update(update) => (&update.name, Some(update.revision)),
         _ => return String::new(),
     };
+
     for node in nodes {
         let Ok(Some(entry)) = node.contract(name).await else { continue };
         if entry.proposal == Some(*id) {
@@ -151,8 +156,8 @@ async fn standing(nodes: &[NodeClient], change: &ContractChange, id: &Hash) -> S
     String::new()
 }
 
-/// Names a record of a private type by its type. For other private records, scripts may expect "the
-/// private record".
+/// Summarises an operation. A record of a private type is named by its type. Other private records
+/// remain "the private record", which scripts may expect.
 pub async fn summary(nodes: &[NodeClient], operation: &Operation) -> Summary {
     let mut summary = Summary::from(operation);
     if let Operation::Private(private) = operation
@@ -228,16 +233,18 @@ pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failu
             _ => return submit(&session.nodes, draft, proposer.attached).await,
         }
     }
+
     let proposal = proposer.propose(draft).await?;
     if proposal.complete {
-        // The others had signed what waits there.
+        // The same proposal was already waiting, and the others had signed it.
         return follow(node, draft).await;
     }
+
     let Summary { whom, what } = summary(slice::from_ref(node), &draft.body.operation).await;
     Ok(writeln!(say::out(), "{whom}: proposed to be {what}; {}", invitation(&proposal))?)
 }
 
-/// Scripts take the id from the end of this.
+/// Says who must still sign a proposal, and how. Scripts take the id from the end of this text.
 pub fn invitation(proposal: &Proposal) -> String {
     format!("waits for {}; to sign it: minidlt proposals sign {}", missing(proposal), proposal.id)
 }
@@ -261,7 +268,7 @@ pub async fn follow(node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
     .await
 }
 
-/// What becomes of a proposal that has all signatures.
+/// Waits until `deadline` for the outcome of a proposal that has all signatures.
 pub async fn decided(
     node: &NodeClient,
     id: &Hash,

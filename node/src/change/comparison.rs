@@ -18,15 +18,15 @@ use crate::say;
 /// What the ledger keeps of a type or book, whatever a change leaves out.
 const SET_BY_LEDGER: [&str; 4] = ["closed_through", "tally", "tally_since", "terms"];
 
-/// Prints what an operation changes of each entry, and all of a new definition. Of other
-/// operations, it prints nothing.
+/// Prints how an operation changes each registry entry. A new definition is printed in full. Prints
+/// nothing for other operations.
 pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
     for part in parts(operation) {
         match compare(node, &part).await {
             Ok(lines) => lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"))?,
             Err(error) => {
                 say::warn(format_args!("this is not compared with what is on the ledger: {error}"));
-                // `app apply` shows nothing else of what it signs.
+                // Print the new values anyway: `app apply` has no other display of what it signs.
                 if let Some(key) = changed(&part) {
                     writeln!(say::out(), "{key} is set to:")?;
                     let options = differences(&Value::Null, &set_by(&part, &Value::Null));
@@ -38,6 +38,7 @@ pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
     Ok(())
 }
 
+/// Splits a change that sets several definitions into one operation for each.
 fn parts(operation: &Operation) -> Vec<Operation> {
     match operation {
         Operation::Change(change) if let Some(set) = change.definitions() => {
@@ -47,6 +48,7 @@ fn parts(operation: &Operation) -> Vec<Operation> {
     }
 }
 
+/// Returns the lines that describe how an operation changes its entry on the ledger.
 async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>, ClientError> {
     let Some(key) = changed(operation) else { return Ok(Vec::new()) };
     let now = match &key {
@@ -60,6 +62,7 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
         let options = differences(&Value::Null, &set_by(operation, &Value::Null));
         return Ok([vec![format!("{key} is new")], options].concat());
     };
+
     if let Operation::Change(change) = operation
         && let Change::RemoveOrganisation(remove) = &**change
     {
@@ -74,12 +77,14 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
         let members = format!("  members: now {members}; afterwards all are revoked, for ever");
         return Ok([format!("{key}:"), members].into_iter().chain(hosted).collect());
     }
+
     let then = set_by(operation, &now);
     if is_definition(operation) && then["revision"] != now["revision"] {
         return Ok(vec![format!(
             "{key} was set by another change first, so this whole change is refused; make it anew"
         )]);
     }
+
     let mut lines = differences(&now, &then);
     lines.insert(
         0,
@@ -88,14 +93,14 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
     Ok(lines)
 }
 
-/// Whether it creates or replaces a whole entry.
+/// Whether the operation creates or replaces a whole entry.
 fn is_definition(operation: &Operation) -> bool {
     let Operation::Change(change) = operation else { return false };
     matches!(**change, Change::SetBook(_) | Change::SetRecordType(_) | Change::SetPolicy(_))
 }
 
-/// A record type with its rules for keys at the top, as a type file has them, and all checks in one
-/// list.
+/// Moves a record type's key rules to the top level, as in a type file, and gathers all its checks
+/// in one list.
 fn flat(mut record_type: Value) -> Value {
     if let Some(parts) = record_type.as_object_mut()
         && let Some(Value::Object(rules)) = parts.remove("keyed")
@@ -106,6 +111,7 @@ fn flat(mut record_type: Value) -> Value {
         // The ledger sets these.
         privacy.retain(|part, _| part != "accepted" && part != "converted");
     }
+
     let mut checks = items(&record_type["checks"]).to_vec();
     for step in
         record_type.pointer_mut("/states/steps").and_then(Value::as_array_mut).into_iter().flatten()
@@ -118,13 +124,14 @@ fn flat(mut record_type: Value) -> Value {
         );
     }
     record_type["checks"] = checks.into();
+
     if record_type.get("tally_since").is_some() {
         record_type["tally"] = true.into();
     }
     record_type
 }
 
-/// The entry that an operation changes and that may be there before.
+/// Returns the key of the entry that an operation changes, if that entry may already exist.
 fn changed(operation: &Operation) -> Option<EntryKey> {
     match operation {
         Operation::Change(change) => match &**change {
@@ -136,7 +143,7 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
             Change::RemoveOrganisation(remove) => {
                 Some(EntryKey::Organisation(remove.organisation.clone()))
             }
-            // Such a policy is only the form of an agreement on rules.
+            // Such a policy only encodes an agreement on rules.
             Change::SetPolicy(set) if Agreement::of_policy(&set.name).is_some() => None,
             Change::SetPolicy(set) => Some(EntryKey::Policy(set.name.clone())),
             Change::SetRecordType(set) => Some(EntryKey::RecordType(set.name.clone())),
@@ -169,9 +176,10 @@ fn set_by(operation: &Operation, now: &Value) -> Value {
         .as_object_mut()
         .and_then(|of| of.values_mut().next()?.as_object_mut()?.values_mut().next());
     let mut set = set.map(Value::take).unwrap_or_default();
+
     match operation {
         _ if is_definition(operation) => {
-            // What it leaves out is gone.
+            // A definition removes the parts that it omits, so these become `null`.
             let mut set = flat(set);
             let present = now.as_object().into_iter().flat_map(|parts| parts.keys());
             for part in present.filter(|part| !SET_BY_LEDGER.contains(&part.as_str())) {
@@ -182,15 +190,15 @@ fn set_by(operation: &Operation, now: &Value) -> Value {
         Operation::Change(change) if matches!(**change, Change::CloseBook(_)) => {
             json!({"closed_through": set["through"]})
         }
-        // The CA before takes the place of the former one. Without a new CA, there is no former one
-        // any more.
+        // With a new CA, the current one becomes the former CA. Without a new CA, the former one is
+        // removed.
         Operation::Change(change) if matches!(**change, Change::ChangeOrganisation(_)) => {
             let is_new = set.get("ca").is_some_and(|ca| !ca.is_null() && *ca != now["ca"]);
             set["former_ca"] = if is_new { now["ca"].clone() } else { Value::Null };
             set
         }
         Operation::Contract(change) => match &**change {
-            // The entry of a new contract is what is proposed.
+            // A new contract has no `proposed` part: its entry is the proposal itself.
             ContractChange::Approve(pending) if now["proposal"] == pending.proposal.to_string() => {
                 now.get("proposed").cloned().unwrap_or_default()
             }

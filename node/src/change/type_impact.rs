@@ -18,9 +18,11 @@ use minidlt_wire::{RecordsQuery, limits::PAGE_RECORDS};
 
 use crate::{progress::Meter, say};
 
-/// Without a node, it tells what the change alone shows.
+/// Prints the review of the types that a change sets. Without a node, it reports only what follows
+/// from the change itself.
 pub async fn show(change: &Change, connect: impl Fn() -> Result<Session, ClientError>) {
     change.types_set().iter().for_each(warn_of_compound_holders);
+
     let needs_node = |set: &SetRecordType| {
         set.revision.is_some() || set.keyed.iter().any(|rules| rules.private.is_some())
     };
@@ -31,12 +33,14 @@ pub async fn show(change: &Change, connect: impl Fn() -> Result<Session, ClientE
             "the effect on open records and on other types is unknown: {error}"
         ));
     }
+
     CurrentDefinitions::default()
         .review(change)
         .iter()
         .for_each(|(name, review)| print_review(name, review));
 }
 
+/// Reviews the changed types against the ledger, and prints their effect on existing records.
 async fn show_with_node(change: &Change, session: &Session) -> Result<(), ClientError> {
     let (node, _) = session.first_alive().await?;
     let current = fetch_definitions(change, &node).await?;
@@ -46,8 +50,10 @@ async fn show_with_node(change: &Change, session: &Session) -> Result<(), Client
         );
         return Ok(());
     }
+
     for (name, review) in &current.review(change) {
         print_review(name, review);
+
         let Some(before) = current.types.get(name) else { continue };
         let after = change
             .types_set()
@@ -66,6 +72,7 @@ async fn show_with_node(change: &Change, session: &Session) -> Result<(), Client
             Err(reason) => Err(ClientError::Usage(reason)),
         };
         meter.finish();
+
         match report {
             Ok(report) => print_report(name, &report, review),
             Err(error) => say::warn(format_args!(
@@ -84,6 +91,7 @@ async fn fetch_definitions(
     let catalog = node.type_catalog().await?;
     let mut current = CurrentDefinitions::default();
     current.rules = Some(rules);
+
     for listed in node.record_types().await? {
         let name = listed.name;
         let may_matter = listed
@@ -96,6 +104,7 @@ async fn fetch_definitions(
             .versions
             .extend(catalog.versions(&name).map(|versions| (name.clone(), versions.current)));
     }
+
     if rules >= Book::SINCE {
         let books = node.books().await?.books.into_iter();
         current.keepers.extend(books.filter_map(|book| Some((book.name, book.entry.keeper?))));
@@ -103,6 +112,8 @@ async fn fetch_definitions(
     Ok(current)
 }
 
+/// Reads the records of a type page by page, as far as `impact` needs them. It prefers a node of
+/// the user's organisation, because only such a node shows its private records.
 async fn scan(
     name: &Name,
     mut impact: Impact,
@@ -117,6 +128,7 @@ async fn scan(
             own = Some(node);
         }
     }
+
     let mut query =
         RecordsQuery { private: Some(true), limit: Some(PAGE_RECORDS), ..RecordsQuery::default() };
     loop {
@@ -156,6 +168,7 @@ fn print_report(name: &Name, report: &Report, review: &TypeReview) {
     }
 }
 
+/// Warns of holder fields that are lists or objects, and so cannot name an organisation.
 fn warn_of_compound_holders(set: &SetRecordType) {
     let Some(privacy) = set.keyed.as_ref().and_then(|rules| rules.private.as_ref()) else { return };
     let fields = Fields::of(&set.schema.to_json().unwrap_or_default());
@@ -169,6 +182,7 @@ fn warn_of_compound_holders(set: &SetRecordType) {
         let Some(field) = fields.within(&path).into_iter().find(|field| field.name == name) else {
             continue;
         };
+
         let allows = |kind: Type| field.shape.types.contains(&kind);
         if !allows(Type::Text) && (allows(Type::List) || allows(Type::Object)) {
             say::warn(format_args!(

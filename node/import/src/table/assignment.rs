@@ -20,6 +20,7 @@ impl Fields {
         if !is_there {
             self.check_path(name)?;
         }
+
         let is_whole = is_there || self.names().iter().any(|known| known == name);
         let (within, last) = name.rsplit_once('.').filter(|_| !is_whole).unwrap_or(("", name));
         let within: Vec<String> = within.split_terminator('.').map(Into::into).collect();
@@ -27,6 +28,7 @@ impl Fields {
             self.within(&within).into_iter().find(|field| field.name == last).unwrap_or_default();
         let empty = (field.is_required && field.shape.is_nullable()).then_some(Value::Null);
         let value = if text.is_empty() { empty } else { read(name, field, text)? };
+
         let no_object =
             || format!("{name:?} is not within an object; give the whole value as JSON");
         let mut object = record.as_object_mut().ok_or_else(no_object)?;
@@ -37,6 +39,7 @@ impl Fields {
             let inner = object.entry(step).or_insert_with(|| Value::Object(Default::default()));
             object = inner.as_object_mut().ok_or_else(no_object)?;
         }
+
         match value {
             Some(value) => object.insert(last.into(), value),
             None => object.remove(last),
@@ -44,7 +47,8 @@ impl Fields {
         Ok(())
     }
 
-    /// The same for a text, or for lists and objects that have a text in the place of each value.
+    /// Sets a field of a record from `cells`: a text, or lists and objects that have a text in the
+    /// place of each value. Each text is converted to the type of its field.
     pub fn assign_cells(
         &self,
         record: &mut Value,
@@ -54,13 +58,14 @@ impl Fields {
         if let Value::String(text) = cells {
             return self.assign(record, name, text);
         }
+
         let path: Vec<_> = name.split('.').map(String::from).collect();
         let value = self.read_member(self, &path, name, cells)?;
         self.assign(record, name, &value.unwrap_or_default().to_string())
     }
 
-    /// `path` begins at the `scope`, which is the record or one of its lines. `name` begins at the
-    /// record.
+    /// Converts the cells for one member of an object. `path` is relative to `scope`, which is the
+    /// record or an item of one of its lists. `name` is relative to the record.
     fn read_member(
         &self,
         scope: &Scope,
@@ -117,7 +122,9 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
     } else {
         dates.see(text.trim(), 0);
     }
-    // A table is told of flags for these, which an assignment has not.
+
+    // A table's errors for these types suggest flags. An assignment has no such flags, so it needs
+    // its own messages.
     let expected = match shape.moment {
         Some(Moment::Date) => Some("an unambiguous date, such as 2024-01-31"),
         Some(Moment::DateTime) => {
@@ -128,6 +135,7 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
         None => (shape.types == [Type::Number])
             .then_some("a number that can be stored exactly, such as 1234.5"),
     };
+
     let column = Column {
         heading: name.into(),
         has_decimals: shape.is_decimal,
@@ -139,6 +147,7 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
         decimal: Some(Decimal::Point),
         calendar: dates.decide(None, None).unwrap_or_default(),
     };
+
     column.value(&Cell::Spelled(text.into())).map_err(|why| match expected {
         _ if why.ends_with(TOO_LONG) => format!("{name}: {text:?} is not {TOO_LONG}"),
         Some(expected) if is_list => {

@@ -1,4 +1,7 @@
-//! What the cells of a column show, and the type that all of them allow.
+//! Collects evidence from the cells of a column, and chooses the type that fits all of them.
+//!
+//! This is part of the *survey*, the first pass over a table. The decimal sign is not known yet, so
+//! each cell is interpreted both with a point and with a comma.
 
 use std::collections::HashMap;
 
@@ -45,8 +48,8 @@ struct Interpretation {
 }
 
 impl Interpretation {
-    /// Adds what is no plain number, if it `seems` one. Identifiers such as `007` do not, and no
-    /// total sums them up.
+    /// Adds a cell that is not a plain number to the sum, if it looks like a number (`seems`).
+    /// Identifiers such as `007` do not, and no total includes them.
     fn add_amount(&mut self, text: &str, decimal: Decimal, seems: bool) {
         self.sum += seems.then(|| amount_in(text, decimal)).flatten().unwrap_or_default();
     }
@@ -64,15 +67,17 @@ pub struct Evidence {
     pub filled: u64,
     /// The first cell that repeats a number in another form, such as `3.10` after `3.1`.
     respelled: Option<Example>,
-    /// The first cell that makes it a list of clauses or versions: `3.10` beside `3.9`.
+    /// The first cell that shows the column to be a list of clauses or versions: `3.10` beside
+    /// `3.9`.
     listed: Option<Example>,
     /// Whether a cell is the name of the column. Then the heading may be a record.
     pub repeats_its_name: bool,
     pub currencies: Currencies,
     /// Whether it has a date such as `28.01.2026`.
     has_dotted_date: bool,
-    /// Whether it has a number such as `980`, and one such as `1.250`.
+    /// Whether the column has a number such as `980`.
     has_hundreds: bool,
+    /// Whether the column has a number such as `1.250`.
     has_padded_fraction: bool,
 }
 
@@ -105,6 +110,7 @@ impl Spellings {
 }
 
 impl Evidence {
+    /// Adds a cell to the evidence. `name` and `at` are the name and index of its column.
     pub fn see(
         &mut self,
         cell: &Cell,
@@ -116,11 +122,13 @@ impl Evidence {
         if cell.is_blank() {
             return;
         }
+
         self.filled += 1;
         if let Cell::Spelled(text) | Cell::Text(text) = cell {
             text.matches(currency::SIGNS).for_each(|sign| self.currencies.see(sign, line));
         }
         self.repeats_its_name |= matches!(cell, Cell::Spelled(text) if text.trim() == name);
+
         if self.filled <= COMPARED_WITH_HEADING {
             let text = cell.text();
             let parts: Vec<_> = text.trim().split(['.', ' ']).map(str::len).take(3).collect();
@@ -133,6 +141,7 @@ impl Evidence {
                 pattern(name).any(|sign| sign == '9') && pattern(name).eq(pattern(&text)),
             );
         }
+
         match cell {
             Cell::Number(number) => {
                 for reading in [&mut self.point, &mut self.comma] {
@@ -148,6 +157,7 @@ impl Evidence {
         }
     }
 
+    /// Adds a text that may be a number, trying both decimal signs.
     fn see_text(&mut self, text: &str, line: u64, at: usize, spellings: &mut Spellings) {
         let seen = || Example { line, text: text.into() };
         let trimmed = text.trim();
@@ -156,15 +166,18 @@ impl Evidence {
         if let Some(sign) = number::sign_of(trimmed) {
             self.reading_mut(sign).sign.get_or_insert_with(seen);
         }
+
         let Some(digits) = Digits::of(trimmed) else {
             self.point.add_amount(trimmed, Decimal::Point, seems);
             self.comma.add_amount(trimmed, Decimal::Comma, seems);
             return self.see_other(text, line);
         };
+
         self.has_hundreds |= digits.places() == 0 && trimmed.trim_start_matches('-').len() == 3;
         self.has_padded_fraction |= digits.decimal() == Some(Decimal::Point)
             && digits.may_be_grouped()
             && trimmed.ends_with('0');
+
         let mut value = None;
         for (decimal, reading) in
             [(Decimal::Point, &mut self.point), (Decimal::Comma, &mut self.comma)]
@@ -182,6 +195,7 @@ impl Evidence {
                 reading.is_clear |= !digits.may_be_grouped();
             }
         }
+
         let Some(value) = value else { return };
         if self.respelled.is_none() && spellings.differs(at, value, digits.places()) {
             self.respelled = Some(seen());
@@ -199,7 +213,7 @@ impl Evidence {
         }
     }
 
-    /// Whether the sum of the column is this many times the number in a cell.
+    /// Whether the sum of the column is the number in `cell` multiplied by `times`.
     pub fn has_sum(&self, cell: &Cell, times: f64) -> bool {
         [Decimal::Point, Decimal::Comma].into_iter().any(|decimal| {
             let value = if let Cell::Number(number) = cell {
@@ -210,14 +224,16 @@ impl Evidence {
             let is_near = |value: f64| {
                 (times * value - self.reading(decimal).sum).abs() <= SUM_TOLERANCE * value.abs()
             };
-            // With the other sign, the column has no numbers, or other ones.
+            // If the column uses the other decimal sign, this sign yields no numbers, or wrong
+            // ones.
             self.reading(decimal.other()).sign.is_none()
                 && value.is_some_and(|value| value != 0.0 && is_near(value))
         })
     }
 
-    /// Whether it suggests that points separate thousands. Countries with points in dates mostly
-    /// write so, and a program that writes 1.25 as `1.250` would write 980 as `980.000`.
+    /// Whether the column suggests that points separate thousands. Most countries with points in
+    /// dates write numbers that way, and a program that writes 1.25 as `1.250` would write 980 as
+    /// `980.000`.
     pub fn suggests_grouping(&self) -> bool {
         self.has_dotted_date || (self.has_hundreds && self.has_padded_fraction)
     }
@@ -226,12 +242,13 @@ impl Evidence {
         self.filled > 0 && self.filled == self.point.numbers.max(self.comma.numbers)
     }
 
-    /// Among dates, there may be a `pending`, or the label of a total.
+    /// Whether most of the first cells are dates. A column of dates may also have a `pending`, or
+    /// the label of a total.
     pub fn has_mostly_dates(&self) -> bool {
         2 * self.first.dates > self.filled.min(COMPARED_WITH_HEADING)
     }
 
-    /// Whether they are numbers, but not all plain ones.
+    /// Whether the first cells are all numbers, but the column does not have only plain ones.
     pub fn has_only_amounts(&self) -> bool {
         self.are_all_first(self.first.amounts) && (self.seeming > 0 || !self.has_only_numbers())
     }
@@ -250,7 +267,7 @@ impl Evidence {
         count > 0 && count == self.filled.min(COMPARED_WITH_HEADING)
     }
 
-    /// Whether all its values look like numbers, and those with one meaning have this decimal sign.
+    /// Whether all values look like numbers, and the unambiguous ones have this decimal sign.
     pub fn is_of(&self, decimal: Decimal) -> bool {
         let with = self.reading(decimal);
         let without = self.reading(decimal.other());
@@ -271,9 +288,9 @@ impl Evidence {
         }
     }
 
-    /// A fraction that has this decimal sign, and whether it can have no other meaning. `None` if
-    /// some cell contradicts the sign. In a column that is known to hold numbers, only a fraction
-    /// with the other sign does.
+    /// Returns a fraction that has this decimal sign, and whether it is unambiguous. Returns `None`
+    /// if some cell contradicts the sign. In a column that is known to hold numbers, only a
+    /// fraction with the other sign is a contradiction.
     pub fn speaks_for(&self, decimal: Decimal, holds_numbers: bool) -> Option<(&Example, bool)> {
         let reading = self.reading(decimal);
         let is_contradicted = if holds_numbers {
@@ -290,8 +307,8 @@ impl Evidence {
     pub fn decide(&self, name: &str, decimal: Option<Decimal>) -> (Kind, Option<Note>) {
         let reading = self.reading(decimal.unwrap_or(Decimal::Point));
         let other = reading.other.as_ref().map(|first| match &self.comma.other {
-            // Each cell has a decimal comma. The one that is no plain number tells more than the
-            // first one.
+            // The column has decimal commas. A cell that is not a plain number even with a comma is
+            // a better example than the first cell.
             Some(other) if decimal.is_none() && self.is_of(Decimal::Comma) => (other, ""),
             _ => (first, ""),
         });
@@ -299,11 +316,13 @@ impl Evidence {
             || Some((self.respelled.as_ref()?, ", a number that is written differently above"));
         let listed = || Some((self.listed.as_ref()?, ", as in a list of clauses or versions"));
         let decider = other.or_else(respelled).or_else(listed);
+
         let found = match decider {
             None if self.filled > 0 => Kind::Number,
             Some(_) if self.booleans == self.filled => Kind::Boolean,
             _ => Kind::Text,
         };
+
         let surprises = reading.numbers > 0 || self.seeming == self.filled;
         let note = decider.filter(|_| found == Kind::Text && surprises).map(|(seen, why)| {
             Note::Text { column: name.into(), line: seen.line, cell: seen.text.clone(), why }

@@ -1,9 +1,10 @@
-//! Turns the cells of a column into values, and the values of a field into cells that give them
-//! back.
+//! Converts the cells of a column into values, and values into cells that are read back unchanged.
 //!
 //! A cell cannot tell a missing text from an empty one, or `null` from `"null"`. So in an export of
-//! a type an empty cell is a missing field, and whatever would not come back from plain text is
+//! a type an empty cell is a missing field, and a value that plain text would not preserve is
 //! written as JSON.
+//!
+//! An *assignment* is a single `FIELD=VALUE`, which is converted like a cell.
 
 use serde_json::{Number, Value};
 
@@ -70,8 +71,8 @@ pub struct Column {
     pub heading: String,
     pub target: Target,
     pub kind: Kind,
-    /// Whether the type was given. Then numbers may have thousands separators, signs and leading
-    /// zeros.
+    /// Whether the user or the schema gave the type. Then numbers may have thousands separators,
+    /// signs and leading zeros.
     pub is_said: bool,
     pub is_exported: bool,
     /// Whether its texts are read like numbers, and stored as plain decimal text.
@@ -118,8 +119,9 @@ impl Column {
                 (is_text && self.has_empty_texts() && !self.has_empty_nulls()).then(|| text.into())
             );
         }
-        // Without its own columns an export is not recognised, but `""` still means no more than it
-        // did.
+
+        // An export is not recognised once its special columns are removed, but `""` must still
+        // mean the empty text.
         let may_be_quoted = self.is_exported || (field.is_some() && text == "\"\"");
         if may_be_quoted && let Some(quoted) = quoted(&text) {
             return Ok(Some(quoted));
@@ -130,6 +132,7 @@ impl Column {
         {
             return Ok(Some(Value::Null));
         }
+
         let value = match field {
             Some(field) if self.kind == Kind::Json && field.shape.types == [Type::List] => {
                 self.list(cell, &field.item)
@@ -157,10 +160,11 @@ impl Column {
         let omits = self.is_exported || self.target.is_line;
         let is_wanted =
             |field: &Field| field.shape.takes_empty_text && (field.is_required || !omits);
-        // An empty cell makes no object.
+        // An empty cell must not create a nested object.
         self.target.own_path().len() == 1 && self.target.field.as_ref().is_none_or(is_wanted)
     }
 
+    /// Converts a cell, or one item of a list, to a value of this kind.
     fn single(&self, cell: &Cell, kind: Kind, shape: Option<&Shape>) -> Result<Value, String> {
         let text = cell.text();
         let value = match (kind, cell, shape.and_then(|shape| shape.moment)) {
@@ -236,6 +240,7 @@ impl Column {
             _ if self.is_exported && !self.is_said => None,
             _ => number::decimal_text(&text, self.decimal),
         };
+
         plain.map(Value::from).ok_or_else(|| {
             if is_number(&text) {
                 "a decimal number such as 1250.00; use --decimal to set the decimal separator"
@@ -247,6 +252,7 @@ impl Column {
         })
     }
 
+    /// Converts a cell to a list. The cell has a JSON array, or items with separators between them.
     fn list(&self, cell: &Cell, item: &Shape) -> Result<Value, String> {
         let text = cell.text();
         let kind = Kind::of(item, false).unwrap_or(Kind::Json);
@@ -255,6 +261,8 @@ impl Column {
             return exact::parse(text.as_bytes())
                 .map_err(|error| format!("{text:?} in column {:?}: {error}", self.heading));
         }
+
+        // `1,5` can be one number or two items.
         let amount = self.without_unit(text);
         let is_one = (kind == Kind::Number || self.has_decimals)
             && amount.contains(',')
@@ -306,8 +314,8 @@ fn quoted(text: &str) -> Option<Value> {
     text.starts_with('"').then(|| serde_json::from_str(text).ok()).flatten()
 }
 
-/// The items of a list. Only the strongest separator counts, so that items may have the weaker
-/// ones.
+/// Splits a text into the items of a list: at line breaks, or else at semicolons, or else at
+/// commas. Only one separator is used, so that items may contain the later ones.
 pub fn items<'a>(text: &'a str, item: &Shape) -> impl Iterator<Item = &'a str> + use<'a> {
     // Numbers may have a decimal comma, and a single object has commas of its own.
     let commas: &[&str] = match item.types[..] {
@@ -331,7 +339,8 @@ pub struct CellWriter {
 }
 
 impl CellWriter {
-    /// `list` is the one whose items have the field.
+    /// Creates the writer for a field. If the field belongs to the items of a list, `list` names
+    /// that list.
     pub fn new(field: Field, list: Option<&str>) -> Self {
         let field = own_field(&field.name).filter(|_| list.is_none()).unwrap_or(field);
         let has_decimals = field.shape.is_decimal || field.item.is_decimal;
@@ -366,8 +375,8 @@ impl CellWriter {
         self.column.target.is_line
     }
 
-    /// The fewest decimals of its number in this item of a record. `None` if the field is not an
-    /// amount.
+    /// Returns the minimum number of decimals for the field in this item of a record. `None` if the
+    /// field is not an amount.
     pub fn places(&self, item: &Value, record: &Value) -> Option<usize> {
         let unit = self.column.unit();
         let places = self.field.shape.places;
@@ -378,7 +387,8 @@ impl CellWriter {
             .then(|| places.unwrap_or_else(of_currency))
     }
 
-    /// That number with all its digits, and at least those decimals.
+    /// Returns the field's number with all its digits, padded to at least [`Self::places`]
+    /// decimals.
     pub(super) fn padded(&self, item: &Value, record: &Value) -> Option<String> {
         let places = self.places(item, record)?;
         let number = item[&self.field.name].as_number()?;
@@ -386,6 +396,7 @@ impl CellWriter {
         if number.as_f64()?.abs() >= FIRST_ROUNDED {
             return Some(number.to_string());
         }
+
         let digits = number::written_out(number);
         let (whole, fraction) = digits.split_once('.').unwrap_or((&digits, ""));
         Some(format!("{whole}.{fraction:0<places$}").trim_end_matches('.').into())
@@ -405,7 +416,8 @@ impl CellWriter {
             }
             _ => text_of(value),
         };
-        // What the reader of CSV would change or refuse, before the column sees it.
+
+        // The CSV reader would change or refuse any other text before the column sees it.
         let is_kept = plain == plain.trim()
             && !plain.starts_with("=\"")
             && !plain.contains(|letter: char| letter.is_control() && letter != '\n');
@@ -418,6 +430,7 @@ impl CellWriter {
         {
             return plain.into();
         }
+
         let json = value.to_string();
         // Only behind a semicolon can a formula begin in JSON.
         if is_safe(&json) { json } else { json.replace(';', r"\u003b") }.into()

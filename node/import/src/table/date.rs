@@ -1,4 +1,5 @@
-//! Dates and times as people write them, for fields that take only those of RFC 3339.
+//! Converts dates and times as people write them to RFC 3339, for fields that accept only that
+//! form.
 
 use std::str::FromStr;
 
@@ -61,6 +62,7 @@ impl FromStr for Offset {
             let minutes = number(minutes, 2, 2)?;
             (hours < 24 && minutes < 60).then(|| format!("{}{hours:02}:{minutes:02}", &text[..1]))
         };
+
         let is_utc = ["Z", "UTC", "GMT"].iter().any(|name| text.eq_ignore_ascii_case(name));
         let offset = if is_utc { Some("Z".into()) } else { numeric() };
         offset
@@ -123,7 +125,7 @@ struct Written<'a> {
 }
 
 impl<'a> Written<'a> {
-    /// The date with which a text begins, and the rest.
+    /// Splits a text into the date at its start, and the rest.
     fn of(text: &'a str) -> Option<(Self, &'a str)> {
         let run = |text: &'a str| {
             let is_number = text.starts_with(|first: char| first.is_ascii_digit());
@@ -133,10 +135,12 @@ impl<'a> Written<'a> {
             text.split_at(text.find(ends).unwrap_or(text.len()))
         };
         let next = |text: &'a str| run(text.trim_start_matches(['.', '/', '-', ',', ' ']));
+
         let (first, rest) = run(text);
         if number(first, 8, 8).is_some() {
             return Some((Self { parts: [&first[..4], &first[4..6], &first[6..]], sign: 0 }, rest));
         }
+
         let sign = SIGNS.iter().position(|sign| rest.starts_with(*sign)).unwrap_or_default();
         let (second, rest) = next(rest);
         let (third, rest) = next(rest);
@@ -148,7 +152,8 @@ impl<'a> Written<'a> {
         self.parts.iter().all(|part| number(part, 4, 4).is_none())
     }
 
-    /// The day, if there is one in this order. Without an order, if it can be only one.
+    /// Returns the day, if the parts form a valid date in this order. Without an order, the date
+    /// must be unambiguous.
     fn read(&self, order: Option<DateOrder>) -> Option<Day> {
         let [first, second, third] = self.parts;
         let year = |text| {
@@ -165,6 +170,7 @@ impl<'a> Written<'a> {
                 number(day, 1, 2)?,
             )
         };
+
         let dmy = day(third, second, first);
         let mdy = day(third, first, second);
         match order {
@@ -187,7 +193,7 @@ fn month_named(name: &str) -> Option<u32> {
         .map(|(number, _)| number)
 }
 
-/// A number of at least and at most so many digits.
+/// Parses a number that has from `least` to `most` digits.
 fn number(text: &str, least: usize, most: usize) -> Option<u32> {
     let fits =
         (least..=most).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
@@ -204,11 +210,13 @@ fn clock(text: &str) -> Option<(String, Option<Offset>)> {
     let (hours, digits) = digits.split_once(':')?;
     let (minutes, seconds) = digits.split_once(':').unwrap_or((digits, "00"));
     let (whole, fraction) = seconds.split_once('.').unwrap_or((seconds, "0"));
+
     let (hours, rest) = match (number(hours, 1, 2)?, rest.split_at_checked(2)) {
         (hours @ 1..=12, Some(("AM", rest))) => (hours % 12, rest.trim()),
         (hours @ 1..=12, Some(("PM", rest))) => (hours % 12 + 12, rest.trim()),
         (hours, _) => (hours, rest.as_str()),
     };
+
     let is_fraction = !fraction.is_empty() && fraction.bytes().all(|byte| byte.is_ascii_digit());
     let is_time =
         hours < 24 && number(minutes, 2, 2)? < 60 && number(whole, 2, 2)? <= 60 && is_fraction;
@@ -221,13 +229,14 @@ fn clock(text: &str) -> Option<(String, Option<Offset>)> {
 pub struct Calendar {
     /// The order that the user has given.
     said: Option<DateOrder>,
-    /// For each of [`SIGNS`], the one that the cells allow.
+    /// For each of [`SIGNS`], the order that the cells allow.
     found: [Option<DateOrder>; SIGNS.len()],
     offset: Option<Offset>,
 }
 
 impl Calendar {
-    /// The text of RFC 3339. The error says what the cell is not, and what to do.
+    /// Converts a cell to RFC 3339. The error completes the sentence "the cell is not …", and says
+    /// what to do.
     pub fn read(&self, text: &str, moment: Moment) -> Result<String, &'static str> {
         const TIME: &str = "a time such as 09:30:00+01:00";
         let (day, time) = match moment {
@@ -242,6 +251,7 @@ impl Calendar {
                 "a date, or one with a time"
             })?,
         };
+
         let offset = || match offset.as_ref().or(self.offset.as_ref()) {
             Some(Offset(offset)) => Ok(offset),
             None => {
@@ -294,6 +304,7 @@ impl Dates {
         else {
             return;
         };
+
         let is_in = |order| written.read(Some(order)).is_some();
         let sort = match (is_in(DateOrder::Dmy), is_in(DateOrder::Mdy)) {
             (false, false) if !is_in(DateOrder::Ymd) => return,
@@ -305,7 +316,8 @@ impl Dates {
         sort.get_or_insert_with(|| (line, text.into()));
     }
 
-    /// The error has a line, its cell, and what is wrong with it.
+    /// Decides the order of the column's dates, unless the user has given it (`said`). The error
+    /// has a line, its cell, and what is wrong with that cell.
     pub fn decide(
         &self,
         said: Option<DateOrder>,
@@ -315,6 +327,7 @@ impl Dates {
         if said.is_some() {
             return Ok(calendar);
         }
+
         let refused =
             |(line, cell): &(u64, String), what: &str| Err((*line, cell.clone(), what.to_owned()));
         if let Some(seen) = &self.short_year {
@@ -323,6 +336,7 @@ impl Dates {
                 "has a two-digit year; use --dates dmy, --dates mdy or --dates ymd",
             );
         }
+
         for (sign, found) in calendar.found.iter_mut().enumerate() {
             *found = match (&self.day_first[sign], &self.month_first[sign], &self.either[sign]) {
                 (Some(seen), Some((line, cell)), _) => {

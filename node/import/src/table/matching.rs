@@ -1,4 +1,7 @@
-//! Which field of a record each column of a table is.
+//! Matches the columns of a table to the fields of a record.
+//!
+//! Several rows with the same key can form one record. Each row is then a *line*: an item of one
+//! list in that record.
 
 use std::{collections::BTreeMap, slice};
 
@@ -24,7 +27,7 @@ pub const CONTENT: &str = "content";
 /// Where the cells of a column go.
 #[derive(Debug, Clone, Default)]
 pub struct Target {
-    /// The field, after the objects that it is within. Empty if the column is left out.
+    /// The names of the enclosing objects, then that of the field. Empty if the column is left out.
     pub path: Vec<String>,
     /// `None` if no schema has it.
     pub field: Option<Field>,
@@ -78,7 +81,8 @@ pub struct Matching {
 }
 
 impl Matching {
-    /// `map` has headings, each with its field or with nothing.
+    /// Matches the headings to fields. `map` comes from `--map`: it pairs a heading with its field,
+    /// or with an empty name to skip the column.
     pub fn new(
         headings: &[String],
         map: &[(String, String)],
@@ -89,7 +93,8 @@ impl Matching {
         if fields.is_some() && has_exported_fields(headings) {
             let (own, others) = names.split_at_mut(PLACE.len());
             own.fill("");
-            // With `--columns`, it can be a field.
+            // In an export made with `--columns`, `content` can be a field instead of the whole
+            // record.
             let is_whole = is_of_chain
                 || fields.is_some_and(|fields| !fields.names().iter().any(|name| name == CONTENT));
             for name in others {
@@ -99,6 +104,7 @@ impl Matching {
         for (at, field) in mapped(headings, map)? {
             names[at] = field;
         }
+
         let mut targets = match fields {
             Some(fields) => targets(&names, headings, fields)?,
             None => names.into_iter().map(Target::unknown).collect(),
@@ -106,6 +112,7 @@ impl Matching {
         let grouping =
             fields.map(|fields| grouping(&mut targets, headings, fields)).transpose()?.flatten();
         check_overlaps(headings, &targets)?;
+
         let column = |name: &str| {
             headings.iter().position(|heading| heading == name).filter(|_| fields.is_some())
         };
@@ -113,7 +120,7 @@ impl Matching {
         Ok(Self { targets, mark, grouping })
     }
 
-    /// What people would not expect from the headings and their own flags.
+    /// Returns notes on matches that users would not expect from the headings and their own flags.
     pub fn notes(
         &self,
         headings: &[String],
@@ -127,6 +134,7 @@ impl Matching {
         };
         let export = has_place(headings).then_some(export);
         let Some(fields) = fields else { return export.into_iter().collect::<Vec<_>>() };
+
         let is_mapped =
             |heading: &str| map.iter().any(|(mapped, _)| folded(mapped) == folded(heading));
         let columns =
@@ -140,6 +148,7 @@ impl Matching {
             .map(|(heading, _)| heading.clone())
             .collect();
         let is_unknown = !unknown.is_empty() && !fields.names().is_empty();
+
         let notes = [
             export,
             self.grouping.as_ref().map(|grouping| Note::Lines { list: grouping.list.name.clone() }),
@@ -155,7 +164,7 @@ fn is_of_chain(headings: &[String]) -> bool {
     has_exported_fields(headings) && headings[PLACE.len()] == CONTENT
 }
 
-/// Whether they are those of any export of records that has columns for fields, such as the
+/// Whether the headings belong to any export of records that has columns for fields, such as the
 /// console's.
 fn has_exported_fields(headings: &[String]) -> bool {
     has_place(headings) && headings[PLACE.len()..].iter().any(|heading| heading != CONTENT)
@@ -170,7 +179,8 @@ fn without_prefix(heading: &str) -> &str {
     name.filter(|name| PLACE.contains(name) || *name == CONTENT).unwrap_or(heading)
 }
 
-/// A name as it is compared. CSV for spreadsheets has an apostrophe before one such as `@type`.
+/// Normalises a name for comparison. CSV for spreadsheets has an apostrophe before a name such as
+/// `@type`.
 fn folded(name: &str) -> String {
     name.trim_start_matches('\'').split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase()
 }
@@ -200,8 +210,8 @@ fn mapped<'a>(
     Ok(mapped)
 }
 
-/// Finds each name among the fields. A field that one column names exactly is not open to the
-/// others.
+/// Finds each name among the fields. If a column names a field exactly, no other column can match
+/// that field loosely.
 fn targets(names: &[&str], headings: &[String], fields: &Fields) -> Result<Vec<Target>, String> {
     let all = fields.within(&[]);
     let open: Vec<Field> =
@@ -229,8 +239,8 @@ fn ambiguous(heading: &str, [one, other]: [String; 2]) -> String {
     )
 }
 
-/// Gives unknown columns to the list of objects that they fit best, unless that has a column of its
-/// own.
+/// Assigns unknown columns to the list of objects that they fit best, so that rows become its
+/// lines. A list that has a column of its own is not considered.
 fn grouping(
     targets: &mut [Target],
     headings: &[String],
@@ -244,6 +254,7 @@ fn grouping(
     } else {
         column(OWNER).into_iter().collect::<Vec<_>>()
     };
+
     let mut candidates = Vec::new();
     for (list, items) in fields.lists().filter(|(list, _)| column(&list.name).is_none()) {
         let members = items.within(&[]);
@@ -266,14 +277,16 @@ fn grouping(
                 found.push((at, target));
             }
         }
+
         let is_given = |field: &Field| {
             !field.is_required || found.iter().any(|(_, one)| one.path[0] == field.name)
         };
         let is_needed = list.is_required && found.len() > 1 && members.iter().all(is_given);
-        // Two lists that are both named tie, whatever their columns.
+        // If the headings name two lists, these tie, however many columns each has.
         let rank = if is_named { usize::MAX } else { found.len() };
         candidates.push((rank, list, found, !is_named && !is_needed && !fields.is_closed()));
     }
+
     candidates.sort_by_key(|(rank, ..)| *rank);
     let Some((rank @ 1.., list, found, may_be_flat)) = candidates.pop() else { return Ok(None) };
     if let Some((_, other, ..)) = candidates.pop().filter(|(other, ..)| *other == rank) {
@@ -284,6 +297,7 @@ fn grouping(
         );
         return if may_be_flat { Ok(None) } else { Err(what) };
     }
+
     for (at, Target { path, field, .. }) in found {
         targets[at] =
             Target { path: [vec![list.name.clone()], path].concat(), field, is_line: true };
@@ -291,7 +305,7 @@ fn grouping(
     Ok(Some(Grouping { list, key, scope, may_be_flat }))
 }
 
-/// The fields that any type's table may have.
+/// Returns the field for `_revision` or `_owner`, which the table of any type may have.
 pub fn own_field(name: &str) -> Option<Field> {
     let of = match name {
         REVISION => Type::Number,
@@ -303,11 +317,12 @@ pub fn own_field(name: &str) -> Option<Field> {
     Some(Field { name: name.into(), shape, ..Field::default() })
 }
 
-/// The field with this name or title. The error has two that fit.
+/// Returns the field with this name or title. If several match, the error names two of them.
 fn named<'a>(name: &str, fields: &'a [Field]) -> Result<Option<&'a Field>, [String; 2]> {
     if let Some(exact) = fields.iter().find(|field| field.name == name) {
         return Ok(Some(exact));
     }
+
     let name = folded(name);
     let fits =
         |field: &&Field| field.title.iter().chain([&field.name]).any(|own| folded(own) == name);
@@ -336,8 +351,8 @@ fn nested(name: &str, fields: &Members) -> Result<Option<Target>, [String; 2]> {
     Ok(Some(target))
 }
 
-/// Refuses two columns for one field. Those with the same heading are refused with the rest of the
-/// heading.
+/// Refuses two columns for one field. Columns with identical headings are left to the survey's
+/// check of the names.
 fn check_overlaps(headings: &[String], targets: &[Target]) -> Result<(), String> {
     let mut columns: Vec<_> =
         targets.iter().zip(headings).filter(|(target, _)| !target.path.is_empty()).collect();

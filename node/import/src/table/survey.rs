@@ -1,5 +1,5 @@
-//! The survey of a table: a first pass that finds the heading, rows that are no records, and how
-//! each column is read.
+//! The survey of a table: a first pass that finds the heading, the rows that are not records, and
+//! how each column is read.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -26,7 +26,8 @@ use crate::{
 /// notes.
 const LOOKED_AT_FOR_TITLES: usize = 16;
 
-/// `separator` is the one between the cells of a text. `None` for workbooks.
+/// Surveys a table, and returns its layout and notes for the user. `separator` separates the cells
+/// of a text file, and is `None` for workbooks.
 pub fn survey(
     rows: impl Iterator<Item = Result<TableRow, RecordError>>,
     file: &str,
@@ -39,12 +40,14 @@ pub fn survey(
         rows.filter(|row| row.as_ref().map_or(true, |row| row.line >= from && !row.is_blank()));
     let mut first =
         rows.by_ref().take(LOOKED_AT_FOR_TITLES).collect::<Result<VecDeque<TableRow>, _>>()?;
+
     let has_heading = options.names.is_empty();
     let Some(top) =
         (if has_heading { survey.heading(&mut first)? } else { first.front().cloned() })
     else {
         return Ok((Layout::default(), survey.notes));
     };
+
     let names = if has_heading {
         top.cells.iter().map(Cell::text).collect()
     } else {
@@ -55,11 +58,13 @@ pub fn survey(
     survey.dates = names.iter().map(|_| Dates::default()).collect();
     let matching = Matching::new(&survey.names, &options.map, options.schema.as_ref());
     survey.matching = matching.map_err(|what| survey.at_line(top.line, what))?;
+
     let below = first.front().filter(|_| has_heading && options.rows.is_none()).cloned();
     let below = below.map(|row| survey.without_units(row));
     let top = if has_heading { top } else { survey.without_units(top) };
     let end = survey.take_rows(first.into_iter().map(Ok).chain(rows))?;
     survey.check_rows(&top, below, &end)?;
+
     let columns = survey.decide()?;
     let lines = top.line + u64::from(has_heading)..end.line + 1;
     let grouping = survey.matching.grouping;
@@ -74,8 +79,9 @@ struct End {
     /// Rows at the end that have no value in a column where all rows above have one. They may be
     /// totals or notes.
     trailing: Vec<TableRow>,
-    /// The last row above these, and the number of rows up to it.
+    /// The last row above the trailing rows.
     last: Option<TableRow>,
+    /// The number of rows up to and including `last`.
     count: u64,
 }
 
@@ -99,7 +105,7 @@ struct Survey<'a> {
     spellings: Spellings,
     /// The first cell in a column without a name.
     nameless: Option<Example>,
-    /// The last row with the label of a total, and whether it has the sum of those above.
+    /// The last row with the label of a total, and whether it has the sum of the rows above.
     labelled: Option<(TableRow, bool)>,
 }
 
@@ -136,6 +142,7 @@ impl<'a> Survey<'a> {
         for title in first.drain(..titles) {
             self.notes.push(Note::Title { line: title.line, cell: title.first_text() });
         }
+
         let heading = first.pop_front();
         match (self.options.rows, &heading) {
             (Some((line, _)), found) if found.as_ref().is_none_or(|row| row.line != line) => {
@@ -154,6 +161,7 @@ impl<'a> Survey<'a> {
         else {
             return Ok(0);
         };
+
         let is_heading = next.cells.iter().all(is_name);
         let is_padded = last.cells.len() == next.cells.len();
         let is_apart = next.line > last.line + 1;
@@ -163,6 +171,7 @@ impl<'a> Survey<'a> {
         if !is_heading && last.cells.len() > 1 {
             return Ok(0);
         }
+
         let what = "this is a single cell above a wider row; if it is a title, use --rows";
         let column = match self.separator {
             Some(b',') => "; if it names the only column, use --separator ';'",
@@ -172,8 +181,8 @@ impl<'a> Survey<'a> {
         Err(self.at_line(last.line, format!("{what} {}-{column}", next.line)))
     }
 
-    /// `12,50 EUR` in a field with that unit tells as much about decimal signs and totals as
-    /// `12,50`.
+    /// Removes each field's unit from its cell, so that `12,50 EUR` tells as much about decimal
+    /// signs and totals as `12,50`.
     fn without_units(&self, mut row: TableRow) -> TableRow {
         for (cell, target) in row.cells.iter_mut().zip(&self.matching.targets) {
             if let Some(unit) = target.field.as_ref().and_then(|field| field.shape.unit.as_deref())
@@ -186,7 +195,8 @@ impl<'a> Survey<'a> {
         row
     }
 
-    /// Surveys all rows below the heading, and returns those at their end.
+    /// Surveys the rows below the heading. Trailing rows that may be totals or notes are returned
+    /// instead.
     fn take_rows(
         &mut self,
         rows: impl Iterator<Item = Result<TableRow, RecordError>>,
@@ -204,6 +214,7 @@ impl<'a> Survey<'a> {
                 faults.add(Place::Line(row.line), what);
                 continue;
             }
+
             let lacks = end.count > 1 && !self.is_exported(&row) && self.lacks(&row, end.count);
             let lacks = lacks && end.trailing.len() < LOOKED_AT_FOR_TITLES;
             end.trailing.push(row);
@@ -215,12 +226,13 @@ impl<'a> Survey<'a> {
                 }
             }
         }
+
         faults.into_result(self.file).map(|()| end)
     }
 
-    /// Refuses a table that would lose a row or a column, or get a record that is none. `top` is
-    /// the heading or, with `--names`, the first record. `below` is the row below a heading that
-    /// was not given by `--rows`.
+    /// Refuses a table that would lose a row or a column, or in which a heading, total or note
+    /// would become a record. `top` is the heading or, with `--names`, the first record. `below` is
+    /// the row below a heading that was not given by `--rows`.
     fn check_rows(
         &mut self,
         top: &TableRow,
@@ -238,6 +250,7 @@ impl<'a> Survey<'a> {
             self.notes.extend(note);
         }
         self.check_names(top.line)?;
+
         if let Some(TableRow { line, .. }) =
             below.filter(|row| !self.is_exported(row) && is_second_heading(row, &self.evidence))
         {
@@ -249,6 +262,7 @@ impl<'a> Survey<'a> {
                 format!("{what} {without} without it, --rows {}- with it", top.line),
             ));
         }
+
         if let Some(line) = footing {
             let what =
                 "looks like a total or a note below the table; remove it, or select the rows:";
@@ -259,22 +273,24 @@ impl<'a> Survey<'a> {
         Ok(())
     }
 
-    /// Surveys the rows at the end. Returns the total or note among them, if there is one, and
-    /// notes what may be a total.
+    /// Surveys the trailing rows. Returns the line of a total or note at the end of the table, if
+    /// there is one. A row that only might be a total is added to the notes for the user.
     fn footing(&mut self, end: &End) -> Option<u64> {
         let last = end.last.as_ref().filter(|row| !self.is_exported(row));
         let likely = last.filter(|row| {
             end.trailing.is_empty() && total::is_likely(row, &self.evidence, end.count)
         });
+
         let mut footing = None;
         for row in &end.trailing {
-            // A total also counts the last records, some of which may lack a value, too. So the
-            // last total counts.
+            // A total also includes the last records, which may be among the trailing rows because
+            // they lack a value. So the last row with the sum is taken as the total.
             if total::has_sum(row, &self.evidence) || (footing.is_none() && self.is_note(row)) {
                 footing = Some(row);
             }
             self.see(row);
         }
+
         let is_at_end =
             |row: &TableRow| end.last.as_ref().is_some_and(|last| row.line >= last.line);
         let mut footing = footing.cloned();
@@ -286,7 +302,8 @@ impl<'a> Survey<'a> {
             }
             _ => {}
         }
-        // Who says where the rows begin may not have looked at their end.
+
+        // A user who gives only the first row may not have looked at the end of the table.
         match self.options.rows {
             Some((_, Some(_))) => return None,
             Some((_, None)) => doubtful = footing.take().or(doubtful),
@@ -328,12 +345,14 @@ impl<'a> Survey<'a> {
             }
             (None, None) => return Ok(()),
         };
+
         let names = proposed_names(&self.names, &self.evidence);
         if !self.options.names.is_empty() {
             return Err(
                 self.at_line(line, format!("{what}; give each a name of its own, such as {names}"))
             );
         }
+
         let last = self
             .options
             .rows
@@ -347,10 +366,12 @@ impl<'a> Survey<'a> {
         Err(self.at_line(line, format!("{what} --rows {}-{last} {names}", top + 1)))
     }
 
+    /// Adds a row to the evidence about totals, column types, currencies and dates.
     fn see(&mut self, row: &TableRow) {
         if total::has_label(row) && !self.is_exported(row) {
             self.labelled = Some((row.clone(), total::has_sum(row, &self.evidence)));
         }
+
         for (at, ((evidence, name), cell)) in
             self.evidence.iter_mut().zip(&self.names).zip(&row.cells).enumerate()
         {
@@ -362,11 +383,13 @@ impl<'a> Survey<'a> {
                 self.nameless.get_or_insert_with(|| Example { line: row.line, text: cell.text() });
             }
         }
+
         for (at, currency) in &row.currencies {
             if let Some(evidence) = self.evidence.get_mut(*at) {
                 evidence.currencies.see(currency, row.line);
             }
         }
+
         for ((dates, target), cell) in
             self.dates.iter_mut().zip(&self.matching.targets).zip(&row.cells)
         {
@@ -405,11 +428,12 @@ impl<'a> Survey<'a> {
             .any(|(at, (evidence, cell))| evidence.filled == rows && cell.is_blank() && counts(at))
     }
 
-    /// Whether such a row is a note: it has a single cell.
+    /// Whether a trailing row is a note: it has a single cell, in a table of more than two columns.
     fn is_note(&self, row: &TableRow) -> bool {
         row.filled() == 1 && self.names.len() > 2
     }
 
+    /// Decides how each column is read, once all rows are surveyed.
     fn decide(&mut self) -> Result<Vec<Column>, RecordError> {
         let is_column = |name| {
             self.names.contains(name) || self.matching.targets.iter().any(|one| one.name() == *name)
@@ -423,6 +447,7 @@ impl<'a> Survey<'a> {
             return Err(self
                 .unclear(format!("it has no column {name:?}, for which a type was given{hint}")));
         }
+
         let decimal = self.decimal()?;
         if self.may_have_commas()
             && self.options.decimal.is_none()
@@ -430,6 +455,7 @@ impl<'a> Survey<'a> {
         {
             self.notes.extend(self.doubtful_fractions());
         }
+
         self.notes.extend(self.matching.notes(
             &self.names,
             &self.options.map,
@@ -448,27 +474,30 @@ impl<'a> Survey<'a> {
         if is_exported {
             target.field.get_or_insert_default();
         }
+
         let calendar = self.dates[at].decide(self.options.dates, self.options.offset.clone());
         let calendar = calendar.map_err(|(line, cell, what)| {
             self.at_line(line, format!("{cell:?} in column {heading:?} {what}"))
         })?;
+
         let kind = said.unwrap_or(found);
         let is_said = said.is_some();
         let has_decimals = self.has_decimals(at);
         let column =
             Column { heading, target, kind, is_said, is_exported, has_decimals, decimal, calendar };
-        // With a unit, each cell is checked against that.
+        // If the field has a unit, each cell is checked against that unit instead.
         if column.has_numbers() && column.unit().is_none() {
             self.check_currencies(at)?;
         }
         Ok(column)
     }
 
-    /// Refuses amounts in several currencies, unless another column keeps these.
+    /// Refuses amounts in several currencies, unless another column records the currency.
     fn check_currencies(&self, at: usize) -> Result<(), RecordError> {
         let Some((line, what)) = self.evidence[at].currencies.conflict(&self.names[at]) else {
             return Ok(());
         };
+
         let is_kept = self.matching.targets.iter().zip(&self.evidence).any(|(target, column)| {
             let has_texts = !column.has_only_numbers()
                 && !column.has_only_amounts()
@@ -497,8 +526,8 @@ impl<'a> Survey<'a> {
             && field.is_some_and(|field| field.shape.is_decimal || field.item.is_decimal)
     }
 
-    /// The type that the user or the schema gives to a column. One that is left out has no say
-    /// about others.
+    /// The type that the user or the schema gives to a column. A skipped column counts as text, so
+    /// that it does not affect the decimal sign of the others.
     fn kind(&self, at: usize) -> Option<Kind> {
         let target = &self.matching.targets[at];
         let is_exported = self.matching.mark.is_some();
@@ -517,6 +546,7 @@ impl<'a> Survey<'a> {
         if self.options.decimal.is_some() {
             return Ok(self.options.decimal);
         }
+
         let clearest = |decimal| self.fractions(decimal).max_by_key(|fraction| fraction.is_clear);
         let point = clearest(Decimal::Point);
         let comma = clearest(Decimal::Comma).filter(|_| !comma_separates);
@@ -533,6 +563,7 @@ impl<'a> Survey<'a> {
             (Some(_), None) if !self.may_have_commas() => Decimal::Point,
             (Some(found), _) | (None, Some(found)) => return Err(self.two_ways(&found)),
         };
+
         // If one column has numbers such as `1.027,18`, another one may mean 1234 by `1.234`.
         let has_other = self.free().any(|(_, evidence, _)| evidence.is_of(decimal.other()));
         match self.fractions(decimal).find(|fraction| has_other && !fraction.is_clear) {
@@ -541,16 +572,17 @@ impl<'a> Survey<'a> {
         }
     }
 
-    /// Whether the table may come from a program that writes decimal commas. These rarely separate
-    /// cells by commas.
+    /// Whether the table may come from a program that writes decimal commas. Such programs rarely
+    /// separate cells by commas.
     fn may_have_commas(&self) -> bool {
         self.separator.is_some_and(|separator| separator != b',')
             || (self.matching.mark.is_none()
                 && self.evidence.iter().any(Evidence::suggests_grouping))
     }
 
-    /// Notes on fractions that could be whole numbers. Where fractions may have a comma, a column
-    /// of item numbers such as `1.1` makes a fraction of `1.200`.
+    /// Returns notes on fractions that could be whole numbers. In a table that may use decimal
+    /// commas, a column of item numbers such as `1.1` is enough to make `1.200` be read as a
+    /// fraction.
     fn doubtful_fractions(&self) -> Vec<Note> {
         let of_points = || self.fractions(Decimal::Point);
         let Some(decider) = of_points().find(|fraction| fraction.is_clear) else {

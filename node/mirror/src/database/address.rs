@@ -1,6 +1,6 @@
 //! How to reach PostgreSQL, read as `psql` reads it: from a URL, then from the variables `PG…`,
-//! then from `~/.pgpass`. The driver knows neither these, nor how to verify a server. No error
-//! repeats a value: it may be a part of a password.
+//! then from `~/.pgpass`. The driver reads neither the variables nor that file, and cannot verify a
+//! server by itself. No error repeats a value, because it may be part of a password.
 
 use std::{
     collections::BTreeMap,
@@ -73,10 +73,10 @@ type Parameters = BTreeMap<String, String>;
 
 #[derive(Clone)]
 pub struct Address {
-    /// For people.
+    /// The database and its servers, as messages show them.
     pub name: String,
     servers: Vec<Server>,
-    /// All servers are tried for the first of these, then for the next.
+    /// All servers are tried for the first role, then all for the next.
     roles: &'static [Role],
 }
 
@@ -96,10 +96,11 @@ pub struct Server {
 }
 
 impl Address {
-    /// `url` is without its scheme.
+    /// Parses a URL without its scheme. `variable` looks up an environment variable.
     pub fn parse(url: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Self, String> {
         let mut all = parameters(url)
             .ok_or("this is not a PostgreSQL URL; write / ? @ in a password as %2F %3F %40")?;
+
         let variable = |name: &str| variable(name).filter(|value| !value.is_empty());
         if variable("PGSERVICE").is_some() {
             return Err("PGSERVICE is set, but service files are not supported; unset it".into());
@@ -114,6 +115,7 @@ impl Address {
                 ));
             }
         }
+
         translate(&mut all);
         let mut add = |key: &str, value: Option<String>| {
             value.map(|value| all.entry(key.into()).or_insert(value).clone())
@@ -122,6 +124,7 @@ impl Address {
         DEFAULTS.iter().for_each(|(key, value)| drop(add(key, Some((*value).into()))));
         add("user", variable("USER").or_else(|| variable("LOGNAME")));
         let home = PathBuf::from(variable("HOME").unwrap_or_else(|| "/nonexistent".into()));
+
         let roles: &[Role] = match all.get("target_session_attrs").map(String::as_str) {
             Some("primary") => &[Role::Primary],
             Some("standby") => &[Role::Standby],
@@ -131,6 +134,7 @@ impl Address {
         if roles != [Role::Any] {
             all.remove("target_session_attrs");
         }
+
         let hosts = by_host(&all)?;
         let places = hosts
             .iter()
@@ -169,6 +173,7 @@ impl Server {
             )?;
             all.extend(found.map(|found| ("password".into(), found)));
         }
+
         let tls = tls(&mut all, &home.join(".postgresql"))?;
         let quoted = |(key, value): (&String, &String)| {
             format!("{key}='{}' ", value.replace('\\', r"\\").replace('\'', r"\'"))
@@ -206,6 +211,7 @@ fn by_host(all: &Parameters) -> Result<Vec<Parameters>, String> {
                     for every server"
             .into());
     }
+
     let of_host = |at: usize| {
         let [host, address, port] = [&hosts, &addresses, &ports]
             .map(|list| list.get(at).copied().filter(|item| !item.is_empty()));
@@ -219,15 +225,17 @@ fn by_host(all: &Parameters) -> Result<Vec<Parameters>, String> {
     Ok((0..count).map(of_host).collect())
 }
 
-/// Of `USER:PASSWORD@HOST:PORT,…/DATABASE?KEY=VALUE&…`, where all may be missing.
+/// Parses `USER:PASSWORD@HOST:PORT,…/DATABASE?KEY=VALUE&…`, where every part is optional.
 fn parameters(url: &str) -> Option<Parameters> {
     fn split(text: &str, at: char) -> (&str, &str) {
         text.split_once(at).unwrap_or((text, ""))
     }
+
     let (rest, query) = split(url, '?');
     let (authority, database) = split(rest, '/');
     let (login, servers) = authority.rsplit_once('@').unwrap_or(("", authority));
     let (user, password) = split(login, ':');
+
     let servers = servers.split(',').map(|server| match server.strip_prefix('[') {
         Some(server) => (split(server, ']').0, split(split(server, ']').1, ':').1),
         None => split(server, ':'),
@@ -235,12 +243,14 @@ fn parameters(url: &str) -> Option<Parameters> {
     let (hosts, ports): (Vec<&str>, Vec<&str>) = servers.unzip();
     let hosts = hosts.join(",");
     let ports = if ports.concat().is_empty() { String::new() } else { ports.join(",") };
+
     let named = query.split('&').filter(|pair| !pair.is_empty()).map(|pair| pair.split_once('='));
     let named: Vec<(&str, &str)> = named.collect::<Option<_>>()?;
     let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
     let is_port = ports.bytes().all(|byte| byte.is_ascii_digit() || byte == b',');
     (is_port && !database.contains('@') && named.iter().all(|(key, _)| is_key(key)))
         .then_some(())?;
+
     let all = [
         ("user", user),
         ("password", password),
@@ -253,8 +263,9 @@ fn parameters(url: &str) -> Option<Parameters> {
         .collect()
 }
 
-/// Lines are `HOST:PORT:DATABASE:USER:PASSWORD`, where `*` fits all, and a backslash takes the next
-/// character as it is.
+/// Looks up a password in a file such as `~/.pgpass`. Its lines are
+/// `HOST:PORT:DATABASE:USER:PASSWORD`, where `*` matches anything, and a backslash escapes the next
+/// character.
 fn password(file: &Path, wanted: [&str; 4]) -> Result<Option<String>, String> {
     let Ok(text) = fs::read_to_string(file) else { return Ok(None) };
     if fs::metadata(file).is_ok_and(|about| about.permissions().mode() & 0o077 != 0) {
@@ -263,6 +274,7 @@ fn password(file: &Path, wanted: [&str; 4]) -> Result<Option<String>, String> {
             file.display()
         ));
     }
+
     let fields = |line: &str| {
         let mut fields = Vec::new();
         let mut field = String::new();
@@ -276,13 +288,15 @@ fn password(file: &Path, wanted: [&str; 4]) -> Result<Option<String>, String> {
         }
         [fields, vec![field]].concat()
     };
+
     let fits = |fields: &Vec<String>| {
         fields.iter().zip(wanted).all(|(field, wanted)| field == "*" || field == wanted)
     };
     Ok(text.lines().map(fields).filter(fits).find_map(|fields| fields.get(wanted.len()).cloned()))
 }
 
-/// Takes the parameters of TLS out, and leaves an `sslmode` that the driver knows.
+/// Builds the TLS connector. Removes the TLS parameters from `all`, and leaves an `sslmode` that
+/// the driver knows. `usual` is the directory of the default certificate files.
 fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
     let mut file = |key: &str, name: &str| {
         all.remove(key).map(PathBuf::from).or(Some(usual.join(name)).filter(|file| file.exists()))
@@ -290,6 +304,7 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
     let roots = file("sslrootcert", "root.crt");
     let certificate = file("sslcert", "postgresql.crt");
     let key = file("sslkey", "postgresql.key");
+
     let of_system = roots.as_deref() == Some(Path::new("system"));
     let mode = all
         .remove("sslmode")
@@ -319,6 +334,7 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
         );
     }
     all.insert("sslmode".into(), known.into());
+
     let unread = |key: &'static str| {
         move |error: ErrorStack| {
             format!(
@@ -337,12 +353,14 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
             builder.set_ca_file(roots).map_err(unread("sslrootcert"))?;
         }
     }
+
     if let Some(certificate) = certificate {
         builder.set_certificate_chain_file(&certificate).map_err(unread("sslcert"))?;
         builder
             .set_private_key_file(key.unwrap_or(certificate), SslFiletype::PEM)
             .map_err(unread("sslkey"))?;
     }
+
     let mut connector = MakeTlsConnector::new(builder.build());
     connector.set_callback(move |connection, _| {
         connection.set_verify_hostname(of_system || mode == "verify-full");

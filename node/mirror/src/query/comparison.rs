@@ -42,18 +42,19 @@ const STORED_TIME: &str = "
     select coalesce(strftime('%Y-%m-%d %H:%M:%f', upper(?1)), strftime('%Y-%m-%d %H:%M:%f', upper(?1) || ':00'))
     where date(substr(?1, 1, 10), '+0 days') = substr(?1, 1, 10)";
 
-/// Changes only the columns that `query` names, because there may be thousands. Returns whether a
-/// column of amounts became text.
+/// Creates the temporary views for a query. They change only the columns that `query` names,
+/// because there may be thousands. Returns whether a column of amounts became text.
 pub fn add_to(connection: &Connection, query: &str) -> Result<bool, Error> {
     let parser = Connection::open_in_memory()?;
     connection.create_collation("instant", move |a, b| {
         stored_time(&parser, a).cmp(&stored_time(&parser, b))
     })?;
+
     let query = query.to_ascii_lowercase();
     let words: BTreeSet<&str> =
         query.split(|letter: char| !letter.is_alphanumeric() && letter != '_').collect();
-    // Integers from 2^63 on are text, which a numeric affinity may round. So only queries that need
-    // one get it.
+    // Integers from 2^63 on are text, which a numeric affinity may round. So that affinity is added
+    // only if the query has a quoted number.
     let quotes_number = query
         .split('\'')
         .any(|part| part.trim().parse::<f64>().is_ok_and(|n| n.abs() < i64::MAX as f64));
@@ -62,13 +63,14 @@ pub fn add_to(connection: &Connection, query: &str) -> Result<bool, Error> {
         match kind.as_deref().filter(|_| words.contains(name.as_str()))? {
             "timestamptz" => Some(format!("{column} collate instant as {column}")),
             // The first term gives the value, and the last one the affinity. A cast would round
-            // those integers.
+            // integers from 2^63 on.
             "numeric" if quotes_number => Some(format!(
                 "(select {column} union all select cast(null as numeric)) as {column}"
             )),
             _ => None,
         }
     };
+
     let selects_all = query.split('*').any(|part| {
         ["select", "distinct", ",", "."].iter().any(|end| part.trim_end().ends_with(end))
     });
@@ -83,6 +85,7 @@ pub fn add_to(connection: &Connection, query: &str) -> Result<bool, Error> {
             long.get(&column.0).cloned().or_else(|| wrap(column))
         };
         has_text |= !long.is_empty();
+
         if columns.iter().any(|column| wrap(column).is_some()) {
             let list = columns
                 .iter()
@@ -98,12 +101,13 @@ pub fn add_to(connection: &Connection, query: &str) -> Result<bool, Error> {
             ))?;
         }
     }
+
     Ok(has_text)
 }
 
-/// The columns in which the stored view rounds a value, each as text that sorts and compares by its
-/// exact value. Others stay numbers, because SQLite compares an expression such as `max(text)` with
-/// a number only by its type.
+/// Finds the columns in which the stored view rounds a value. Returns for each an SQL expression
+/// that gives text, which sorts and compares by its exact value. Other columns stay numbers,
+/// because SQLite compares an expression such as `max(text)` with a number only by its type.
 fn long_decimals(
     connection: &Connection,
     view: &str,
@@ -116,6 +120,7 @@ fn long_decimals(
     } else {
         vec![]
     };
+
     let mut long = BTreeMap::new();
     for (name, path) in decimals.into_iter().filter(|(name, _)| is_read(name)) {
         let view = identifier(view);
@@ -131,11 +136,13 @@ fn long_decimals(
     Ok(long)
 }
 
-/// Does the same for the views of books among `words`. Returns whether that was needed.
+/// Makes the views of books that `words` names return amounts as exact text, if a number might
+/// round any amount. Returns whether that was needed.
 fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<bool, Error> {
     let mut views = pairs(connection, BOOK_VIEWS, [])?;
     views.retain(|(name, _)| words.contains(name.as_str()));
-    // Not `ledger_postings`, which fails if any book has a gap.
+
+    // Avoid the view `ledger_postings`, which fails if any book has a gap.
     let mut is_needed = false;
     for table in ["ledger_public_postings", "ledger_private_postings"]
         .into_iter()
@@ -151,6 +158,7 @@ fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<bool
                 .exists([])?;
         }
     }
+
     for (name, select) in views.into_iter().filter(|_| is_needed) {
         let select = select.unwrap_or_default();
         connection.execute_batch(&format!(
@@ -168,7 +176,8 @@ fn pairs(
     connection.prepare(select)?.query_map(values, |row| Ok((row.get(0)?, row.get(1)?)))?.collect()
 }
 
-/// SQLite parses the time, as it does in the views. Other text stays as it is.
+/// Converts a time to its stored form. SQLite parses it, as it does in the views. Other text is
+/// returned unchanged.
 fn stored_time<'a>(parser: &Connection, text: &'a str) -> Cow<'a, str> {
     if matches!(
         text.as_bytes().get(10..),

@@ -1,4 +1,4 @@
-//! Queries of a copy in SQLite. They can change nothing.
+//! Read-only queries of a copy of the ledger in SQLite.
 
 mod arithmetic;
 mod comparison;
@@ -49,7 +49,7 @@ pub struct Answer {
 }
 
 impl LocalCopy {
-    /// As it is, without asking any node.
+    /// Opens the copy as it is, without asking any node.
     pub async fn open(path: &Path) -> Result<Self, MirrorError> {
         let database = Database::open(&Target::Sqlite(path.into()), Access::Read).await?;
         if layout::version(&database).await? == 0 {
@@ -59,8 +59,8 @@ impl LocalCopy {
         database.into_sqlite().map(Self).ok_or(empty)
     }
 
-    /// Begins one query, on a thread of its own. That ends with the next row after the answer is
-    /// dropped.
+    /// Starts one query on its own thread. If the answer is dropped, the thread ends at the next
+    /// row.
     pub async fn query(self, select: String) -> Result<Answer, MirrorError> {
         let (to_begin, begun) = oneshot::channel();
         let (to_reader, rows) = mpsc::channel(WAITING_ROWS);
@@ -68,6 +68,7 @@ impl LocalCopy {
         let private_view = Arc::new(OnceLock::new());
         let flags = [is_rounded.clone(), has_text.clone()];
         let found = private_view.clone();
+
         thread::spawn(move || {
             let Self(mut connection) = self;
             let mut to_begin = Some(to_begin);
@@ -82,17 +83,20 @@ impl LocalCopy {
                     |row| to_reader.blocking_send(Ok(row)).is_ok(),
                 )
             });
+
             let failure = ended.err().map(|error| explain(&connection, &error));
-            // The log of the file is tidied before the program may end.
+            // Close the connection first, so that SQLite cleans up its log before the program can
+            // exit.
             drop((connection, to_begin));
             if let Some(failure) = failure {
                 let _reader_has_left = to_reader.blocking_send(Err(failure));
             }
         });
+
         let (columns, omissions) = begun.await.unwrap_or_default();
         let mut answer = Answer { columns, omissions, rows, is_rounded, has_text, private_view };
         if answer.columns.is_empty() {
-            // It has not begun, and this says why.
+            // The query has not started, and the channel of rows has the error.
             answer.next().await?;
         }
         Ok(answer)
@@ -104,8 +108,8 @@ impl Answer {
         self.rows.recv().await.transpose()
     }
 
-    /// A private type's view of which the query reads only the public records, and whether there
-    /// can be any.
+    /// If the query reads only the public records of a private type, returns the name of that view,
+    /// and whether the type can have any public records.
     pub fn private_view(&self) -> Option<&(String, bool)> {
         self.private_view.get()
     }
@@ -121,6 +125,8 @@ impl Answer {
     }
 }
 
+/// Sets up the connection for a query: adds exact arithmetic and comparisons, and forbids writes.
+/// Returns what the answer will omit.
 fn prepare(
     connection: &mut Connection,
     select: &str,
@@ -134,16 +140,19 @@ fn prepare(
         .prepare(private)?
         .query_map([select], |row| Ok((row.get(0)?, row.get(1)?)))?
         .collect::<Result<_, _>>()?;
+
     sum::add_to(connection, is_rounded)?;
     arithmetic::add_to(connection, &has_text)?;
     has_text.store(comparison::add_to(connection, select)?, Ordering::Relaxed);
+
     connection.execute_batch(&format!(
         "pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"
     ))?;
     // A misspelt column in quotes would otherwise be taken for a text.
     connection.set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_DQS_DML, false)?;
+
     let (to_sources, sources) = std::sync::mpsc::channel();
-    // Also against `attach` and `vacuum into`, which write other files.
+    // The authorizer also denies `attach` and `vacuum into`, which write other files.
     connection.authorizer(Some(move |context: AuthContext<'_>| match context.action {
         AuthAction::Select
         | AuthAction::Read { .. }
@@ -156,6 +165,7 @@ fn prepare(
             {
                 private_view.get_or_init(|| view.clone());
             }
+
             // Nobody listens once the query is prepared.
             if let AuthAction::Read { table_name, .. } = context.action {
                 _ = to_sources.send(table_name.to_ascii_lowercase());
@@ -166,11 +176,15 @@ fn prepare(
         AuthAction::Pragma { pragma_name: "table_info" | "table_list", .. } => Authorization::Allow,
         _ => Authorization::Deny,
     }))?;
+
+    // Preparing the statement runs the authorizer, which reports the tables and views that it
+    // reads.
     connection.prepare(select)?;
     Omissions::of(connection, select, &sources.try_iter().collect())
 }
 
-/// `give` returns whether more rows are wanted.
+/// Runs a query. `begin` receives the column names. `give` receives each row, and returns whether
+/// more rows are wanted.
 fn run(
     connection: &Connection,
     select: &str,
@@ -182,6 +196,7 @@ fn run(
     if !statement.readonly() || count == 0 {
         return Err(Error::InvalidQuery);
     }
+
     begin(statement.column_names().map(Into::into).collect());
     let mut rows = statement.query([])?;
     while let Some(row) = rows.next()?
@@ -206,6 +221,7 @@ fn value_of(value: ValueRef<'_>) -> Value {
     }
 }
 
+/// Turns an error of SQLite into a message that says what to do.
 fn explain(connection: &Connection, error: &Error) -> MirrorError {
     let said =
         if let Error::SqlInputError { msg, .. } = error { msg.clone() } else { error.to_string() };
@@ -214,12 +230,14 @@ fn explain(connection: &Connection, error: &Error) -> MirrorError {
             .query_row(select, [], |row| row.get::<_, String>(0))
             .unwrap_or_else(|_| "none".into())
     };
+
     if let Some(at) = said.find(UNKNOWN_BALANCES) {
         return MirrorError::Query(format!(
             "{}, or select another book",
             said[at..].trim_end_matches('\'')
         ));
     }
+
     let quoted = said.split('"').nth(1);
     let writes = matches!(error, Error::InvalidQuery)
         || said == "not authorized"

@@ -1,6 +1,6 @@
 //! Typed views for each record type. Columns are only ever added, under names that are stored:
-//! PostgreSQL refuses anything else once somebody has built a view on ours. They are made apart
-//! from the rows, so that nothing here can hold those up.
+//! PostgreSQL refuses anything else once somebody has built a view on ours. Views are created in
+//! transactions of their own, so that a failure here cannot hold up the copying of rows.
 
 mod column;
 mod names;
@@ -38,7 +38,7 @@ const PAUSE: Duration = Duration::from_secs(10);
 struct Form {
     ending: &'static str,
     source: &'static str,
-    /// Columns of the source that it has for a type with a key.
+    /// The additional columns of the source that the view has if the type has a key.
     keyed: &'static str,
     is_history: bool,
     is_private: bool,
@@ -81,23 +81,23 @@ pub struct Views {
     next_try: Instant,
 }
 
-/// The names that a type has got.
+/// The names of a type's views and columns, and the order of the columns.
 struct Plan {
     view: String,
     columns: Vec<Column>,
-    /// So many columns come before those that all types have.
+    /// The number of field columns that come before the columns common to all types.
     initial: usize,
-    /// So many come before the key, owner and readers of private views, which layout 1 did not
-    /// have.
+    /// The number of field columns that come before the key, owner and readers of private views.
+    /// Layout 1 did not have these three.
     migrated: usize,
     is_keyed: bool,
-    /// Columns in which release 0.3.0 did not read decimals as numbers, each with the one just
-    /// added for that.
+    /// Columns in which release 0.3.0 did not read decimals as numbers, each with the numeric
+    /// column that was just added for the same field.
     superseded: Vec<(String, String)>,
 }
 
 impl Views {
-    /// The views of these types are made again, so that none stays lost or changed.
+    /// Marks the views of these types as outdated, so that a dropped or changed view is restored.
     pub fn new(types: impl IntoIterator<Item = Name>, private: Option<PrivateStorage>) -> Self {
         Self { outdated: types.into_iter().collect(), private, next_try: Instant::now() }
     }
@@ -110,6 +110,8 @@ impl Views {
         self.outdated.is_empty()
     }
 
+    /// Recreates the outdated views. If a type fails, the others are still tried, and the last
+    /// error is returned.
     pub async fn update(
         &mut self,
         database: &Database,
@@ -118,6 +120,7 @@ impl Views {
         if self.next_try > Instant::now() {
             return Ok(());
         }
+
         let mut failure = None;
         for name in self.outdated.clone() {
             database.begin().await?;
@@ -139,9 +142,11 @@ impl Views {
                 }
             }
         }
+
         failure.map_or(Ok(()), Err)
     }
 
+    /// Creates or replaces all views of a type.
     async fn define(&self, database: &Database, name: &Name) -> Result<Plan, MirrorError> {
         let mut plan = plan_of(database, name).await?;
         let dialect = database.dialect();
@@ -155,10 +160,12 @@ impl Views {
                 .await?;
             plan = plan_of(database, name).await?;
         }
+
         if dialect == Dialect::Postgres {
-            // Rows wait meanwhile, and so do other readers of the view.
+            // While this waits for a lock, new rows wait too, and so do other readers of the view.
             database.execute("set local lock_timeout = '200ms'").await?;
         }
+
         for form in FORMS.iter().filter(|form| plan.is_keyed || !form.is_history) {
             let Some(keeping) =
                 (if form.is_private { self.private } else { Some(PrivateStorage::Database) })
@@ -178,6 +185,7 @@ impl Views {
             } else {
                 ""
             };
+
             let columns = plan.select(form, dialect);
             let of_type = literal(name.as_str());
             database
@@ -193,6 +201,8 @@ impl Views {
 }
 
 impl Plan {
+    /// Returns the select list of a view. Columns that were added later come last, so that no
+    /// column moves.
     fn select(&self, form: &Form, dialect: Dialect) -> String {
         let field =
             |column: &Column| format!("{} as {}", column.value(dialect), identifier(&column.name));
@@ -202,10 +212,12 @@ impl Plan {
         let common = keyed.chain(held).chain(["created", "author", "height", "id", "content"]);
         let common = common.map(|name| format!("r.{name} as _{name}"));
         let flaws = format!("{} as _flaws", column::flaws(&self.columns, dialect));
+
         let (earlier, later) =
             later.split_at(self.migrated.saturating_sub(self.initial).min(later.len()));
         let added =
             ["key", "owner", "readers"].into_iter().filter(|_| form.is_private && self.is_keyed);
+
         let all =
             initial.iter().map(field).chain(common).chain([flaws]).chain(earlier.iter().map(field));
         let all = all
@@ -215,7 +227,8 @@ impl Plan {
     }
 }
 
-/// Reads the names of a type, and stores new ones for what its revisions have added.
+/// Reads the stored names of a type's view and columns. Stores new names for the fields that the
+/// type's revisions have added.
 async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> {
     let of_type = literal(name.as_str());
     let stored = format!(
@@ -231,6 +244,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
     };
     let mut columns: Vec<Column> =
         database.query(&stored).await?.iter().map(read).collect::<Result<_, MirrorError>>()?;
+
     let revisions = format!(
         "select entry from ledger_registry where kind = 'record-type' and name = {of_type} order \
          by height, position"
@@ -251,6 +265,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
             let is_decimal = is_decimal && kind == Kind::Number;
             units.insert(field.clone(), fields.get(&field).shape.unit.as_deref().map(literal));
             let began_as_decimal = seen.insert(field.clone()) && is_decimal;
+
             if let Some(column) =
                 columns.iter_mut().find(|column| column.field == field && column.kind == kind)
             {
@@ -272,6 +287,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
         is_keyed = entry.get("keyed").is_some();
     }
     database.insert(COLUMNS, &added).await?;
+
     let describe = |Column { field, name, is_decimal, .. }: &Column| {
         let unit = units.get(field).and_then(Option::as_deref).unwrap_or("null");
         let format = if *is_decimal { "'decimal'" } else { "null" };
@@ -282,6 +298,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
         )
     };
     database.execute(&columns.iter().map(describe).collect::<String>()).await?;
+
     if let Some(row) = database
         .query(&format!(
             "select name, initial, coalesce(migrated, 0) from ledger_views where type = {of_type}"
@@ -298,6 +315,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
             superseded,
         });
     }
+
     let (view, note) = free_name(database, name).await?;
     let initial = initial.unwrap_or_default();
     database
@@ -309,7 +327,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
     Ok(Plan { view, columns, initial, migrated: 0, is_keyed, superseded })
 }
 
-/// A name under which all views of a type can be, also those that are not made yet.
+/// Finds a base name that is free for all views of a type, including views that do not exist yet.
 async fn free_name(
     database: &Database,
     name: &Name,
@@ -319,6 +337,7 @@ async fn free_name(
     let promised: BTreeSet<String> =
         others.iter().flatten().flatten().flat_map(|view| forms(view)).collect();
     let longest = FORMS.iter().map(|form| form.ending.len()).max().unwrap_or_default();
+
     let mut number = 1;
     loop {
         let (view, note) = names::of_view(name, number, longest);

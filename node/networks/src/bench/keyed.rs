@@ -71,7 +71,8 @@ pub struct Series {
     book: Name,
     /// Empty if the records are public.
     holders: Vec<Name>,
-    /// The trader's. It has all accounts, so a move needs one signature, as other records do.
+    /// The trader's organisation. It owns all accounts, so a move needs one signature, as other
+    /// records do.
     organisation: Name,
     /// Empty unless the book is dated.
     days: Vec<Day>,
@@ -101,6 +102,7 @@ impl Series {
         let [issue_type, book] = [ISSUE_TYPE, BOOK].map(|stem| name(&format!("{stem}{variant}")));
         let [record_type, basket_type] =
             [TYPE, BASKET_TYPE].map(|stem| name(&format!("{stem}{suffix}")));
+
         let mut users = Users::of(directory.to_owned(), notices.clone());
         let organisation = users.settings(TRADER)?.identity.organisation.clone();
         let holders = if keyed.private { private::holders(&mut users)? } else { vec![] };
@@ -117,12 +119,16 @@ impl Series {
             id: 1,
             keyed,
         };
+
         for (key, change) in series.definitions() {
             if node.revision(&key).await?.is_none() {
                 let change = Operation::Change(change.into());
                 commit(&mut users, &admins(directory)?, change, &format!("setting {key}")).await?;
             }
         }
+
+        // The holders of a private type need a shared secret, from which they derive the tags of
+        // its keys.
         for record_type in keyed
             .accounts
             .map(|_| &series.issue_type)
@@ -132,12 +138,14 @@ impl Series {
         {
             private::agree_on_secret(&mut users, record_type, node).await?;
         }
+
         while series.find(node, &series.key(0)).await?.is_some() {
             series.id += 1;
         }
         Ok(series)
     }
 
+    /// Returns the changes that define the book and the record types of this run.
     fn definitions(&self) -> Vec<(EntryKey, Change)> {
         let record_type = |name: &Name, keyed, checks| {
             let set =
@@ -147,6 +155,7 @@ impl Series {
         };
         let check = |rule: &str| Check { rule: rule.into(), message: None, field: None };
         let checks = if self.keyed.checks { CHECKS.map(check).to_vec() } else { vec![] };
+
         let mut trades = KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() };
         let mut all = Vec::new();
         let baskets = KeyRules {
@@ -155,6 +164,7 @@ impl Series {
         };
         let holders = self.holders.iter().map(Name::to_string).collect();
         trades.private = self.keyed.private.then(|| Privacy { holders, ..Privacy::default() });
+
         if self.keyed.accounts.is_some() {
             let dated = self.keyed.dated;
             let credit = Move {
@@ -172,6 +182,7 @@ impl Series {
                 ..credit
             }];
         }
+
         all.push(record_type(&self.record_type, trades, checks));
         // A public record cannot name a private one.
         all.extend((!self.keyed.private).then(|| record_type(&self.basket_type, baskets, vec![])));
@@ -191,7 +202,8 @@ impl Series {
         SetBook::new(self.book.clone(), None, book)
     }
 
-    /// In a private book, it must be the keeper.
+    /// Returns the organisation that sets credit limits, if the book is dated. In a private book,
+    /// it must be the keeper.
     fn authority(&self) -> Option<&Name> {
         self.keyed.dated.then(|| self.holders.last().unwrap_or(&self.organisation))
     }
@@ -203,8 +215,8 @@ impl Series {
         nodes: &[NodeClient],
         notices: &Notices,
     ) -> Result<(), BenchError> {
-        // An interrupted run may have funded accounts and left its series free, so these keys have
-        // the time.
+        // An interrupted run may have funded accounts and left its series free, so these keys
+        // include the time to stay unique.
         let time = now().millis();
         let issue = |number: usize| {
             let content = json!({
@@ -222,6 +234,7 @@ impl Series {
             (directory, nodes, notices),
         )
         .await?;
+
         self.commit_all(
             self.keyed.fill,
             |number| self.trade(number),
@@ -231,6 +244,8 @@ impl Series {
         .await
     }
 
+    /// Commits `total` records in concurrent transactions, and waits until all nodes have them.
+    /// `edit` makes the record with a given number.
     async fn commit_all(
         &self,
         total: usize,
@@ -255,6 +270,7 @@ impl Series {
             }
             Ok::<_, BenchError>((count, succeed(nodes, &id, &bytes, "filling the ledger").await?))
         };
+
         let mut commits = pin!(
             stream::iter((0..total).step_by(FILL_RECORDS)).map(&send).buffered(FILL_UNDER_WAY)
         );
@@ -273,6 +289,7 @@ impl Series {
                 told = Instant::now();
             }
         }
+
         if total > 0 {
             notices.note(format_args!("waiting until all nodes have block {head}"));
         }
@@ -293,7 +310,7 @@ impl Series {
 
     /// Reads records from all over the series, one after another and from each node in turn, and
     /// checks their contents. Then it reads their links. `sent` are the transactions of the load,
-    /// each with so many `records`.
+    /// and `records` is the number of records in each.
     pub async fn read(
         &self,
         users: &mut Users,
@@ -306,6 +323,7 @@ impl Series {
             head = head.max(node.status().await?.height);
         }
         all_reach(nodes, head).await;
+
         let is_committed = |number: &usize| {
             let of_load =
                 number.checked_sub(self.keyed.fill).map(|number| sent[number / records].outcome);
@@ -316,6 +334,7 @@ impl Series {
             .filter_map(|read| scattered(read).checked_rem(count))
             .map(|number| number as usize);
         let numbers: Vec<usize> = numbers.filter(is_committed).collect();
+
         let mut by_key = Vec::new();
         for (&number, node) in numbers.iter().zip(nodes.iter().cycle()) {
             let key = self.key(number);
@@ -327,11 +346,12 @@ impl Series {
                 return Err(BenchError::Unread { url: node.url().to_string(), key });
             }
         }
+
         Ok(Reads { by_key, links: self.read_links(users, nodes, &numbers).await? })
     }
 
-    /// Puts these records into baskets, and asks for one step of links: of each basket, and of each
-    /// record.
+    /// Commits baskets, which are records that refer to these trades. Then times a request for the
+    /// direct links of each basket and each trade.
     async fn read_links(
         &self,
         users: &mut Users,
@@ -347,6 +367,7 @@ impl Series {
         if baskets.is_empty() || self.keyed.private {
             return Ok(vec![]);
         }
+
         let content = |(key, trades): &(String, _)| {
             Content::from_json(&json!({KEY_FIELD: key, BASKET_FIELD: trades}))
         };
@@ -355,12 +376,14 @@ impl Series {
             .map(|basket| Edit::create(self.basket_type.clone(), content(basket)))
             .collect();
         commit(users, &[TRADER.into()], Operation::Revise(edits), "making baskets").await?;
+
         let step = LinksQuery { depth: Some(1), ..LinksQuery::default() };
         let basket_type = &self.basket_type;
         // The first answer of a node waits until its index has the baskets.
         for node in nodes {
             node.record_links(basket_type, &baskets[0].0, &step).await?;
         }
+
         let records = baskets.iter().map(|(key, _)| (basket_type, key));
         let records = records.chain(trades.iter().map(|key| (&self.record_type, key)));
         let mut times = Vec::new();
@@ -427,7 +450,8 @@ fn name(text: &str) -> Name {
     text.parse().expect("it is a name")
 }
 
-/// A number that looks random. Each step can be undone, so no two numbers give the same.
+/// Maps a number to one that looks random. Each step is reversible, so different numbers give
+/// different results.
 fn scattered(number: usize) -> u64 {
     let step = |bits: u64| (bits ^ bits >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     step(step(step(number as u64 + 1)))

@@ -88,7 +88,7 @@ impl Measurement {
             .count()
     }
 
-    /// Of the committed transactions that were due in the measured time.
+    /// Returns the latencies of the committed transactions that were due in the measured time.
     pub fn latencies(&self) -> Vec<Duration> {
         let latency = |sent: &Sample| match sent.outcome {
             Outcome::Committed(at) if self.includes(sent.from) => {
@@ -166,11 +166,12 @@ pub async fn run(
         under_way: RefCell::new(0),
         settled: Notify::new(),
     });
+
     let watching = actix_rt::spawn(watch(shared.clone(), events));
     let usage = actix_rt::spawn(sample(shared.clone(), processes));
     send_all(&shared, &nodes, pace).await;
-    // It fails only if the task panicked or was aborted, and neither happens here. Then there would
-    // be no samples.
+    // Awaiting fails only if the task panicked or was aborted, which would leave no samples.
+    // Neither happens here.
     let _ = usage.await;
 
     let deadline = Instant::now() + DRAIN;
@@ -182,6 +183,7 @@ pub async fn run(
             break;
         }
     }
+
     if watching.is_finished() {
         if let Ok(Err(error)) = watching.await {
             return Err(error.into());
@@ -192,12 +194,14 @@ pub async fn run(
     Ok(shared.measured.take())
 }
 
+/// Sends transactions as they become due, to each node in turn, until the load ends.
 async fn send_all(shared: &Rc<LoadState>, nodes: &[NodeClient], pace: Pace) {
     let requests = Arc::new(Semaphore::new(MAX_REQUESTS));
     let total = shared.presigned.transactions.len();
     let end = shared.measured.borrow().to;
     let mut nodes = nodes.iter().cycle();
     let mut next = 0;
+
     loop {
         let now = shared.now();
         if pace.is_over(now, end, next) {
@@ -208,23 +212,27 @@ async fn send_all(shared: &Rc<LoadState>, nodes: &[NodeClient], pace: Pace) {
             sleep_until((shared.began + end).into()).await;
             return;
         }
+
         let due = pace.due(now, next, *shared.under_way.borrow()).min(total - next);
         if due == 0 {
             let idle = pace.idle(now, next);
             match pace {
                 Pace::Open { .. } => sleep_exactly(idle).await,
-                // It need not be exact, because the next transaction is due when one is settled.
+                // This wait need not be exact, because the next transaction is due when one is
+                // settled.
                 Pace::Closed { .. } => {
                     let _either = timeout(idle, shared.settled.notified()).await;
                 }
             }
             continue;
         }
+
         // Never fails: the semaphore is never closed.
         let (Ok(permit), Some(node)) = (requests.clone().acquire_owned().await, nodes.next())
         else {
             return;
         };
+
         let now = shared.now();
         let sent = (next..next + due).map(|number| Sample {
             from: pace.counts_from(number, now),
@@ -233,6 +241,7 @@ async fn send_all(shared: &Rc<LoadState>, nodes: &[NodeClient], pace: Pace) {
         shared.measured.borrow_mut().sent.extend(sent);
         shared.tracker.submitted(due);
         *shared.under_way.borrow_mut() += due;
+
         let shared = shared.clone();
         let node = node.clone();
         actix_rt::spawn(async move {
@@ -291,6 +300,7 @@ impl LoadState {
             Outcome::Unanswered => sent.outcome = outcome,
             Outcome::Committed(_) | Outcome::Refused => return,
         }
+
         match outcome {
             Outcome::Committed(_) => self.tracker.committed(),
             Outcome::Refused => self.tracker.refused(),
@@ -311,6 +321,7 @@ impl LoadState {
                 self.settle(*number, Outcome::Committed(now));
             }
         }
+
         let mut measured = self.measured.borrow_mut();
         if measured.includes(now) {
             measured.blocks.push(seen);
@@ -337,6 +348,7 @@ async fn sample(shared: Rc<LoadState>, processes: Vec<Process>) {
             .collect::<Vec<_>>()
     };
     let ports: Vec<u16> = processes.iter().map(|process| process.health_port).collect();
+
     let mut samples = Vec::new();
     let mut counted = Vec::new();
     for at in [from, (from + to) / 2, to] {
@@ -344,6 +356,7 @@ async fn sample(shared: Rc<LoadState>, processes: Vec<Process>) {
         samples.push(all());
         counted.push(Counters::of_all(&ports).await);
     }
+
     let counted = counted[0].zip(counted[2]).map(|(before, after)| after.since(&before));
     let used = |process| UsageSamples {
         before: samples[0][process],

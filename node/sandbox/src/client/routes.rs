@@ -1,5 +1,5 @@
-//! The routes of the API that the client core asks, with the members that it reads. Each list has
-//! one page.
+//! The API routes that the client core requests. Answers have only the JSON members that it reads,
+//! and each list has a single page.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
@@ -39,6 +39,7 @@ impl Query<'_> {
     }
 }
 
+/// Answers a user's request with JSON. `target` is the path with its query string.
 pub(super) fn answer(
     network: &mut Network,
     user: &Identity,
@@ -47,11 +48,13 @@ pub(super) fn answer(
 ) -> Result<String> {
     let member = &user.organisation;
     network.node_of(member)?;
+
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let query = Query(query);
     let not_found = || Error::refusal("not-found", format!("there is no {path}"));
     let named = |text: &str| text.parse::<Name>().map_err(|_| not_found());
     let registry = network.chain.registry.clone();
+
     let answer = match path.trim_start_matches("/v1/").split('/').collect::<Vec<_>>()[..] {
         ["record-types"] => {
             let types = registry.record_types.iter().map(|(name, found)| {
@@ -119,6 +122,7 @@ pub(super) fn answer(
     Ok(answer.to_string())
 }
 
+/// Lists the balances of a book that the organisation `member` may see.
 fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) -> Result<Value> {
     let account = query.get("outstanding").map(|_| OUTSTANDING.into()).or(query.get("account"));
     let definition = network.chain.registry.books.get(book);
@@ -128,6 +132,7 @@ fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) ->
     let value_date = day
         .map(|day| DayEnd::read(&*network.chain.state, book, day, Moment::LATEST))
         .transpose()?;
+
     let page = |reader: &dyn StateReader, view: BookView| {
         let mut list = BalanceList::new(reader, Moment::LATEST, book, definition);
         list.account = account.as_deref();
@@ -140,6 +145,7 @@ fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) ->
             .collect();
         Ok(json!({"balances": shown, "accounts_of": (view != BookView::Whole).then_some(member)}))
     };
+
     let chain = &network.chain;
     if definition.keeper.is_none() {
         return page(&*chain.state, BookView::Whole);
@@ -166,6 +172,7 @@ fn proposal(network: &Network, user: &Identity, entry: &InboxEntry) -> Result<Va
     let conflict =
         transaction.conflict(&*network.chain.state, &network.chain.registry, network.now)?;
     let refusal = network.check_effect(transaction).err().or(conflict);
+
     let endorsements = signed.endorsements.iter().map(|Endorsement { endorser, signature }| {
         json!({"endorser": endorser, "signature": STANDARD.encode(signature.as_bytes())})
     });

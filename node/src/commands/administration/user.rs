@@ -127,7 +127,7 @@ struct SetName {
     erase: bool,
 }
 
-/// The directory for a new user is that of another one.
+/// The directory given for a new user belongs to another user.
 #[derive(Debug, Error)]
 #[error(
     "{} already exists, with the key of {owner}. If {owner} was not enrolled, remove this \
@@ -199,11 +199,13 @@ impl Enrol {
             // clap refuses this.
             (None, None) => return Ok(()),
         };
+
         let lacks_gateways = gateways.is_empty()
             && roles.iter().any(|role| *role != Role::Auditor && !role.is_own());
         let roles = roles.into_iter().collect();
         let gateways = gateways.into_iter().collect();
         let enrol = EnrolUser { user: user.clone(), public_key, roles, gateways };
+
         let mut gateway = None;
         author.make(async |node| {
             if lacks_gateways {
@@ -211,6 +213,7 @@ impl Enrol {
             }
             Ok(Change::EnrolUser(enrol))
         })?;
+
         if let Some(gateway) = gateway {
             say::warn(format_args!(
                 "{user} has no gateways, so nodes refuse what it submits; give it one: minidlt \
@@ -233,8 +236,8 @@ fn own_node(user: &Identity, nodes: &[Node]) -> Option<Identity> {
     own.min_by_key(|node| !node.standing.is_active()).map(Node::identity)
 }
 
-/// Makes the directory of a new user, with a key unless that is in a token. The user will talk to
-/// its gateways or, if none is found, to the nodes that its admin talks to.
+/// Creates the directory of a new user, and returns the public key. A key is generated unless it is
+/// in a token. The user will connect to its gateways or, if none is found, to the admin's nodes.
 fn lay_out(
     directory: &Path,
     user: &Identity,
@@ -243,7 +246,7 @@ fn lay_out(
     in_token: Option<PublicKey>,
 ) -> Result<PublicKey, Failure> {
     let at = directory.display();
-    // An earlier run made it, and its enrolment was refused.
+    // The directory may remain from an earlier run whose enrolment was refused.
     if let Ok(files) = user::tls_files(directory) {
         if files.identity != *user {
             let directory = directory.to_owned();
@@ -251,6 +254,7 @@ fn lay_out(
             let user = user.clone();
             return Err(Failure::usage(DirectoryInUse { directory, owner, user }));
         }
+
         let file = directory.join(USER_FILE);
         let renewal = user::authority_of(directory)
             .map_or_else(|_| files.renewal(), |cas| files.renewal_from(&cas));
@@ -263,6 +267,7 @@ fn lay_out(
         return in_token
             .map_or_else(|| Ok(public_key(&directory.join("user.key").to_string_lossy())?), Ok);
     }
+
     let session = connect.session()?;
     let nodes = block_on(async {
         let mut all = Vec::new();
@@ -278,6 +283,7 @@ fn lay_out(
             }
             all.push(url);
         }
+
         if !unknown.is_empty() {
             let unknown = unknown.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
             say::warn(format_args!(
@@ -287,6 +293,7 @@ fn lay_out(
         }
         if own.is_empty() { all } else { own }
     });
+
     let key = lay_out_user(directory, UserFile::new(user.clone(), nodes), &session.user, in_token)?;
     let renewal = user::tls_files(directory)?.renewal_from(&session.user.authority);
     let has = if in_token.is_some() { "is the directory" } else { "has the key" };

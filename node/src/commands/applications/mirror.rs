@@ -1,4 +1,4 @@
-//! `minidlt mirror`: copies the ledger into a database, keeps that up, and checks it.
+//! `minidlt mirror`: copies the ledger into a database, keeps the copy up to date, and checks it.
 
 use std::{io::Write as _, net::SocketAddr};
 
@@ -77,12 +77,14 @@ impl MirrorCommand {
             if self.verify {
                 return self.check(&session, &target).await;
             }
+
             let mut mirror = Mirror::new(
                 session,
                 target.clone(),
                 self.private.then_some(PrivateStorage::Database),
             );
             self.redo_from.into_iter().for_each(|height| mirror.redo_from(Height::new(height)));
+
             let ended =
                 Interrupts::listen()?.until_interrupted(self.keep_up(&mut mirror, &target)).await;
             let interruption =
@@ -91,9 +93,12 @@ impl MirrorCommand {
         })
     }
 
+    /// Copies blocks until a permanent error occurs. With `--once`, it stops at any error, or when
+    /// the copy is up to date.
     async fn keep_up(&self, mirror: &mut Mirror, target: &Target) -> Result<(), Failure> {
         let (shown, seen) = watch::channel((mirror.coverage(), None));
         health::serve(self.health_listen, move || report(seen.borrow().clone()))?;
+
         let mut progress = PacedMeter::new("blocks");
         let mut trouble = None;
         let mut complete_at = None;
@@ -102,6 +107,7 @@ impl MirrorCommand {
             let coverage = mirror.coverage();
             match advanced {
                 Err(error) if !self.once && error.may_pass() => {
+                    // An error that repeats is reported only once.
                     if trouble.replace(error.to_string()) != trouble {
                         say::warn(format_args!("{error}; trying again"));
                     }
@@ -130,11 +136,13 @@ impl MirrorCommand {
         let mut progress = PacedMeter::new("blocks");
         let verdict = verify(session, target, self.private, &mut progress).await;
         progress.finish();
+
         let Verdict { height, rows, differences, redo_from, unchecked } = verdict?;
         differences.iter().try_for_each(|difference| writeln!(say::out(), "{difference}"))?;
         if let Some(from) = redo_from {
             return Err(Failure::failed(MirrorFailure::Difference(target.to_string(), from)));
         }
+
         if unchecked > 0 {
             let why =
                 if self.private { "the copy or your nodes lack them" } else { "add --private" };
@@ -171,6 +179,7 @@ fn report((coverage, trouble): (Coverage, Option<String>)) -> Report {
             lacking,
         ),
     ];
+
     let catches_up =
         || complete_at.is_none().then(|| format!("catching up, at block {height} of {head}"));
     Report { metrics: metrics.concat(), trouble: trouble.or_else(catches_up) }

@@ -42,10 +42,11 @@ impl Compare {
             let session = self.connect.session(&self.nodes)?;
             let nodes = session.nodes.clone();
             let network = session.user.network;
+
             let answers = join_all(nodes.iter().map(|node| node.status())).await;
             let head =
                 |node: &NodeClient, status: Status| match session.check_network(node, &status) {
-                    // That has a row of its own kind.
+                    // A node of another network is reported later, as `Comparison::OtherNetwork`.
                     Ok(()) | Err(ClientError::OtherNetwork { .. }) => Ok(Head::from(status)),
                     Err(outdated) => Err(outdated),
                 };
@@ -55,6 +56,7 @@ impl Compare {
             });
             let asked: Vec<NodeHead> = asked.collect();
             same_node(&asked).map_or(Ok(()), |same| Err(Failure::usage(same)))?;
+
             let rows = examine(asked, &network, &nodes).await;
             let verdict = Verdict::of(&rows);
             let printed = print(&rows, &verdict);
@@ -184,8 +186,8 @@ impl fmt::Display for NodeComparison {
     }
 }
 
-/// Compares each node with the longest chain so far that agrees with the first node of `network`
-/// that answered.
+/// Compares each node with a reference chain. The first node of `network` that answered is the
+/// first reference. A longer chain that agrees with the reference replaces it.
 async fn examine(
     asked: Vec<NodeHead>,
     network: &Hash,
@@ -252,6 +254,7 @@ where
     if !differ(top).await? {
         return Ok(None);
     }
+
     let mut low = 0;
     let mut high = top.get();
     while low < high {
@@ -306,6 +309,7 @@ impl fmt::Display for Verdict {
         if self.all_the_same() {
             return write!(f, "same chain up to height {common}, the lowest of their heads");
         }
+
         match (same, differing) {
             (0, _) => write!(f, "none of {all} nodes could be compared")?,
             (1, 0) => write!(f, "only 1 of {all} nodes could be compared, and with no other")?,
@@ -315,6 +319,7 @@ impl fmt::Display for Verdict {
                 "not the same chain: {differing} of {all} nodes differ from the first that answered"
             )?,
         }
+
         if foreign > 0 {
             write!(f, "; of another network than the user's: {foreign}")?;
         }

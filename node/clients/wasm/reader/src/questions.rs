@@ -1,4 +1,4 @@
-//! The questions of the page, and their answers.
+//! The questions that the web page asks this WebAssembly module, and their answers.
 
 use std::{io::Cursor, sync::Arc};
 
@@ -35,28 +35,28 @@ const NO_WORKBOOK: &str = "no workbook is being written";
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Question {
-    /// From now on, records must satisfy this.
+    /// Sets the requirements that records must satisfy from now on.
     Want {
-        /// That of the record type.
+        /// The schema of the record type.
         schema: Option<Value>,
         checks: Option<Vec<Check>>,
         keyed: Option<Box<KeyRules>>,
         now: Option<Timestamp>,
-        /// Of private records, the attachments.
+        /// The attachments, if the records are private.
         private: Option<Vec<Attachment>>,
     },
     /// What is ambiguous in the checks of the wanted type?
     Ambiguities {},
-    /// Look through the kept file. What are its columns, and what should the person know?
+    /// Surveys the file given to [`Reader::keep`]. Returns its columns, and notes for the user.
     Open {
         name: String,
         reading: Box<ReadOptions>,
     },
-    /// What are the next records of the file, at most so many?
+    /// Returns the next records of the file, at most `count`.
     Next {
         count: usize,
     },
-    /// Is this text, JSON, a record as wanted?
+    /// Checks whether a JSON text is a record that satisfies the requirements.
     Check {
         text: String,
         /// The content that it amends.
@@ -74,7 +74,8 @@ pub enum Question {
         is_new_version: bool,
         now: Timestamp,
     },
-    /// Examines a page of them. Is the next one wanted, and what is the impact so far?
+    /// Examines a page of existing records. Returns whether the next page is needed, and the impact
+    /// so far.
     AddPage {
         records: Vec<Record>,
         has_next: bool,
@@ -117,13 +118,13 @@ impl Definition {
     }
 }
 
-/// Why there is no answer: of a file also the refused lines.
+/// Why a question has no answer. For a file, it also lists the refused lines.
 #[derive(Debug, Default, Serialize)]
 pub struct Refusal {
     reason: String,
-    /// Each with its place and the reason.
+    /// The place of each refused line, and the reason.
     faults: Vec<(String, String)>,
-    /// How many more there are.
+    /// The number of further faults, which are not listed.
     more: u64,
 }
 
@@ -149,7 +150,8 @@ impl From<RecordError> for Refusal {
 
 struct Requirements {
     record_type: Option<RecordType>,
-    /// Only without a key. Otherwise the values depend on the ledger, and a node computes them.
+    /// Fills in computed fields, but only for a type without a key. With a key, the values depend
+    /// on the ledger, and a node computes them.
     calculator: Option<Calculator>,
     now: Timestamp,
     private: Option<Vec<Attachment>>,
@@ -243,10 +245,12 @@ impl Reader {
             self.wanted.record_type.as_ref().and_then(|of| of.schema.content().to_json().ok());
         let options =
             reading.options(schema.as_ref().map(Fields::of), self.wanted.private.is_some())?;
+
         let (looked, notes) =
             look(&mut Cursor::new(file.clone()), name, format_of(name)?, &options)?;
         self.is_typed = options.schema.is_some() && looked.fields().is_some();
         self.records = Some(looked.sifted(Cursor::new(file)));
+
         let columns = looked.columns().into_iter().map(
             |ReadColumn { heading, path, kind, has_empty_nulls, is_line }| {
                 json!({
@@ -264,13 +268,15 @@ impl Reader {
         }))
     }
 
-    /// Fewer records than asked for are the last ones.
+    /// Reads and checks the next `count` records. Returns fewer only at the end of the file.
     fn next(&mut self, count: usize) -> Result<Value, Refusal> {
         let records = self.records.as_mut().ok_or_else(|| "no file is open".to_owned())?;
+
         let mut answer = Vec::new();
         for sifted in records.take(count) {
             answer.push(match sifted {
                 Ok(PartialRecord { mut record, refused, item_lines }) => {
+                    // The revision and owner are not content, so they are moved beside the record.
                     let is_exported = self.wanted.record_type.is_some()
                         && record.value[REVISION].is_u64()
                         && record.value[OWNER].is_string();
@@ -278,6 +284,7 @@ impl Reader {
                         record.value.as_object_mut().filter(|_| self.is_typed || is_exported);
                     let own =
                         [REVISION, OWNER].map(|name| Some((name, members.as_mut()?.remove(name)?)));
+
                     let mut checked = self.wanted.checked(record.value, None, refused);
                     own.into_iter().flatten().for_each(|(name, value)| checked[name] = value);
                     checked["place"] = record.place.to_string().into();
@@ -325,7 +332,7 @@ impl Requirements {
             .try_for_each(|of| of.check_content(before.as_ref(), &content, self.now).map(drop))?)
     }
 
-    /// The record as it would be signed, with its fault if it has one.
+    /// Returns the record as it would be signed, with its fault if it has one.
     fn checked(
         &self,
         mut value: Value,
@@ -335,6 +342,7 @@ impl Requirements {
         as_in_pages(&mut value);
         let computed =
             self.calculator.as_ref().map(|calculator| calculator.fill(&mut value)).transpose();
+
         let bad_cell = |RefusedCell { column, text, line, is_conflict, reason }: &RefusedCell| {
             let code = if *is_conflict { "conflicting-cell" } else { "bad-cell" };
             ErrorDetail::new(code, reason)
@@ -357,6 +365,7 @@ impl Requirements {
                 Err(misfit) => Some((misfit.to_string(), misfit.details())),
             },
         };
+
         let (fault, errors) =
             found.map_or((None, Vec::new()), |(fault, errors)| (Some(fault), errors));
         let cells: Vec<_> = refused.into_iter().map(|cell| (cell.column, cell.text)).collect();

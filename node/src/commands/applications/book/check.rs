@@ -1,4 +1,9 @@
 //! `minidlt book check`: reports what a node has found in checking the keepers of private books.
+//!
+//! A keeper accepts or refuses transactions in *decisions*. An *extract* lists a decision's
+//! movements in one organisation's accounts. The keeper can *restate* accounts whose extracts are
+//! lost. A *finding* is a transaction that the keeper accepted without a required signature, or
+//! against a rule of its type.
 
 use std::{
     fs,
@@ -66,6 +71,7 @@ impl BookCheck {
             }
             None => say::note("there are no private books"),
         }
+
         let rules = node.status().await?.rules.version;
         let mut lines = Vec::new();
         for book in &books {
@@ -93,6 +99,8 @@ impl BookCheck {
                 lines.extend(gap_lines(book, &gaps, rules));
             }
         }
+
+        // A failed check is reported even if the lines cannot be printed.
         let printed = lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"));
         let failed = |what| Err(Failure::failed(ClientError::Usage(what)));
         if let Some(PrivateBook { name, keeper, .. }) =
@@ -111,7 +119,7 @@ impl BookCheck {
         }
     }
 
-    /// Also writes their proofs, if that is asked for.
+    /// Fetches the findings in a book. With `--proofs`, also writes their proofs.
     async fn findings(&self, node: &NodeClient, book: &Name) -> Result<BookFindings, ClientError> {
         let found = match node.book_findings(book).await {
             Err(error) if self.proofs.is_some() => return Err(error),
@@ -127,6 +135,7 @@ impl BookCheck {
             }
             found => found?,
         };
+
         if let Some(directory) = &self.proofs {
             for finding in &found.findings {
                 write_proof(node, book, finding, directory).await?;
@@ -154,6 +163,7 @@ impl BookCheck {
             if left == 0 || changed.elapsed() > self.timeout {
                 return Ok(books);
             }
+
             most = left.max(most);
             meter.update(most - left, most, "checked");
             sleep(POLL_EVERY).await;
@@ -168,13 +178,14 @@ async fn write_proof(
     directory: &Path,
 ) -> Result<(), ClientError> {
     let proof = match node.finding_proof(book, &finding.transaction).await {
-        // The other findings may have one.
+        // This is only a warning, because the other findings may have a proof.
         Err(error) if error.is(ProblemKind::NotFound) => {
             say::warn(error.to_string());
             return Ok(());
         }
         proof => proof?,
     };
+
     let failed =
         |reason| ClientError::File { path: directory.into(), action: "be created", reason };
     fs::create_dir_all(directory).map_err(failed)?;
@@ -203,11 +214,13 @@ fn finding_lines(
                 counted(*decisions, "decision")
             )
         });
+
     let findings = findings.iter().map(|finding| format!("FINDING: {finding}"));
     findings.chain(skipped).map(move |line| format!("{book}: {line}"))
 }
 
-/// What the node lacks of a book, the most serious first, and what was restated.
+/// Returns lines on the data that the node lacks for a book, the most serious first, and on
+/// restated accounts.
 pub fn gap_lines(
     PrivateBook { name, keeper, .. }: &PrivateBook,
     BookGaps { blocked, unchecked, restatements, skipped_roots, .. }: &BookGaps,
@@ -225,6 +238,7 @@ pub fn gap_lines(
             };
             format!("decision {decision} in block {height} is not checked: this node lacks {lack}")
         });
+
     let restated = restatements.iter().map(
         |RestatedAccounts { organisation, transaction, height, .. }| {
             format!(
@@ -243,6 +257,7 @@ pub fn gap_lines(
             )
         },
     );
+
     blocked
         .chain(unchecked)
         .chain(skipped)
@@ -250,6 +265,7 @@ pub fn gap_lines(
         .map(move |line| format!("{name}: {line}"))
 }
 
+/// Returns the line that summarises the check of a book.
 fn told(
     PrivateBook { name, keeper, whole, behind, checked, from_extracts, difference, .. }: &PrivateBook,
     gaps: &BookGaps,
@@ -262,6 +278,7 @@ fn told(
     {
         return format!("{name}: nothing to check: no decision of {keeper} concerns {own}");
     }
+
     let scope =
         if *whole { "the whole book".into() } else { format!("only the accounts of {own}") };
     let mut line = format!(

@@ -63,18 +63,20 @@ pub struct TypeCheck {
 
 impl TypeCheck {
     pub fn run(self) -> Result<(), Failure> {
-        // It stands for the type and for the author's organisation, whose names decide nothing
-        // here.
+        // The name "unnamed" stands for the type and for the author's organisation, whose real
+        // names do not matter here.
         let path = &self.definition;
         let name = "unnamed".parse::<Name>().map_err(Failure::usage)?;
         let of = load(path)?;
         let targets = targets(path, &of)?;
         let rules = self.rules.unwrap_or(RulesVersion::LATEST);
+
         of.validate_new_checks(&name, &targets, rules).map_err(|error| invalid(path, error))?;
         of.ambiguous_checks()
             .for_each(|error| say::warn(format_args!("{}: {error}", path.display())));
         check_conditions(path, &of)?;
         check_moves(path, &of, &name, rules)?;
+
         move_options::describe(of.moves()).iter().for_each(say::note);
         let vetoes = targets
             .iter()
@@ -82,6 +84,7 @@ impl TypeCheck {
         vetoes.for_each(|warning| say::warn(format_args!("{}: {warning}", path.display())));
         writeln!(say::out(), "{} is a valid record type", path.display())
             .map_err(Failure::failed)?;
+
         let Some(file) = &self.file else { return Ok(()) };
         for (at, one) in
             of.compiled_checks().map_err(|error| invalid(path, error))?.iter().enumerate()
@@ -97,6 +100,7 @@ impl TypeCheck {
                 one.check.expression()
             ));
         }
+
         let count = self.check_file(file, (&name, &of), say::note)?;
         Ok(writeln!(
             say::out(),
@@ -106,7 +110,8 @@ impl TypeCheck {
         )?)
     }
 
-    /// Returns the number of records, if all fit. `report` gets each that does not.
+    /// Checks the records in a file, and returns their number if all fit. `report` receives the
+    /// error of each record that does not fit.
     fn check_file(
         &self,
         path: &Path,
@@ -118,6 +123,7 @@ impl TypeCheck {
             &file,
             &Options { schema: Some(fields(of.1)), ..self.reading.options(None, true)? },
         )?;
+
         let mut count = 0_u64;
         let mut refused = 0_u64;
         let mut keys = HashMap::new();
@@ -136,6 +142,7 @@ impl TypeCheck {
                 other => other?,
             }
         }
+
         let what = format!("{refused} of {} would be refused", counted(count, "record"));
         if refused == 0 { Ok(count) } else { Err(invalid(path, what)) }
     }
@@ -181,7 +188,7 @@ fn targets(path: &Path, of: &RecordType) -> Result<BTreeMap<Name, RecordType>, C
     Ok(found)
 }
 
-/// A node does not say why a `when` is invalid.
+/// Checks the `when` of each move locally, because a node does not say why a `when` is invalid.
 pub fn check_conditions(path: &Path, of: &RecordType) -> Result<(), ClientError> {
     of.moves()
         .iter()
@@ -201,6 +208,7 @@ fn check_moves(
     if of.moves().iter().any(Move::needs_fifth_rules) {
         registry.rules = rules;
     }
+
     for one in of.moves() {
         for name in one.from.iter().chain(&one.to).filter_map(|account| organisation_of(account)) {
             registry.organisations.insert(name.clone(), Organisation::new(name, String::new()));
@@ -221,6 +229,7 @@ fn check_moves(
             )),
         }
     }
+
     match of.check_definition(&name, &registry) {
         Ok(())
         | Err(
@@ -232,6 +241,8 @@ fn check_moves(
     }
 }
 
+/// Checks one record as if it were new. `keys` has the keys of the earlier records, to find
+/// duplicates.
 fn check_record(
     record: &Record,
     (name, of): (&Name, &RecordType),
@@ -248,6 +259,7 @@ fn check_record(
         ),
         None => (InputRow::whole(0, content).given, MAX_TRANSACTION_BYTES),
     };
+
     // As in a load, a new row or a party's report gets the first state.
     row.content = of
         .keyed
@@ -260,6 +272,7 @@ fn check_record(
         row.content = Content::from_json(&report);
     }
     let of = formulas.fill(&mut row.content).map_err(|error| here(&error))?;
+
     Fit { schema: None, bytes, private: None }
         .check(row.content.clone())
         .map_err(|error| here(&error))?;
@@ -267,6 +280,7 @@ fn check_record(
         let field = error.details().into_iter().next().and_then(|detail| detail.field);
         (layout.place_of(record.place, field.as_deref()), error.to_string())
     })?;
+
     let Some(rules) = &of.keyed else { return Ok(()) };
     references(rules, &row.content).map_err(|error| here(&error))?;
     let edit = Edit::create(name.clone(), row.content.clone());
@@ -281,11 +295,13 @@ fn check_record(
         let field = refusal.errors.first().and_then(|detail| detail.field.as_deref());
         (layout.place_of(record.place, field), refusal.detail)
     })?;
+
     let key = edit.id(rules, owner).map_err(|error| here(&error))?.name();
     if let Some(other) = keys.get(&key) {
         return Err(here(&format!("{other} has the same key")));
     }
     keys.extend((keys.len() < MAX_KEYS).then_some((key, record.place)));
+
     // An exported record may have left its first state.
     if row.revision.is_none() {
         demands(&edit, of, rules, owner, RulesVersion::LATEST).map_err(|error| here(&error))?;

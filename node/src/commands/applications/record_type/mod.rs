@@ -172,12 +172,14 @@ impl Set {
             None => path.as_deref().map(SchemaFile::load).transpose()?,
         };
         let policy = policy.as_deref().map(policy::parse).transpose()?;
-        // If it is no valid schema, the node refuses it.
+
+        // An invalid schema is ignored here, because the node refuses it.
         let inexact =
             from.clone().or(path.clone()).zip(schema.as_ref()).and_then(|(path, schema)| {
                 let error = Schema::compile(&schema.plain).ok()?.check_bounds().err()?;
                 Some(ClientError::Content { path, what: error.to_string() })
             });
+
         author.make(async |node| {
             let rules = node.status().await?.rules.version;
             let given = |schema| {
@@ -196,6 +198,7 @@ impl Set {
                     kept(given(schema.unwrap_or_else(|| now.schema.clone())), now)
                 }
             };
+
             if let Some(error) = inexact
                 && rules.is_first()
                 && record_type(node, &name)
@@ -208,6 +211,7 @@ impl Set {
             {
                 check_conditions(path, &compiled)?;
             }
+
             // A new schema can break the checks that are kept.
             if let Some(path) =
                 from.or(path.filter(|_| set.compile().is_ok_and(|of| of.has_checks())))
@@ -220,6 +224,7 @@ impl Set {
                 };
                 node.check_change(&Change::SetRecordType(set.clone())).await.map_err(content)?;
             }
+
             Ok(Change::SetRecordType(set))
         })
     }
@@ -228,8 +233,8 @@ impl Set {
 /// The status with which a node refuses what a transaction says.
 const UNPROCESSABLE: u16 = 422;
 
-/// The options that are given, and the present ones for those that are not. An unused option is not
-/// serialised.
+/// Returns the options of `given`, and takes those that it omits from `now`. This works because an
+/// unused option is not serialised.
 fn overlay<T: Serialize + DeserializeOwned>(given: &T, now: &T) -> T {
     let mut options = json!(now);
     for (name, value) in json!(given).as_object().into_iter().flatten() {
@@ -238,9 +243,10 @@ fn overlay<T: Serialize + DeserializeOwned>(given: &T, now: &T) -> T {
     serde_json::from_value(options).expect("each option is that of a valid value")
 }
 
+/// Implements `--keep`: completes the given type with the settings of the current type.
 fn kept(given: SetRecordType, now: SetRecordType) -> SetRecordType {
     let others = overlay(&given, &now);
-    // JSON need not give a schema the same bytes again.
+    // A round trip through JSON may change the bytes of a schema.
     SetRecordType { schema: given.schema, keyed: kept_rules(given.keyed, now.keyed), ..others }
 }
 
@@ -254,7 +260,8 @@ fn kept_rules(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules
     })
 }
 
-/// A type file has `moves`, `limits` and `freezes` apart, so each is kept unless it is given.
+/// Merges the given moves with the current ones. A type file lists `moves`, `limits` and `freezes`
+/// separately, so each list is kept unless it is given.
 fn kept_moves(given: Vec<Move>, mut now: Vec<Move>) -> Vec<Move> {
     if !given.is_empty() {
         now.retain(|old| given.iter().all(|new| new.control() != old.control()));
@@ -264,7 +271,8 @@ fn kept_moves(given: Vec<Move>, mut now: Vec<Move>) -> Vec<Move> {
     now
 }
 
-/// A given step says anew who signs it and what it may change. Its other options are kept.
+/// Merges the given states with the current ones. A given step redefines who signs it and what it
+/// may change. Its other options are kept.
 fn kept_states(given: Option<States>, now: Option<States>) -> Option<States> {
     let Some((mut given, now)) = given.clone().zip(now.clone()) else { return given.or(now) };
     for step in &mut given.steps {
@@ -279,7 +287,8 @@ fn kept_states(given: Option<States>, now: Option<States>) -> Option<States> {
     Some(overlay(&given, &now))
 }
 
-/// A change that replaces the present type, if there is one. Warns of what that loses.
+/// Returns a change that replaces the current type, if there is one. Warns of the settings that
+/// would be lost.
 fn replacing(
     set: SetRecordType,
     now: Option<&ListedRecordType>,
@@ -299,6 +308,7 @@ fn replacing(
         );
         return Err(ClientError::Usage(what));
     }
+
     if set.policy.is_none() && now.policy.is_some() {
         say::warn(format_args!(
             "this removes the policy {} of record type {name}, so that only its author signs a \
@@ -306,6 +316,7 @@ fn replacing(
             json!(now.policy)
         ));
     }
+
     let parts = |keyed: &Option<KeyRules>, indexes: &[String]| {
         let mut parts = json!(keyed).as_object().cloned().unwrap_or_default();
         parts.extend((!indexes.is_empty()).then(|| ("indexes".into(), json!(indexes))));
@@ -319,11 +330,13 @@ fn replacing(
             "this removes `{part}: {value}` of record type {name}; to keep it, add --keep"
         ));
     }
+
     if now.standing == MemberStatus::Suspended {
         say::warn(format_args!(
             "this resumes record type {name}, which is suspended; to keep it suspended, add --keep"
         ));
     }
+
     Ok(SetRecordType { revision: Some(now.revision), ..set })
 }
 
@@ -331,7 +344,7 @@ fn privacy(keyed: &Option<KeyRules>) -> Option<&Privacy> {
     keyed.as_ref()?.private.as_ref()
 }
 
-/// A change that sets an existing type to what it is.
+/// Returns a change that repeats the current definition of a type.
 async fn whole(node: &NodeClient, name: &Name) -> Result<SetRecordType, ClientError> {
     Ok(SetRecordType::of(name.clone(), existing_type(node, name).await?))
 }
@@ -344,6 +357,7 @@ impl Accept {
             let (node, _) = session.first_to_sign_for().await?;
             let own = session.user.identity.organisation.clone();
             let found = existing_type(&node, &name).await?;
+
             let mut privacy = found.privacy().cloned();
             if let Some(privacy) =
                 privacy.as_mut().filter(|_| !holder.is_empty() || !reader.is_empty())
@@ -365,11 +379,13 @@ impl Accept {
                 privacy.holders.retain(|entry| holder.contains(entry));
                 privacy.readers.retain(|entry| reader.contains(entry));
             }
+
             let Some(accept) =
                 privacy.and_then(|privacy| AcceptRecordType::pending(name, own, &privacy))
             else {
                 return Ok(writeln!(say::out(), "nothing to accept; nothing was signed")?);
             };
+
             let holders = accept.holders.iter().map(|entry| format!("holder {entry}"));
             let entries: Vec<_> = holders
                 .chain(accept.readers.iter().map(|entry| format!("reader {entry}")))
@@ -381,7 +397,8 @@ impl Accept {
 }
 
 impl OfOne {
-    /// The change repeats the whole type, so that those who endorse it see the result.
+    /// Suspends or resumes the type. The change repeats the whole type, so that its endorsers see
+    /// the result.
     fn stand(self, standing: MemberStatus) -> Result<(), Failure> {
         let Self { author, name } = self;
         author.make(async |node| {

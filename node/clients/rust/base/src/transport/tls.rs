@@ -59,6 +59,7 @@ pub struct Tls {
     trust: Trust,
     /// The CAs of the genesis and of the user's settings, whose organisations are known.
     known: Arc<Authority>,
+    /// The CAs whose organisation needs no proof from the ledger.
     evident: BTreeSet<Claim>,
 }
 
@@ -78,7 +79,7 @@ struct Members {
 }
 
 impl Tls {
-    /// `ca` is a PEM file of CAs to trust in place of the genesis.
+    /// Prepares TLS for a user. `ca` is a PEM file of CAs to trust in place of the genesis.
     pub fn new(user: &UserSettings, ca: Option<&Path>) -> Result<Self, ClientError> {
         let trust = match ca {
             None => {
@@ -97,6 +98,7 @@ impl Tls {
             Trust::Genesis(_) => claims::evident(user, &[]),
             Trust::File(given) => claims::evident(user, given),
         };
+
         Ok(Self {
             certificate: user.tls.chain(),
             key: user.tls.key.clone(),
@@ -118,12 +120,14 @@ impl Tls {
             .try_for_each(|one| builder.add_extra_chain_cert(one.clone()))?;
         builder.set_private_key(&self.key)?;
         builder.set_cert_store(self.trust.store()?);
+
         // The HTTP client passes an IPv6 address as a host name in brackets, which no certificate
         // has.
         let address = ipv6_of(url);
         if let Some(address) = address {
             builder.verify_param_mut().set_ip(address.into())?;
         }
+
         verdict.believe(self.evident.iter().cloned());
         let members = self.trust.members();
         let known = self.known.clone();
@@ -132,16 +136,19 @@ impl Tls {
                 context.set_error(X509VerifyResult::OK);
                 return true;
             }
+
             let objection = objection(verified, context, members.as_deref());
             let Some((reason, remedy)) = objection.or_else(|| verdict.meet(context, &known)) else {
                 return true;
             };
+
             verdict.refuse(RejectedCertificate { subject: subject(context), reason, remedy });
             if verified {
                 context.set_error(X509VerifyResult::APPLICATION_VERIFICATION);
             }
             false
         });
+
         Ok(builder.build())
     }
 }
@@ -168,6 +175,7 @@ impl Trust {
 }
 
 impl Members {
+    /// Checks that a certificate is valid and may belong to a node of the network.
     fn check(&self, certificate: Chain) -> Result<(), Refusal> {
         let identity = self.authority.check(&certificate, Purpose::Server)?;
         let is_later = self.later.contains(&identity.organisation)
@@ -199,17 +207,19 @@ fn objection(
         };
         return Some((context.error().error_string().to_owned(), remedy));
     }
+
     let members = members.filter(|_| context.error_depth() == 0)?;
     let checked = context
         .chain()
         .and_then(Chain::new)
         .ok_or(Refusal::NoCertificate)
         .and_then(|chain| members.check(chain));
+
     checked.err().map(|refusal| match refusal {
         Refusal::NotANode(node) => {
             (format!("{node} is not a node in your genesis file"), Remedy::LaterNode)
         }
-        // TLS has found that the CA of some organisation stands behind it.
+        // TLS has already verified that the CA of some organisation issued the certificate.
         forged @ (Refusal::OtherAuthority { .. } | Refusal::UnknownOrganisation(_)) => {
             (forged.to_string(), Remedy::Report)
         }

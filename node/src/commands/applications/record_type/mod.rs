@@ -418,7 +418,7 @@ mod tests {
 
     #[test]
     fn generated_schema_of_type_files_is_up_to_date() {
-        expect_test::expect_file!["../../docs/reference/type-file.schema.json"]
+        expect_test::expect_file!["../../../../docs/reference/type-file.schema.json"]
             .assert_eq(&TypeFile::json_schema());
     }
 

@@ -12,7 +12,7 @@ integration/test.sh [--release] [COMMAND]
   ci             the part of `full` that runs in CI
   only TEXT…     the tests whose names contain one of these texts, from any tier; takes --nocapture and --skip
   quick          while editing: formatting, clippy, and the tests beside the code
-  list           prints each test with its tier
+  list           prints each test with its tier; like `only`, it leaves out the programs in tests/long
   long [AREA…]   tests that take hours, or measure; without an area, everything
 
   --release      tests the optimised build instead of the development build; `long` always does
@@ -61,10 +61,17 @@ use_memory_for_files() {
 # compiled again.
 compile() { cargo_build --profile "$profile" --workspace --bins --tests; }
 
-# tests ARGUMENT…: `cargo test`, for the tests in TEST_TIERS.
-tests() {
+cargo_test() {
     local runner="target.'cfg(unix)'.runner = ['$PWD/integration/tiers/runner.py']"
     cargo test --profile "$profile" --locked --workspace --no-fail-fast --config "$runner" "$@"
+}
+
+# tests ARGUMENT…: `cargo test`, for the tests in TEST_TIERS. It fails if none is selected, as after a test was renamed.
+tests() {
+    local before
+    before="$(wc -l <"$TEST_TIMES")"
+    cargo_test "$@" || return
+    [ "$(wc -l <"$TEST_TIMES")" -gt "$before" ] || die "no test matches: $*; integration/test.sh list prints their names"
 }
 
 # tiers TIER,… ARGUMENT…: the same for these tiers.
@@ -118,7 +125,6 @@ only() {
     step "tools" all_tools
     step "compiling" compile
     step "tests" tiers "$RIGHT_TIERS" --tests -- "$@"
-    grep -q '^cpu ' "$TEST_TIMES" || die "no test is called so: $*; integration/test.sh list prints their names"
 }
 
 quick() {
@@ -131,7 +137,7 @@ quick() {
 
 list() {
     ensure_build_tools
-    tests --tests -- --list
+    cargo_test --tests -- --list
 }
 
 if [ "${1:-}" = --release ]; then

@@ -181,6 +181,12 @@ pub fn until(what: &str, mut is_so: impl FnMut() -> bool) {
 pub fn not_run(what: &str, why: &str) {
     // If stderr is closed, there is nowhere to report to.
     let _closed = writeln!(io::stderr(), "\n*** NOT RUN: {what}: {why}\n");
+
+    // `integration/test.sh` repeats these lines at its end.
+    if let Some(report) = std::env::var_os("TEST_TIMES") {
+        let mut report = fs::File::options().append(true).open(report).expect("the report");
+        report.write_all(format!("skipped {what}: {why}\n").as_bytes()).expect("written");
+    }
 }
 
 /// Peak memory of a running process, in MiB.

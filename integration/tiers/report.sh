@@ -54,6 +54,14 @@ slowest() {
         awk -v most="$SLOWEST" 'NR <= most { printf "%5.0f s  %s %s\n", $2, $3, $4 }' >&2
 }
 
+# list_tests KIND HEADING: prints the lines of this kind, if there are any.
+list_tests() {
+    grep -q "^$1 " "$TEST_TIMES" || return 0
+    say ""
+    say "$2"
+    sed -n "s/^$1 /  /p" "$TEST_TIMES" | sort -u >&2
+}
+
 end_report() {
     local i
     [ "${#steps[@]}" -gt 0 ] || return 0
@@ -66,5 +74,8 @@ end_report() {
     for i in "${!steps[@]}"; do
         say "$(printf '%5d s  %s' "$((began[i + 1] - began[i]))" "${steps[i]}")"
     done
+
+    list_tests skipped "NOT RUN on this machine:"
+    list_tests failed "failed tests:"
     if [ -n "$finished" ]; then say "all checks passed"; else say "not all checks passed"; fi
 }

@@ -20,7 +20,7 @@ from pathlib import Path
 # The tier of a test without the attribute.
 PLAIN = "plain"
 TIERS = (PLAIN, "tools", "ci", "full", "long", "wrong result")
-RESULT = re.compile(r"test (?P<name>\S+) .*\.\.\. \w+ <(?P<seconds>[\d.]+)s>$")
+RESULT = re.compile(r"test (?P<name>\S+) .*\.\.\. (?P<verdict>\w+) <(?P<seconds>[\d.]+)s>$")
 # Without it, the harness tells neither reasons nor times.
 ENVIRONMENT = {**os.environ, "RUSTC_BOOTSTRAP": "1"}
 
@@ -44,16 +44,18 @@ def tiers_of_tests(program: str, filters: list[str]) -> dict[str, str]:
 
 
 def run(program: str, label: str, names: list[str], flags: list[str]) -> int:
-    """Runs these tests, and appends their times to the file. Returns the program's exit code."""
+    """Runs these tests, and appends their times and failures to the file. Returns the program's exit code."""
     command = [program, *names, *flags, "--exact", "--include-ignored", "-Zunstable-options", "--report-time"]
     with (
-        Path(os.environ["TEST_TIMES"]).open("a", encoding="utf-8") as times,
+        Path(os.environ["TEST_TIMES"]).open("a", buffering=1, encoding="utf-8") as times,
         subprocess.Popen(command, env=ENVIRONMENT, stdout=subprocess.PIPE, text=True, errors="replace") as tests,
     ):
         for line in tests.stdout or ():
             print(line, end="", flush=True)
             if result := RESULT.match(line):
                 print("test", result["seconds"], label, result["name"], file=times)
+                if result["verdict"] != "ok":
+                    print("failed", label, result["name"], file=times)
         tests.wait()
 
         usage = resource.getrusage(resource.RUSAGE_CHILDREN)

@@ -1,7 +1,7 @@
 //! `computed` in a type file: from formulas to checks, and back.
 //!
-//! The checks follow the type's own, each after those of its inputs. A step that sets an input also
-//! sets the result.
+//! The generated checks follow the type's own checks, and a field's check follows the checks of its
+//! inputs. A step that sets an input also sets the result.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,16 +12,18 @@ use minidlt_protocol::{
 };
 use yaml_serde::{Mapping, Value};
 
-/// By field.
+/// The formula of each computed field, by the field's name.
 pub type Formulas = BTreeMap<String, String>;
 
-/// YAML would drop a leading `!` as a tag, which would invert a formula.
+/// Reads the formulas, which must be strings. Without quotes, YAML would drop a leading `!` as a
+/// tag, which would invert a formula.
 pub(crate) fn read(written: Mapping) -> Result<Formulas, String> {
     if written.len() > MAX_TYPE_CHECKS {
         return Err(format!(
             "a type has at most {MAX_TYPE_CHECKS} checks and computed fields; remove some"
         ));
     }
+
     let entry = |entry| match entry {
         (Value::String(field), Value::String(formula)) => Ok((field, formula)),
         (Value::String(field), _) => Err(format!("the formula of {field:?} needs double quotes")),
@@ -30,25 +32,30 @@ pub(crate) fn read(written: Mapping) -> Result<Formulas, String> {
     written.into_iter().map(entry).collect()
 }
 
+/// Returns a check for each formula, and adds each computed field to the steps in `keyed` that set
+/// one of its inputs.
+///
 /// Wrong formulas become checks, too, so that all their [`mistakes`] can be reported.
 pub(crate) fn expand(
     formulas: &Formulas,
     schema: &Content,
     keyed: &mut Option<KeyRules>,
 ) -> Vec<Check> {
+    // Find the fields that may stay empty until a later step sets them.
     let fields = Fields::of(&schema.to_json().unwrap_or_default());
-    let of_steps = keyed.iter().flat_map(KeyRules::steps).flat_map(|step| &step.fields);
+    let step_fields = keyed.iter().flat_map(KeyRules::steps).flat_map(|step| &step.fields);
     let may_be_empty =
         |name: &&String| !fields.get(name).is_required || fields.get(name).shape.is_nullable();
-    let mut later_fields: BTreeSet<_> = of_steps
+    let mut late_fields: BTreeSet<_> = step_fields
         .filter(may_be_empty)
         .filter(|name| !formulas.contains_key(*name))
         .cloned()
         .collect();
+
     let mut checks = Vec::new();
     for name in in_order(formulas) {
         let inputs = ComputedField::new(name, &formulas[name], None).inputs().unwrap_or_default();
-        let test = |input: &String| {
+        let presence_test = |input: &String| {
             format!(
                 "has({})",
                 ComputedField::access(
@@ -57,19 +64,26 @@ pub(crate) fn expand(
                 )
             )
         };
-        let awaited = inputs
-            .fields
-            .difference(&inputs.optional)
-            .filter(|input| later_fields.contains(*input));
-        let condition = awaited.map(test).reduce(|all, next| format!("{all} && {next}"));
-        later_fields.extend(condition.is_some().then(|| name.clone()));
+
+        // The computed field stays empty until its late inputs are set, except for inputs that the
+        // formula itself tests with `has`. It then counts as late for other formulas.
+        let awaited_inputs =
+            inputs.fields.difference(&inputs.optional).filter(|input| late_fields.contains(*input));
+        let condition =
+            awaited_inputs.map(presence_test).reduce(|all, next| format!("{all} && {next}"));
+        if condition.is_some() {
+            late_fields.insert(name.clone());
+        }
+
         checks.push(ComputedField::new(name, &formulas[name], condition.as_deref()).to_check());
         add_to_steps(name, &inputs.fields, keyed);
     }
+
     checks
 }
 
-/// Takes those checks out of a type that loading would give back exactly.
+/// Removes the generated checks from `checks`, and returns their formulas. Removes nothing unless
+/// expanding the formulas would restore exactly the same type.
 pub fn extract(checks: &mut Vec<Check>, schema: &Content, keyed: &Option<KeyRules>) -> Formulas {
     let formulas = formulas_in(checks);
     let mut rules = keyed.clone();
@@ -80,7 +94,8 @@ pub fn extract(checks: &mut Vec<Check>, schema: &Content, keyed: &Option<KeyRule
     formulas
 }
 
-/// Each with its field. The rules of the ledger check the names and types within a formula.
+/// Returns the mistakes in computed fields, each with the field's name. The rules of the ledger
+/// check the names and types within a formula.
 pub(crate) fn mistakes<'a>(
     checks: &'a [Check],
     fields: &Fields,
@@ -127,6 +142,8 @@ fn dependencies(formulas: &Formulas) -> Dependencies {
             inputs.into_iter().filter(|input| formulas.contains_key(input)).collect(),
         );
     }
+
+    // Add the indirect dependencies.
     for name in formulas.keys() {
         let further = all[name].clone();
         all.values_mut()
@@ -136,7 +153,8 @@ fn dependencies(formulas: &Formulas) -> Dependencies {
     all
 }
 
-/// A field has more dependencies than any of its inputs.
+/// Orders the computed fields so that each follows its inputs. Sorting by count suffices: without
+/// cycles, a field has more dependencies than any of its inputs.
 fn in_order(formulas: &Formulas) -> Vec<&String> {
     let dependencies = dependencies(formulas);
     let mut names: Vec<_> = formulas.keys().collect();

@@ -14,7 +14,7 @@ use super::backoff::{self, Backoff};
 use crate::session::{Session, disconnect::DisconnectReason};
 
 /// A session that lasts for this time ends the trouble that there was before it.
-const GOOD: Duration = Duration::from_secs(5);
+const LOG_RESET_AFTER: Duration = Duration::from_secs(5);
 
 pub struct PeerEntry {
     pub node: Node,
@@ -26,13 +26,16 @@ pub struct PeerEntry {
     /// When the current session began.
     since: Instant,
     route: PeerRoute,
-    failures: u32,
-    /// It selects the address with which the next attempt begins.
+    /// The number of waits since the backoff was last reset. It determines the next wait.
+    backoff_step: u32,
+    /// The number of failed attempts to connect. It selects the address with which the next attempt
+    /// begins.
     pub attempts_failed: usize,
     /// How the last session or attempt ended, if there is no session now.
     last_error: Option<String>,
     turned_away: bool,
-    trouble: RepeatedErrorLog,
+    /// Limits how often connections, disconnections and failed attempts are logged.
+    log_limiter: RepeatedErrorLog,
 }
 
 impl PeerEntry {
@@ -44,11 +47,11 @@ impl PeerEntry {
             session: None,
             since: Instant::now(),
             route: PeerRoute::Direct,
-            failures: 0,
+            backoff_step: 0,
             attempts_failed: 0,
             last_error: None,
             turned_away: false,
-            trouble: RepeatedErrorLog::new(1),
+            log_limiter: RepeatedErrorLog::new(1),
         }
     }
 
@@ -64,7 +67,7 @@ impl PeerEntry {
         self.session.is_none() && !self.node.address.is_empty()
     }
 
-    /// Takes a new session. Returns the one that it replaces.
+    /// Stores a new session. Returns the session that it replaces.
     pub fn connected(&mut self, session: Session, route: PeerRoute) -> Option<Session> {
         self.since = Instant::now();
         self.route = route;
@@ -73,20 +76,30 @@ impl PeerEntry {
         self.session.replace(session)
     }
 
-    /// Ends this session. Returns `false` if it is not the current one. If it lasted for `good`,
-    /// earlier failures no longer count. If not, the next one may end as soon, so they still count.
-    pub fn ended(&mut self, id: u64, why: &DisconnectReason, good: Duration) -> bool {
+    /// Ends the session with this `id`. Returns `false` if it is not the current session.
+    ///
+    /// The backoff is reset only if the session lasted for `backoff_reset_after`. After a shorter
+    /// session, the next one may end just as soon.
+    pub fn ended(
+        &mut self,
+        id: u64,
+        why: &DisconnectReason,
+        backoff_reset_after: Duration,
+    ) -> bool {
         if self.session.as_ref().is_none_or(|session| session.id != id) {
             return false;
         }
+
         self.session = None;
         self.last_error = Some(OneLine(why).to_string());
-        if self.since.elapsed() >= good {
-            self.failures = 0;
+
+        if self.since.elapsed() >= backoff_reset_after {
+            self.backoff_step = 0;
         }
-        if self.since.elapsed() >= GOOD {
-            self.trouble = RepeatedErrorLog::new(1);
+        if self.since.elapsed() >= LOG_RESET_AFTER {
+            self.log_limiter = RepeatedErrorLog::new(1);
         }
+
         true
     }
 
@@ -99,8 +112,8 @@ impl PeerEntry {
 
     /// Returns how long to wait before dialling again. The wait grows each time.
     pub fn next_wait(&mut self, backoff: Backoff) -> Duration {
-        let wait = backoff.wait(self.failures, backoff::random());
-        self.failures = self.failures.saturating_add(1);
+        let wait = backoff.wait(self.backoff_step, backoff::random());
+        self.backoff_step = self.backoff_step.saturating_add(1);
         wait
     }
 
@@ -109,8 +122,8 @@ impl PeerEntry {
         self.session.take()
     }
 
-    /// Whether to log now that a connection has begun. Of a node that connects and disconnects all
-    /// the time, beginnings are logged as rarely as ends.
+    /// Whether to log now that a connection has begun. If a node keeps reconnecting, its
+    /// connections are logged as rarely as its disconnections.
     pub fn may_log_connected(&mut self) -> bool {
         self.may_log_trouble("connected").is_some()
     }
@@ -118,12 +131,12 @@ impl PeerEntry {
     /// Whether to log now why there is no connection. `reason` names the reason.
     pub fn may_log_trouble(&mut self, reason: &'static str) -> Option<TroubleAge> {
         let now = Instant::now();
-        let lasting = self.trouble.notice(reason, now)?;
-        self.trouble.logged(reason, now);
+        let lasting = self.log_limiter.notice(reason, now)?;
+        self.log_limiter.logged(reason, now);
         Some(lasting)
     }
 
-    /// `is_reachable` says whether this node has an address.
+    /// Describes the peer's status. `is_reachable` says whether the local node has an address.
     pub fn view(&self, identity: &Identity, is_reachable: bool) -> Peer {
         let undialled = if is_reachable {
             "it only dials out, and has not reached this node; its status says why"
@@ -132,6 +145,7 @@ impl PeerEntry {
         };
         let undialled =
             (self.session.is_none() && self.node.address.is_empty()).then(|| undialled.to_owned());
+
         Peer {
             identity: identity.clone(),
             address: self.node.address.clone(),

@@ -26,20 +26,24 @@ const MAX_OUTBOX_BYTES: usize = 64 << 20;
 const GOSSIP_OUTBOX_FULL: &str = "gossip-outbox-full";
 
 impl Mempool {
+    /// Queues a transaction for gossip, unless the outbox is full.
     pub(super) fn gossip(&mut self, author: &Identity, transaction: TransactionBytes) {
         let size = transaction.as_slice().len();
         if self.outbox_bytes + size > MAX_OUTBOX_BYTES {
             count(&self.metrics.frames_dropped, GOSSIP_OUTBOX_FULL);
             return;
         }
+
         self.outbox_bytes += size;
         self.outbox.push(author, size, transaction);
     }
 
+    /// Sends the outbox to the signer, one batch at a time, addressed to all nodes.
     pub(super) fn flush_gossip(&mut self, ctx: &mut Context<Self>) {
         if self.is_signing_gossip || self.outbox.is_empty() {
             return;
         }
+
         let mut batch = Vec::new();
         let mut bytes = 0;
         while let Some(transaction) = self.outbox.pop() {
@@ -50,13 +54,14 @@ impl Mempool {
             }
         }
         self.outbox_bytes -= bytes;
+
         self.is_signing_gossip = true;
         let sign_message = SignMessage {
             recipient: To::All,
             class: Class::Transactions,
             content: Content::Pool(PoolContent::Gossip(batch)),
         };
-        let stamped =
+        let signing =
             self.links.signer.send(sign_message).into_actor(self).map(|answer, actor, ctx| {
                 if let Err(error) = answer {
                     fatal::stop(format!("the signer is gone: {error}"));
@@ -64,9 +69,14 @@ impl Mempool {
                 actor.is_signing_gossip = false;
                 actor.flush_gossip(ctx);
             });
-        ctx.spawn(stamped);
+        ctx.spawn(signing);
     }
 
+    /// Handles gossip from a peer: checks the transactions that are new to this node, and passes
+    /// them on for admission to the pool.
+    ///
+    /// The returned future is ready at once, unless too many of the peer's transactions are being
+    /// checked. Then it waits for this check, which slows the peer's session down.
     pub(super) fn take_gossip(
         &mut self,
         peer: Identity,
@@ -80,16 +90,19 @@ impl Mempool {
         let (leaves, new): (Vec<_>, Vec<_>) = hashed
             .filter(|(leaf, _)| self.pool.by_leaf(leaf).is_none() && !is_fetched(leaf))
             .unzip();
+
+        // Mark them as being checked, so that the assembly of a block can defer fetching them.
         self.unchecked_gossip.extend(&leaves);
-        let checked =
+        let check_and_admit =
             self.check(Owner::Peer(peer.clone()), &new).map(move |checked, actor, ctx| {
                 leaves.iter().for_each(|leaf| _ = actor.unchecked_gossip.remove(leaf));
                 actor.admit_from_peer(checked, ModuleOrigin::Submitted, ctx);
             });
+
         if self.check_queue.must_wait(&peer) {
-            return Box::pin(checked);
+            return Box::pin(check_and_admit);
         }
-        ctx.spawn(checked);
+        ctx.spawn(check_and_admit);
         Box::pin(fut::ready(()))
     }
 }

@@ -27,6 +27,7 @@ pub struct Settings {
     pub me: Identity,
     pub network: Hash,
     pub genesis: Arc<Genesis>,
+    /// A proof of newer members, for a node whose ledger knows only former ones.
     pub introduction: Option<MembershipProof>,
     pub data_dir: PathBuf,
     /// The fields of records for which an index is kept.
@@ -53,7 +54,8 @@ pub struct Storage {
     pub ports: Ports<TcpListener>,
 }
 
-/// The ledger comes first, because its lock shows whether another process runs this node.
+/// Opens the node's stores and binds its ports. The ledger comes first, because its lock shows
+/// whether another process runs this node.
 pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
     let Settings {
         me,
@@ -66,6 +68,7 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
         wrapping,
         ports,
     } = settings;
+
     let metrics = Arc::new(Metrics::new());
     let (writer, reader) = ledger::open(ledger::Settings {
         directory: data_dir.join(restore::LEDGER),
@@ -74,6 +77,7 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
         contracts: Some(data_dir.join("contracts")),
         observer: metrics.clone(),
     })?;
+
     let bind =
         |key, address| listen(address).map_err(|reason| StartError::port(key, address, reason));
     let ports = Ports {
@@ -82,20 +86,26 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
         health: bind("health_listen", ports.health)?,
         sign_in: ports.sign_in.map(|address| bind("sign_in.address", address)).transpose()?,
     };
+
     let members = Members::of(&reader);
-    let (newest, known) = members.newest();
-    // The ledger has what an older one proves, and may have forgotten the validators of that time.
-    if let Some(introduction) = introduction.filter(|one| one.header.header.height > newest) {
-        // The proof was checked against the genesis before. The ledger may know newer validators.
-        members.introduce(&introduction.verify(&network, &known)?);
+    let (known_height, known_registry) = members.newest();
+    // Use the introduction only if it is newer than the known members. An older proof adds nothing,
+    // and the ledger may have forgotten the validators that signed it.
+    if let Some(introduction) = introduction.filter(|one| one.header.header.height > known_height) {
+        // So far, the proof was checked only against the genesis. Check it again, because the
+        // ledger may know newer validators.
+        members.introduce(&introduction.verify(&network, &known_registry)?);
     }
+
     let index_settings =
         index::Settings { directory: data_dir.join(index::DIRECTORY), fields: indexes };
     let (index, follower) =
         index::open(&index_settings, Arc::new(reader.clone()), metrics.clone())?;
+
     let vault = open_vault(&data_dir, &me.organisation, &reader, private, &wrapping)?;
     let private_indexer =
         PrivateIndexer::start(vault.clone(), reader.clone()).map_err(StartError::Indexer)?;
+
     let inbox = Arc::new(Inbox {
         me: me.clone(),
         network,
@@ -111,8 +121,11 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
         vault: vault.clone(),
         ledger: Arc::new(reader.clone()),
     });
-    // Before other nodes tell what they have.
+
+    // Forget proposals whose private content is gone before other nodes announce theirs, so that
+    // pending ones are fetched again. At time zero, no private record counts as expired.
     inbox.forget_orphans(Timestamp::default());
+
     let node = Node { me, network, genesis, data_dir, reader, vault, inbox, members, metrics };
     Ok((node, Storage { writer, index, follower, private_indexer, ports }))
 }

@@ -29,6 +29,7 @@ pub struct BadChange {
 impl BadChange {
     fn effect(&self) -> String {
         match self.fault {
+            // The CA is already the current one, so it locks nobody out.
             CaFault::Present => String::new(),
             _ => format!("; no member of {} could authenticate with it", self.organisation),
         }
@@ -52,50 +53,63 @@ pub fn check_ca(transaction: &Transaction, registry: &Registry) -> Result<(), Re
     Ok(())
 }
 
-/// Checks the CA that an organisation would have after the change, by itself and together with
-/// those of `organisations`. These are the ledger's; the list is empty if no node was asked.
+/// Checks the CA that an organisation would have after the change, by itself and against the CAs of
+/// `organisations`. The list comes from the ledger, and is empty if no node was asked.
 pub fn check_change<'a>(
     change: &Change,
     organisations: impl IntoIterator<Item = &'a Organisation>,
 ) -> Result<(), BadChange> {
-    let Some((name, given)) = given_ca(change) else { return Ok(()) };
+    let Some((name, new_ca)) = given_ca(change) else { return Ok(()) };
     let (own, others): (Vec<_>, Vec<_>) = organisations
         .into_iter()
         .filter(|one| one.host().is_none())
         .partition(|one| one.name == *name);
-    let before = own.first().map(|own| &own.ca);
+    let current_ca = own.first().map(|own| &own.ca);
+
     // Without a new CA, the change removes the former one, so the current one must be good.
-    let Some(ca) = given.or(before) else { return Ok(()) };
-    let bad = |fault| BadChange { organisation: name.clone(), fault };
-    usable(ca).map_err(bad)?;
-    if given.is_some_and(|given| given.contains("PRIVATE KEY-----")) {
-        return Err(bad(CaFault::PrivateKey));
+    let Some(resulting_ca) = new_ca.or(current_ca) else { return Ok(()) };
+    let bad_change = |fault| BadChange { organisation: name.clone(), fault };
+    usable(resulting_ca).map_err(bad_change)?;
+    if new_ca.is_some_and(|new_ca| new_ca.contains("PRIVATE KEY-----")) {
+        return Err(bad_change(CaFault::PrivateKey));
     }
-    // A change that is on the ledger already has an older revision, and may be sent again.
-    let is_next = |own: &&Organisation| {
+
+    // Refuse to set the current CA again. A change that is already on the ledger is exempt: it has
+    // an older revision, and may be sent again.
+    let is_next_revision = |own: &&Organisation| {
         matches!(
             change,
             Change::ChangeOrganisation(next) if next.revision == own.revision
         )
     };
-    if given.is_some() && given == before && own.first().is_some_and(is_next) {
-        return Err(bad(CaFault::Present));
+    if new_ca.is_some() && new_ca == current_ca && own.first().is_some_and(is_next_revision) {
+        return Err(bad_change(CaFault::Present));
     }
-    if own.first().is_some_and(|own| would_forget(own, ca)) {
-        return Err(bad(CaFault::NotFormer));
+
+    if own.first().is_some_and(|own| would_forget(own, resulting_ca)) {
+        return Err(bad_change(CaFault::NotFormer));
     }
-    let mut taken = CaOwners::default();
+
+    // `CaOwners::read` registers a CA's key and subject, and fails if they conflict with an earlier
+    // CA. So register the CAs that stay in use first, and the resulting CA last.
+    let mut owners = CaOwners::default();
     let others = others.into_iter().filter(|other| other.standing.is_active());
-    let theirs = others.flat_map(|other| {
+    let other_cas = others.flat_map(|other| {
         let former = other.former_ca.as_ref().map(|former| (&other.name, Which::Former, former));
         [(&other.name, Which::Current, &other.ca)].into_iter().chain(former)
     });
-    let stays = before.filter(|before| *before != ca).map(|before| (name, Which::Current, before));
-    for (organisation, which, pem) in theirs.chain(stays) {
-        // A bad CA is not in use, so it cannot conflict.
-        let _cannot_be_one = taken.read(organisation, which, pem);
+    let outgoing_ca = current_ca
+        .filter(|current_ca| *current_ca != resulting_ca)
+        .map(|current_ca| (name, Which::Current, current_ca));
+    for (organisation, which, pem) in other_cas.chain(outgoing_ca) {
+        // Ignore errors: a bad CA is not in use, so it cannot conflict.
+        let _ignored = owners.read(organisation, which, pem);
     }
-    taken.read(name, Which::Current, ca).map(drop).map_err(|wrong| bad(wrong.fault))
+
+    owners
+        .read(name, Which::Current, resulting_ca)
+        .map(drop)
+        .map_err(|wrong| bad_change(wrong.fault))
 }
 
 /// Refuses a CA that does not suit the rules in force: an intermediate CA while older programs may

@@ -39,6 +39,11 @@ enum Kind<'a> {
     Cancellation,
 }
 
+/// The predicate with which [`Sample::content`] leaves every amount at its base value.
+fn no_amount_raised(_field: &str) -> bool {
+    false
+}
+
 struct Walk<'a> {
     sample: &'a Sample,
     checks: &'a [CompiledCheck],
@@ -49,6 +54,7 @@ impl Walk<'_> {
         &self.sample.rules
     }
 
+    /// Visits the reachable positions breadth first, and tries each kind of edit at each.
     fn actions(&self) -> Vec<Action> {
         let first = match &self.rules().states {
             Some(states) => states.first.iter().cloned().map(Some).collect(),
@@ -68,9 +74,14 @@ impl Walk<'_> {
             }
 
             let leads_on = matches!(kind, Kind::Creation | Kind::Step(_));
-            let Some(next) = next.filter(|next| leads_on && seen.insert(next.clone())) else {
+            let Some(next) = next else { continue };
+            if !leads_on {
                 continue;
-            };
+            }
+            let is_new = seen.insert(next.clone());
+            if !is_new {
+                continue;
+            }
 
             let steps = self.rules().steps().filter(|step| Some(&step.from) == next.state.as_ref());
             let increase = self.sample.has_open_amount().then_some(Kind::Increase);
@@ -85,13 +96,18 @@ impl Walk<'_> {
         actions
     }
 
+    /// Returns the ways to take a step: plain, and also with other terms if it can change any.
     fn kinds_of<'s>(&self, step: &'s Step) -> Vec<Kind<'s>> {
-        let has_terms = self.sample.with_other_values(None, &step.fields)
-            != self.sample.content(None, &|_| false);
         [Kind::Step(step)]
             .into_iter()
-            .chain(has_terms.then_some(Kind::StepWithTerms(step)))
+            .chain(self.can_change_terms(step).then_some(Kind::StepWithTerms(step)))
             .collect()
+    }
+
+    /// Whether the step's fields hold any of the sample's parties, amounts, assets or dates.
+    fn can_change_terms(&self, step: &Step) -> bool {
+        self.sample.with_other_values(None, &step.fields)
+            != self.sample.content(None, &no_amount_raised)
     }
 
     /// Describes an edit at a position. Also returns the resulting position, unless the rules
@@ -102,7 +118,8 @@ impl Walk<'_> {
         };
         let name = match kind {
             Kind::Creation => format!("create{}", in_state("as")),
-            Kind::Step(step) if step.fields.is_empty() || self.kinds_of(step).len() > 1 => {
+            // If the step is also listed as `StepWithTerms`, only that entry names the fields.
+            Kind::Step(step) if step.fields.is_empty() || self.can_change_terms(step) => {
                 step.name()
             }
             Kind::Step(step) | Kind::StepWithTerms(step) => {
@@ -128,13 +145,14 @@ impl Walk<'_> {
         }
     }
 
+    /// Builds an edit of this kind for the sample at a position.
     fn edit(&self, kind: Kind<'_>, position: &Position) -> Edit {
         let sample = self.sample;
         let state = position.state.as_deref();
-        let before = sample.content(state, &|_| false);
+        let before = sample.content(state, &no_amount_raised);
         let content = match kind {
             Kind::Creation => Some(before.clone()),
-            Kind::Step(step) => Some(sample.content(Some(&step.to), &|_| false)),
+            Kind::Step(step) => Some(sample.content(Some(&step.to), &no_amount_raised)),
             Kind::StepWithTerms(step) => {
                 Some(sample.with_other_values(Some(&step.to), &step.fields))
             }

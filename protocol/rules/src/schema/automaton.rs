@@ -6,6 +6,9 @@
 //! and that are not decided yet. A look-ahead is a pattern of its own in the same NFA, so its
 //! progress is a state of the same automaton. That state is older than any that names it, so its
 //! row of the table is there when it is needed.
+//!
+//! A *look*, as in `LOOKS_PER_LOOKUP`, is the unit of work in a [`Budget`]. It is unrelated to
+//! look-aheads, and to the NFA's [`Look`], which is an assertion such as `^` or `$`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,6 +32,7 @@ const LOOKS_PER_LOOKUP: u64 = 12;
 /// For copying and comparing an undecided look-ahead.
 const LOOKS_PER_CONDITION: u64 = 8;
 
+/// A state of the deterministic automaton. The imported [`StateID`] is a state of the NFA.
 type StateId = usize;
 /// The two states that no further text changes.
 const FAILED: StateId = 0;
@@ -45,9 +49,10 @@ pub struct Automaton {
 }
 
 impl Automaton {
-    /// The last pattern of the NFA is the whole. Its group `n + 1` is empty, and stands for a
-    /// look-ahead with pattern `n`, of which `must_match[n]` tells the kind. A look-ahead may
-    /// contain earlier ones.
+    /// Builds the automaton for the last pattern of the NFA. The earlier patterns are look-aheads.
+    ///
+    /// The empty group `n + 1` stands for the look-ahead with pattern `n`, which is positive if
+    /// `must_match[n]` is true, and otherwise negative. A look-ahead may contain earlier ones.
     pub fn build(nfa: &NFA, must_match: &[bool], budget: &mut Budget) -> Result<Self, String> {
         let mut builder = Builder::new(nfa, Some(must_match), budget);
         nfa.patterns()
@@ -83,7 +88,7 @@ struct Thread {
 }
 
 impl Thread {
-    /// `None` if a look-ahead has ruled it out.
+    /// Keeps only the undecided look-aheads. Returns `None` if one has ruled the thread out.
     fn new(at: StateID, all: impl Iterator<Item = (StateId, bool)>) -> Option<Self> {
         let mut conditions = Vec::new();
         for condition in all {
@@ -111,8 +116,9 @@ struct State {
 
 struct Builder<'a> {
     nfa: &'a NFA,
-    /// `None` if it only measures. Then threads keep their priority and go on after a match, as
-    /// those of `regex` do.
+    /// Selects the mode. When building, it is `Some`, and says whether each look-ahead is positive.
+    /// When only measuring, it is `None`: threads then keep their priority and continue after a
+    /// match, as the threads of `regex` do.
     must_match: Option<&'a [bool]>,
     budget: &'a mut Budget,
     automaton: Automaton,
@@ -150,6 +156,7 @@ impl<'a> Builder<'a> {
         }
     }
 
+    /// Adds the two start states of the pattern that begins at `at`.
     fn begin(&mut self, at: StateID) -> Result<(), String> {
         let threads = vec![Thread { at, conditions: Vec::new() }];
         let within = self.state(threads.clone(), false)?;
@@ -158,17 +165,24 @@ impl<'a> Builder<'a> {
         Ok(())
     }
 
+    /// Fills in the table row of every state, including the states discovered on the way.
     fn finish(mut self) -> Result<Automaton, String> {
         let bytes: Vec<u8> =
             self.nfa.byte_classes().representatives(..).filter_map(|unit| unit.as_u8()).collect();
+
+        // `accepts` has one entry per finished state, so its length is the index of the next state.
         while let Some(state) = self.states.get(self.automaton.accepts.len()).cloned() {
+            // Stepping a thread over one class of bytes is priced at half of the thread's cost.
             self.budget.spend(
                 state.threads.iter().map(Thread::cost).sum::<u64>() * bytes.len() as u64 / 2,
             )?;
+
             for byte in &bytes {
                 let next = self.state(self.step(&state.threads, *byte), false)?;
                 self.automaton.table.push(next);
             }
+
+            // Decide whether a text that ends in this state matches.
             let last = self.closure(state.threads.clone(), state.is_at_start, true)?;
             let holds = |(state, must): &(StateId, bool)| self.automaton.accepts[*state] == *must;
             let accepts = last
@@ -176,6 +190,7 @@ impl<'a> Builder<'a> {
                 .any(|thread| self.has_matched(thread) && thread.conditions.iter().all(holds));
             self.automaton.accepts.push(accepts);
         }
+
         Ok(self.automaton)
     }
 
@@ -183,7 +198,7 @@ impl<'a> Builder<'a> {
         matches!(self.nfa.state(thread.at), NfaState::Match { .. })
     }
 
-    /// The threads that go on after this byte.
+    /// Returns the threads that continue after this byte.
     fn step(&self, threads: &[Thread], byte: u8) -> Vec<Thread> {
         let mut moved = Vec::new();
         for Thread { at, conditions } in threads {
@@ -191,7 +206,9 @@ impl<'a> Builder<'a> {
                 NfaState::ByteRange { trans } => trans.matches_byte(byte).then_some(trans.next),
                 NfaState::Sparse(ranges) => ranges.matches_byte(byte),
                 NfaState::Dense(table) => table.matches_byte(byte),
+                // When building, a matched thread stays until its look-aheads are decided.
                 NfaState::Match { .. } if self.must_match.is_some() => Some(*at),
+                // When measuring forwards, a match drops all threads of lower priority.
                 NfaState::Match { .. } if !self.nfa.is_reverse() => break,
                 _ => None,
             };
@@ -210,6 +227,7 @@ impl<'a> Builder<'a> {
         if threads.is_empty() {
             return Ok(FAILED);
         }
+
         self.budget.spend(LOOKS_PER_LOOKUP)?;
         let mut threads = self.closure(threads, is_at_start, false)?;
         if self.must_match.is_some() {
@@ -219,18 +237,20 @@ impl<'a> Builder<'a> {
             }
             threads.sort_unstable();
         }
+
         let id =
             *self.ids.entry(State { threads, is_at_start }.into()).or_insert_with_key(|state| {
-                // What it takes in the cache of `regex`, where the threads may have twice the room
-                // of the table.
+                // Count the state's size in the cache of `regex`, where the threads may have twice
+                // the room of the table.
                 self.bytes += 4 * self.automaton.width + state.threads.len() / 2;
                 self.states.push(state.clone());
                 self.states.len() - 1
             });
+
         if self.bytes > MAX_AUTOMATON_BYTES { Err(TOO_LARGE.into()) } else { Ok(id) }
     }
 
-    /// All that these threads reach without reading a byte, in the order of priority.
+    /// Returns all threads reachable from `open` without reading a byte, in order of priority.
     fn closure(
         &mut self,
         mut open: Vec<Thread>,
@@ -240,6 +260,7 @@ impl<'a> Builder<'a> {
         let mut reached = Vec::new();
         let mut conditional = BTreeSet::new();
         open.reverse();
+
         while let Some(thread) = open.pop() {
             self.budget.spend(thread.cost())?;
             let is_new = if thread.conditions.is_empty() {
@@ -250,6 +271,7 @@ impl<'a> Builder<'a> {
             if !is_new {
                 continue;
             }
+
             let to = |at: &StateID| Thread { at: *at, conditions: thread.conditions.clone() };
             match self.nfa.state(thread.at) {
                 NfaState::Union { alternates } => open.extend(alternates.iter().rev().map(to)),
@@ -266,6 +288,7 @@ impl<'a> Builder<'a> {
             }
             reached.push(thread);
         }
+
         reached.iter().for_each(|thread| self.is_reached[thread.at.as_usize()] = false);
         Ok(reached)
     }

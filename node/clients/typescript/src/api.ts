@@ -2443,7 +2443,7 @@ export interface components {
             transaction?: components["schemas"]["Transaction"];
         };
         ComparedRow: {
-            /** @description For `new` and `changed`: the records of its own type that it names, and that are not there. Each must be the `name` of a row of the sheet. */
+            /** @description For `new` and `changed`: the records of the same type that this row refers to, and that do not exist yet. The sheet must create them, so each must be the `name` of one of its rows. */
             awaits?: string[];
             /** @description How it differs from the record. */
             changes?: components["schemas"]["FieldChange"][];
@@ -2453,7 +2453,7 @@ export interface components {
             consent?: components["schemas"]["EditConsent"];
             /** @description For `changed`: the revision that an edit replaces. */
             current?: components["schemas"]["KeyedRecord"];
-            /** @description Like `awaits`, but the sheet need not have these rows: without them, the keys mean other organisations' records. If it has one, commit that before this row, or with it. */
+            /** @description The records of the same type that this row refers to and that do not exist yet, but whose keys other organisations use. If the sheet creates one, commit it before this row, or with it. Otherwise, the reference means the other organisation's record. */
             follows?: string[];
             /** @description The accounts that it would change. */
             funds?: components["schemas"]["Funds"][];
@@ -2466,7 +2466,7 @@ export interface components {
             matching?: "match" | "break" | "unmatched";
             /** @description The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet. */
             name: string | null;
-            /** @description For `new` and `changed`: the signatures that would help besides the caller's. Rows with the same are for the same parties. */
+            /** @description For `new` and `changed`: the signers, besides the caller, whose signatures would help to commit the row. Rows with equal `needs` are for the same parties. */
             needs?: components["schemas"]["NeededSigner"][];
             /** @description For `new`, unless suspicious keys are allowed: the plain form of `name`, if that differs, as `7` for `007`. Use it to find keys that look alike in different requests. */
             plain_name?: string;
@@ -2483,13 +2483,13 @@ export interface components {
             status: "new" | "changed" | "unchanged" | "outdated" | "cancelled" | "refused";
             /** @description What the edit would post or reserve. */
             transfers?: components["schemas"]["Transfer"][];
-            /** @description The people who must sign it, in words: `a submitter of Retailer`. Unless this is empty, the row must be proposed. Peers sign by themselves. */
+            /** @description The people who must still sign the row, in words: `a submitter of Retailer`. Unless this is empty, the row must be proposed. Peers are not listed, because they sign automatically. */
             waits_for: string;
         };
         ComparedRows: {
             height: number;
             rows: components["schemas"]["ComparedRow"][];
-            /** @description The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again. If the request has `private`: some row lacks `keyed` for that reason. */
+            /** @description Whether the holders still lack the secret that hides this type's keys on the ledger. Submit one, and compare again. Until then, no row has `private`; or, if the request set `private`, the affected rows lack `private.keyed`. */
             secret_missing?: boolean;
             /** @description The `needs` of that secret, if the caller's organisation can commit it without the other holders. */
             secret_needs?: components["schemas"]["Policy"];
@@ -4213,7 +4213,7 @@ export interface components {
         /** @description Why a transaction would be refused if it were submitted now. */
         Refusal: {
             detail: string;
-            /** @description The same as data, if it is about a record, a change or a contract. */
+            /** @description The refusal as structured data, if it is about a record, a change or a contract. */
             errors?: components["schemas"]["ErrorDetail"][];
             /** @description The kind of the problem. */
             kind: string;
@@ -4312,7 +4312,7 @@ export interface components {
              * @enum {string}
              */
             compute?: "empty" | "unchanged";
-            /** @description The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and empty texts. If left out, a row is the whole content. */
+            /** @description The sheet's columns. If a row lacks a field of its record, the field is removed, unless it is not among these columns or holds an empty text. Without `fields`, each row is the whole content. */
             fields?: string[];
             /** @description Compare with the private records that exactly these organisations hold, and the caller's. */
             holders?: components["schemas"]["Name"][];
@@ -4795,12 +4795,12 @@ export interface components {
             schema: unknown;
             tally?: boolean;
         };
-        /** @description The versions of a type whose records keep the one that was signed. */
+        /** @description The versions of a type whose records stay on the version under which they were signed. */
         TypeVersions: {
             current: number;
             /** @description The versions after which `keyed` changed, the oldest first. */
             earlier: components["schemas"]["EarlierRules"][];
-            /** @description It also applies to records with lower `terms`, which are from version 4 of the rules. */
+            /** @description The number of the oldest version. It also applies to records whose `terms` name a lower number, which were written under version 4 of the rules. */
             first: number;
         };
         /** @description A decision that a node could not check in full. */

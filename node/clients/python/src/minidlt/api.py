@@ -401,7 +401,7 @@ class Refusal(TypedDict):
 
     detail: str
     errors: NotRequired[list[ErrorDetail]]
-    """The same as data, if it is about a record, a change or a contract."""
+    """The refusal as structured data, if it is about a record, a change or a contract."""
     kind: str
     """The kind of the problem."""
 
@@ -1650,7 +1650,7 @@ class Rows(TypedDict):
     compute: NotRequired[Literal["empty", "unchanged"]]
     """Fill these computed fields of each row. The client must put the `computed` of the answer into its edit."""
     fields: NotRequired[list[str]]
-    """The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and empty texts. If left out, a row is the whole content."""
+    """The sheet's columns. If a row lacks a field of its record, the field is removed, unless it is not among these columns or holds an empty text. Without `fields`, each row is the whole content."""
     holders: NotRequired[list[Name]]
     """Compare with the private records that exactly these organisations hold, and the caller's."""
     insist: bool
@@ -2111,7 +2111,7 @@ class CommitSignature(TypedDict):
 
 class ComparedRow(TypedDict):
     awaits: NotRequired[list[str]]
-    """For `new` and `changed`: the records of its own type that it names, and that are not there. Each must be the `name` of a row of the sheet."""
+    """For `new` and `changed`: the records of the same type that this row refers to, and that do not exist yet. The sheet must create them, so each must be the `name` of one of its rows."""
     changes: NotRequired[list[FieldChange]]
     """How it differs from the record."""
     computed: NotRequired[list[ComputedValue]]
@@ -2121,7 +2121,7 @@ class ComparedRow(TypedDict):
     current: NotRequired[KeyedRecord]
     """For `changed`: the revision that an edit replaces."""
     follows: NotRequired[list[str]]
-    """Like `awaits`, but the sheet need not have these rows: without them, the keys mean other organisations' records. If it has one, commit that before this row, or with it."""
+    """The records of the same type that this row refers to and that do not exist yet, but whose keys other organisations use. If the sheet creates one, commit it before this row, or with it. Otherwise, the reference means the other organisation's record."""
     funds: NotRequired[list[Funds]]
     """The accounts that it would change."""
     kept: NotRequired[list[str]]
@@ -2131,7 +2131,7 @@ class ComparedRow(TypedDict):
     name: str | None
     """The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet."""
     needs: NotRequired[list[NeededSigner]]
-    """For `new` and `changed`: the signatures that would help besides the caller's. Rows with the same are for the same parties."""
+    """For `new` and `changed`: the signers, besides the caller, whose signatures would help to commit the row. Rows with equal `needs` are for the same parties."""
     plain_name: NotRequired[str]
     """For `new`, unless suspicious keys are allowed: the plain form of `name`, if that differs, as `7` for `007`. Use it to find keys that look alike in different requests."""
     private: NotRequired[PrivateFields]
@@ -2145,14 +2145,14 @@ class ComparedRow(TypedDict):
     transfers: NotRequired[list[Transfer]]
     """What the edit would post or reserve."""
     waits_for: str
-    """The people who must sign it, in words: `a submitter of Retailer`. Unless this is empty, the row must be proposed. Peers sign by themselves."""
+    """The people who must still sign the row, in words: `a submitter of Retailer`. Unless this is empty, the row must be proposed. Peers are not listed, because they sign automatically."""
 
 
 class ComparedRows(TypedDict):
     height: int
     rows: list[ComparedRow]
     secret_missing: NotRequired[bool]
-    """The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again. If the request has `private`: some row lacks `keyed` for that reason."""
+    """Whether the holders still lack the secret that hides this type's keys on the ledger. Submit one, and compare again. Until then, no row has `private`; or, if the request set `private`, the affected rows lack `private.keyed`."""
     secret_needs: NotRequired[Policy]
     """The `needs` of that secret, if the caller's organisation can commit it without the other holders."""
 
@@ -3030,13 +3030,13 @@ class StateProof(TypedDict):
 
 
 class TypeVersions(TypedDict):
-    """The versions of a type whose records keep the one that was signed."""
+    """The versions of a type whose records stay on the version under which they were signed."""
 
     current: int
     earlier: list[EarlierRules]
     """The versions after which `keyed` changed, the oldest first."""
     first: int
-    """It also applies to records with lower `terms`, which are from version 4 of the rules."""
+    """The number of the oldest version. It also applies to records whose `terms` name a lower number, which were written under version 4 of the rules."""
 
 
 class Change(TypedDict):

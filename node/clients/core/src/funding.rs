@@ -1,4 +1,8 @@
 //! Finds the rows that balances cover, and an order in which they fund each other.
+//!
+//! This only predicts what the ledger will decide. A *leg* is what one row does to one account.
+//! Rows *net* if they are covered together, although not one by one. A *ring* is such a group
+//! across several sets of holders, which only a keeper can net.
 
 mod account;
 #[cfg(all(test, feature = "unstable-types"))]
@@ -93,8 +97,10 @@ impl Funding {
         if funds.is_empty() {
             return;
         }
+
         self.sets.entry(holders.to_vec()).or_default().push(row);
         self.open.insert(row, name.clone());
+
         let legs = self.legs.entry(row).or_default();
         for funds in funds {
             let at = *self.numbers.entry(funds.id()).or_insert(self.accounts.len());
@@ -118,6 +124,7 @@ impl Funding {
             }
             *moves.entry(&transfer.book).or_default() += 1;
         }
+
         if let Some(rows) = self.sets.get(holders) {
             self.ring_rows.insert(
                 row,
@@ -130,45 +137,58 @@ impl Funding {
         self.ring_rows.clear();
     }
 
-    /// Earlier rows have priority.
+    /// Covers as many rows as it can, earlier rows first, and explains why the others lack cover.
     pub fn cover(mut self) -> Coverage {
         let mut sets: Vec<_> = mem::take(&mut self.sets).into_values().collect();
-        sets.iter_mut().for_each(|rows| rows.sort_unstable());
+        for rows in &mut sets {
+            rows.sort_unstable();
+        }
         self.due = self.open.keys().copied().collect();
+
         loop {
             self.take_single_rows();
-            sets.iter_mut().for_each(|rows| rows.retain(|row| self.open.contains_key(row)));
+
+            for rows in &mut sets {
+                rows.retain(|row| self.open.contains_key(row));
+            }
             sets.retain(|rows| !rows.is_empty());
             self.ring_rows.retain(|row, _| self.open.contains_key(row));
+
             // Cycles come first: a row outside of one could claim the amount that it passes around.
-            if !(self.take_cycles(&sets) || self.take_rings() || self.take_any_netted(&sets)) {
+            let has_netted =
+                self.take_cycles(&sets) || self.take_rings() || self.take_any_netted(&sets);
+            if !has_netted {
                 break;
             }
         }
-        let shortfall = |(&row, name): (&usize, &Option<String>)| {
-            let leg = self.lack(row)?;
-            let refusal = self.accounts[leg.account].shortfall(&leg);
-            let errors = refusal
-                .details()
-                .into_iter()
-                .map(|error| ErrorDetail { index: Some(row), ..error })
-                .collect();
-            let refusal =
-                Objection { kind: refusal.kind().into(), detail: refusal.to_string(), errors };
-            Some(RowError {
-                row,
-                name: name.clone(),
-                changes: vec![],
-                reason: Reason::Refused(refusal),
-            })
-        };
-        Coverage { shortfalls: self.open.iter().filter_map(shortfall).collect(), ..self.covered }
+
+        let shortfalls = self.open.keys().filter_map(|&row| self.shortfall(row)).collect();
+        Coverage { shortfalls, ..self.covered }
+    }
+
+    /// Returns the refusal that an open row would get from the ledger.
+    fn shortfall(&self, row: usize) -> Option<RowError> {
+        let leg = self.lack(row)?;
+        let refusal = self.accounts[leg.account].shortfall(&leg);
+
+        let errors = refusal
+            .details()
+            .into_iter()
+            .map(|error| ErrorDetail { index: Some(row), ..error })
+            .collect();
+        let objection =
+            Objection { kind: refusal.kind().into(), detail: refusal.to_string(), errors };
+
+        let name = self.open[&row].clone();
+        Some(RowError { row, name, changes: vec![], reason: Reason::Refused(objection) })
     }
 
     fn take_single_rows(&mut self) {
         while let Some(row) = self.due.pop_first() {
+            if !self.open.contains_key(&row) {
+                continue;
+            }
             match self.lack(row) {
-                _ if !self.open.contains_key(&row) => {}
                 Some(leg) => self.accounts[leg.account].blocked.push(row),
                 None => self.take(&[row]),
             }
@@ -212,6 +232,7 @@ impl Funding {
         true
     }
 
+    /// Returns the first leg of a row that its account does not cover now.
     fn lack(&self, row: usize) -> Option<Leg> {
         self.legs[&row].iter().copied().find(|leg| self.accounts[leg.account].lacks(leg))
     }
@@ -264,35 +285,32 @@ impl Funding {
         sums.into_values().chain(returned).collect()
     }
 
-    /// The sets of rows that wait for each other's credits. In the graph, the accounts follow the
-    /// rows.
+    /// Returns the sets of rows that wait for each other's credits.
     fn cycles(&self, rows: &[usize]) -> Vec<Vec<usize>> {
         if rows.is_empty() {
             return vec![];
         }
-        let mut named = vec![Vec::new(); rows.len() + self.accounts.len()];
-        for (place, row) in rows.iter().enumerate() {
+
+        // The graph's nodes are the rows, and then the accounts. A row points to each account that
+        // fails to cover it, and an account to each row that credits it.
+        let mut edges = vec![Vec::new(); rows.len() + self.accounts.len()];
+        for (row_node, row) in rows.iter().enumerate() {
             for leg in &self.legs[row] {
+                let account_node = rows.len() + leg.account;
                 if leg.change > Decimal::ZERO {
-                    named[rows.len() + leg.account].push(place);
+                    edges[account_node].push(row_node);
                 } else if self.accounts[leg.account].lacks(leg) {
-                    named[place].push(rows.len() + leg.account);
+                    edges[row_node].push(account_node);
                 }
             }
         }
-        let sorted = |group: Vec<usize>| {
-            group
-                .into_iter()
-                .collect::<BTreeSet<_>>()
-                .into_iter()
-                .filter_map(|at| rows.get(at))
-                .copied()
-        };
-        groups(&named)
-            .into_iter()
-            .filter(|group| group.len() > 1)
-            .map(|group| sorted(group).collect())
-            .collect()
+
+        let mut cycles = Vec::new();
+        for group in groups(&edges).into_iter().filter(|group| group.len() > 1) {
+            let nodes: BTreeSet<_> = group.into_iter().collect();
+            cycles.push(nodes.into_iter().filter_map(|node| rows.get(node)).copied().collect());
+        }
+        cycles
     }
 
     /// Parts whose moves fit into one decision, each with at most so many sets of holders.
@@ -336,17 +354,21 @@ impl Funding {
         }
     }
 
+    /// Drops uncovered rows, and with them their credits, until all remaining rows are covered.
     fn netted_in_order(&self, mut rows: Vec<usize>) -> Vec<usize> {
         let mut count = 0;
         while mem::replace(&mut count, rows.len()) != rows.len() {
             let mut budgets = self.budgets(&rows);
             rows.retain(|row| {
                 let debits = || self.legs[row].iter().filter(|leg| leg.needs_cover());
-                let is_covered = debits().all(|leg| budgets[&leg.account].covers(leg));
-                for leg in debits().filter(|_| is_covered) {
+                if !debits().all(|leg| budgets[&leg.account].covers(leg)) {
+                    return false;
+                }
+
+                for leg in debits() {
                     budgets.entry(leg.account).and_modify(|budget| budget.spend(leg));
                 }
-                is_covered
+                true
             });
         }
         rows

@@ -53,28 +53,30 @@ impl Transaction {
     fn check_policies(&self, registry: &Registry) -> Result<(), Refusal> {
         match &self.effect {
             Effect::Records { record_type: Some(name), .. } => {
-                let policy = record_type::active(name, registry)?.policy.as_ref();
-                let explained =
-                    policy.map(|policy| self.explain_records(policy, registry)).transpose()?;
-                match explained.filter(|explained| !explained.met) {
-                    Some(lacking) => {
-                        Err(TypeRefused::Policy { name: name.clone(), missing: lacking.missing() }
-                            .into())
-                    }
-                    None => Ok(()),
+                let Some(policy) = &record_type::active(name, registry)?.policy else {
+                    return Ok(());
+                };
+
+                let explanation = self.explain_records(policy, registry)?;
+                if explanation.met {
+                    return Ok(());
                 }
+                Err(TypeRefused::Policy { name: name.clone(), missing: explanation.missing() }
+                    .into())
             }
             Effect::Revise { .. } | Effect::Custody(_) | Effect::Decide(_) => {
                 self.check_consent(registry)?;
-                let explained = self.explain_private(registry);
-                let lacking = explained
-                    .into_iter()
-                    .map(|(_, explained)| explained)
-                    .filter(|explained| !explained.met);
-                match lacking.map(|lacking| lacking.missing()).collect::<Vec<_>>() {
-                    missing if missing.is_empty() => Ok(()),
-                    missing => Err(PrivateRefused::NotHeld { missing: missing.join(", ") }.into()),
+
+                let mut missing = Vec::new();
+                for (_, explanation) in self.explain_private(registry) {
+                    if !explanation.met {
+                        missing.push(explanation.missing());
+                    }
                 }
+                if missing.is_empty() {
+                    return Ok(());
+                }
+                Err(PrivateRefused::NotHeld { missing: missing.join(", ") }.into())
             }
             Effect::Records { record_type: None, .. }
             | Effect::Evidence(_)

@@ -75,7 +75,7 @@ build() (
         say "using the optimised build; on two cores, it first compiles for about half an hour"
         cargo_build ${CARGO_FLAGS:-} --release -p minidlt
     else
-        say "using the development build; on two cores, it first compiles for about 15 minutes"
+        say "using the development build; on two cores, it first compiles for 8 to 13 minutes"
         # All crates, so that `cargo build` has nothing left to do.
         cargo_build ${CARGO_FLAGS:-}
     fi

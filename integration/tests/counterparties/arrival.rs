@@ -23,10 +23,11 @@ fn sandbox_refuses_a_record_of_too_many_objects() {
     let objects = json!(vec![json!({"a": 1}); MAX_OBJECTS + 1]);
     let record = Operation::Record {
         record_type: Some(name("note")),
-        contents: vec![Content::from_json(&objects)],
+        // Only a transaction of several records may be this large.
+        contents: vec![Content::from_json(&objects), Content::from_json(&json!(1))],
         documents: vec![],
     };
-    assert_refused(&mut example, "Supplier", record, "record 0 has more than 32768 objects");
+    assert_refused(&mut example, record, "record 0 has more than 32768 objects");
 }
 
 #[test]
@@ -34,21 +35,19 @@ fn sandbox_refuses_an_expired_ca() {
     let mut example = Example::start("invoices");
 
     let expired = serde_json::from_value(change_of_ca("20210101000000Z")).expect("an operation");
-    assert_refused(&mut example, EVERYBODY, expired, "the CA that it gives Supplier expired on");
+    assert_refused(&mut example, expired, "the CA that it gives Supplier expired on");
 
     example.operate(EVERYBODY, change_of_ca("22000101000000Z"));
 }
 
 /// Asserts that an operation can be neither submitted nor proposed.
 #[track_caller]
-fn assert_refused(example: &mut Example, signers: &str, operation: Operation, cause: &str) {
-    let users = example.users(signers);
+fn assert_refused(example: &mut Example, operation: Operation, cause: &str) {
+    let users = example.users(EVERYBODY);
     let network = &mut example.network;
     let proposal = network.sign(&users[0], operation.into()).expect("signed");
     let mut submission = proposal.clone();
-    if users.len() > 1 {
-        network.endorse(&mut submission, &users).expect("endorsed");
-    }
+    network.endorse(&mut submission, &users).expect("endorsed");
 
     for result in [network.submit(&submission), network.propose(&proposal)] {
         let refusal = result.expect_err(cause).to_string();

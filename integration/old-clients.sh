@@ -80,8 +80,8 @@ unpack() {
     git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null ||
         EXIT_CODE=3 die "NOT RUN: commit $commit is not in this clone; run: git fetch --unshallow"
     mkdir old
-    git -C "$root" archive "$commit" node/{clients,docs} integration/clients actors/{tests/support,wire} protocol/tests config |
-        tar -x -C old
+    git -C "$root" archive "$commit" node/{clients,docs} integration/{clients,data} actors/{tests/support,wire} \
+        protocol/tests config | tar -x -C old
     ln -s "$root/$typescript/node_modules" "old/$typescript"
     cp -r old new
     for part in wasm python/src typescript/{src,dist,page,scripts,package.json,tsconfig.json}; do

@@ -201,9 +201,9 @@ kinds! {
     /// A row would restore an earlier revision of its record.
     EarlierRevision("earlier-revision", 409, REFUSED)
         => "Use a newer sheet, or force the load (`--force`; `insist` in the clients).",
-    /// A row would be public, and its organisation holds a private record with its key.
+    /// A row would be public, and its organisation holds a private record or proposal with its key.
     HeldPrivately("held-privately", 409, REFUSED) =>
-        "Name the holders. To publish it permanently, force the load.",
+        "Name the holders. To publish it permanently, force the load as public only.",
     /// A row's new key looks like another key, or like one that a spreadsheet has damaged.
     SuspiciousKey("suspicious-key", 409, REFUSED) =>
         "Correct the key. If it is intended, set accept_keys.",

@@ -214,6 +214,14 @@ pub struct VersionedType {
     /// The fields that any of its versions computes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub computed: Vec<String>,
+    /// In a type with a match step: the top-level fields that the checks or `policy` of any version
+    /// read. `*` stands for all. A row should not match values of these that it does not state.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub checked: Vec<String>,
+    /// Whether the caller's organisation may have private records of this keyed type. If so, only
+    /// its own nodes can tell whether a row may be published.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_have_private: bool,
 }
 
 impl VersionedType {
@@ -222,7 +230,9 @@ impl VersionedType {
             listed.keyed.as_mut().filter(|rules| rules.moves.iter().any(Move::needs_fifth_rules));
         let moves = with_options.map(|rules| mem::take(&mut rules.moves)).unwrap_or_default();
         let computed: Vec<_> = registry.computed_fields(&listed.name).into_iter().collect();
-        Self { versions: TypeVersions::of(&listed.name, registry), listed, moves, computed }
+        let checked: Vec<_> = registry.checked_fields(&listed.name).into_iter().collect();
+        let versions = TypeVersions::of(&listed.name, registry);
+        Self { listed, versions, moves, computed, checked, may_have_private: false }
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! row ─▶ its record, read once ─▶ verdict and edit ─▶ moves and funds ─▶ private fields
-//!     ─▶ objections to its key ─▶ missing signers
+//!     ─▶ objections to its key and to publishing it ─▶ missing signers
 //! ```
 
 use std::{
@@ -14,6 +14,7 @@ use std::{
 use super::{
     key_guard::KeyGuard,
     old_clients::misread_version,
+    publication::PublicationGuard,
     request::{ComparingNode, Request},
     signers::{Records, SignerFinder},
     verdicts::{
@@ -32,7 +33,9 @@ use crate::{
     private::{Attachment, PrivateRefused},
     private_keyed::{HoldingsError, Scope},
     registry::{KeyRules, RecordType},
-    rows::{ComparedRow, ComparedRows, Objection, PrivateFields, RowStatus, SheetRow},
+    rows::{
+        ComparedRow, ComparedRows, HELD_PRIVATELY, Objection, PrivateFields, RowStatus, SheetRow,
+    },
     state::{StateError, StateReader},
     types::Hash,
     values::Formats,
@@ -49,7 +52,8 @@ struct Comparer<'a, R: ?Sized> {
     context: ComparisonContext<'a, RecordView<'a, R>>,
     /// All records that the caller may read.
     readable: &'a RecordView<'a, R>,
-    key_guard: KeyGuard<'a, R>,
+    key_guard: KeyGuard,
+    publication: PublicationGuard<'a, R>,
     signers: SignerFinder<'a>,
 
     /// The rules of each version without their references. Empty unless the request skips those.
@@ -81,7 +85,8 @@ pub fn compare_keyed<R: StateReader + ?Sized, N: ComparingNode>(
             unlinked_rules.insert(version, OnceCell::new());
         }
     }
-    let mut comparer = Comparer::new(&request, record_type, rules, readable, &unlinked_rules)?;
+    let mut comparer =
+        Comparer::new(&request, record_type, rules, readable, &unlinked_rules, node)?;
 
     let mut rows = Vec::new();
     for SheetRow { content, revision, owner } in given_rows {
@@ -116,6 +121,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         rules: &'a KeyRules,
         readable: &'a RecordView<'a, R>,
         unlinked_rules: &'a BTreeMap<u64, OnceCell<KeyRules>>,
+        node: &impl ComparingNode,
     ) -> Result<Self, HoldingsError> {
         let private = if request.has_private() { readable.private } else { None };
         let context = ComparisonContext {
@@ -134,7 +140,8 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             request,
             context,
             readable,
-            key_guard: KeyGuard::new(request, rules, readable)?,
+            key_guard: KeyGuard::new(request, rules),
+            publication: PublicationGuard::new(request, rules, readable, node)?,
             signers: SignerFinder::new(request),
             unlinked_rules,
             formulas: BTreeMap::new(),
@@ -296,8 +303,13 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             private_fields = confine_to_row(fields)?;
         }
 
-        let private_fields = self.check_for_mistakes(&comparison, private_fields)?;
-        self.read_bytes += comparison.read + self.key_guard.read_bytes_per_row();
+        let is_public = matches!(private_fields, Ok(None));
+        let disclosure = if is_public { self.publication.check(row, &comparison)? } else { None };
+        self.read_bytes += comparison.read + self.publication.read_bytes_per_row();
+
+        if let Some(objection) = self.find_mistake(&comparison, disclosure.as_ref())? {
+            private_fields = Err(objection);
+        }
 
         let mut answer = self.status_and_signers(&comparison.verdict, private_fields);
         if answer.status == RowStatus::New {
@@ -307,7 +319,8 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             answer.matching = matching;
             answer = with_moves(answer, preview);
         }
-        Ok(with_record(answer, comparison, private).with_computed(computed))
+        answer = answer.with_disclosure(disclosure).with_computed(computed);
+        Ok(with_record(answer, comparison, private))
     }
 
     /// Turns an unchanged row into an amendment that only attaches a file.
@@ -342,9 +355,16 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
     ) -> Result<Preview, StateError> {
         let caller = self.request.caller;
         let records = self.readable.public();
-        let mut preview = Preview::of(derivation, comparison, caller, &records, &mut |id| {
-            self.balance(id, node)
-        })?;
+        let choice = self.request.asked.consent();
+        let mut balance_of = |id: &BalanceId| self.balance(id, node);
+        let mut preview = Preview::with_choice(
+            derivation,
+            comparison,
+            caller,
+            choice,
+            &records,
+            &mut balance_of,
+        )?;
 
         // Libraries of 0.4.0 would not let an account beyond its limit receive.
         if !self.request.knows_versions {
@@ -376,28 +396,25 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         Ok(balance)
     }
 
-    /// Objects to a row that the rules allow, but that its user probably does not mean. Otherwise
-    /// returns `private_fields` as they are.
-    fn check_for_mistakes(
+    /// Objects to a row that the rules allow, but that its user probably does not mean.
+    fn find_mistake(
         &mut self,
         comparison: &Comparison,
-        private_fields: RowResult<Option<PrivateFields>>,
-    ) -> Result<RowResult<Option<PrivateFields>>, HoldingsError> {
-        let is_public = matches!(private_fields, Ok(None));
-        let disclosure = if is_public { self.key_guard.check_public(comparison)? } else { None };
-
+        disclosure: Option<&Objection>,
+    ) -> Result<Option<Objection>, HoldingsError> {
         // This check runs in any case, because it also notes the key for later rows.
         let suspicion = self.key_guard.check_new(comparison, &self.context.table)?;
-        if let Some(objection) = disclosure.or(suspicion) {
-            return Ok(Err(objection));
+
+        // Clients before 0.6.0 do not read `disclosure`, and rely on this refusal.
+        if let Some(objection) = disclosure
+            && objection.kind == HELD_PRIVATELY
+            && !self.request.asked.insist
+        {
+            return Ok(Some(objection.clone()));
         }
 
         let (_, version, _) = self.context.record_type;
-        if let Some(objection) = misread_version(self.request, version) {
-            return Ok(Err(objection));
-        }
-
-        Ok(private_fields)
+        Ok(suspicion.or_else(|| misread_version(self.request, version)))
     }
 
     /// Starts the answer for a row with its status, and its missing signers or its refusal.

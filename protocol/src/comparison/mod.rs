@@ -5,6 +5,7 @@ mod key_guard;
 mod keyed_rows;
 mod new_keys;
 mod old_clients;
+mod publication;
 mod request;
 mod signers;
 mod verdicts;
@@ -12,6 +13,7 @@ mod verdicts;
 pub use self::{
     keyed_rows::compare_keyed,
     old_clients::misread_proposal,
+    publication::tags_of,
     request::{ComparingNode, Request},
     signers::compare_unkeyed,
 };

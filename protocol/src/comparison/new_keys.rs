@@ -38,24 +38,12 @@ impl NewKeys {
     ) -> Result<Option<String>, E> {
         let parts: Vec<&str> = id.key.splitn(self.fields, '/').collect();
         let plain_parts: Vec<String> = parts.iter().copied().map(plain).collect();
-        let mut others = vec![plain_parts.join("/")];
-        others.extend((!id.key.is_ascii()).then(|| id.key.nfd().collect()));
-        for (at, (part, plain)) in parts.iter().zip(&plain_parts).enumerate() {
-            let whole = |form: String| match parts.len() {
-                1 => form,
-                _ => [&parts[..at], &[&form], &parts[at + 1..]].concat().join("/"),
-            };
-            others.extend(forms(part, plain).map(whole));
-        }
-        others.retain(|other| *other != id.key);
-        others.sort_unstable();
-        others.dedup();
+
         let like = |other: &str, whose: &str| {
             let [own, other] = [&id.key, other].map(str::escape_default);
             format!("its key \"{own}\" looks like \"{other}\", which {whose} has; write them alike")
         };
-        for key in others {
-            let other = RecordId { key, ..id.clone() };
+        for other in similar_ids(id, self.fields) {
             if exists(&other)? {
                 return Ok(Some(like(&other.key, "a record")));
             }
@@ -67,6 +55,30 @@ impl NewKeys {
             .map(|what| format!("its key \"{}\" {what}", id.key.escape_default()));
         Ok(damaged.or_else(|| (*first != id.key).then(|| like(first, "an earlier row"))))
     }
+}
+
+/// Returns the other ids under which a record with this key may have been stored. `fields` is the
+/// number of fields in the key.
+pub fn similar_ids(id: &RecordId, fields: usize) -> impl Iterator<Item = RecordId> {
+    let parts: Vec<&str> = id.key.splitn(fields, '/').collect();
+    let plain_parts: Vec<String> = parts.iter().copied().map(plain).collect();
+
+    let mut keys = vec![plain_parts.join("/")];
+    if !id.key.is_ascii() {
+        keys.push(id.key.nfd().collect());
+    }
+    for (at, (part, plain)) in parts.iter().zip(&plain_parts).enumerate() {
+        let whole = |form: String| match parts.len() {
+            1 => form,
+            _ => [&parts[..at], &[&form], &parts[at + 1..]].concat().join("/"),
+        };
+        keys.extend(forms(part, plain).map(whole));
+    }
+
+    keys.retain(|key| *key != id.key);
+    keys.sort_unstable();
+    keys.dedup();
+    keys.into_iter().map(|key| RecordId { key, ..id.clone() })
 }
 
 /// The forms in which a field may have been stored.

@@ -1,5 +1,7 @@
 //! What a comparison needs besides the records.
 
+use std::collections::BTreeSet;
+
 use crate::{
     advice::ViewedRecord,
     books::{Balance, BalanceId},
@@ -8,7 +10,7 @@ use crate::{
     registry::Registry,
     rows::Rows,
     state::StateError,
-    types::{Height, Identity, Name, RulesVersion, Timestamp},
+    types::{Hash, Height, Identity, Name, RulesVersion, Timestamp},
 };
 
 pub struct Request<'a> {
@@ -52,6 +54,11 @@ pub trait ComparingNode {
 
     /// Why the node lacks the content that the current row needs. `None` if it is about to arrive.
     fn explain_missing(&mut self) -> Result<Option<ErrorDetail>, Self::Error>;
+
+    /// The tags of this type's private records that wait in proposals: see [`super::tags_of`].
+    fn proposed_tags(&self, _record_type: &Name) -> BTreeSet<Hash> {
+        BTreeSet::new()
+    }
 
     /// Is called after each row.
     fn finish_row(&mut self) {}

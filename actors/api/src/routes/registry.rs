@@ -7,6 +7,7 @@ use std::future::{Ready, ready};
 
 use actix_web::{FromRequest, HttpRequest, HttpResponse, dev::Payload, http::header, web};
 use minidlt_protocol::{
+    advice::may_have_private,
     record_type::RecordType,
     registry::{EntryKey, Registry, version_key},
     types::Name,
@@ -20,6 +21,7 @@ use super::wait;
 use crate::{
     State, blocking,
     server::{
+        auth::By,
         json::{encode, json_text},
         parameters::{Query, part},
         problem::Problem,
@@ -63,13 +65,25 @@ fn named<'a, T: Clone + 'a>(
         .collect()
 }
 
-pub async fn record_types(state: web::Data<State>) -> HttpResponse {
+pub async fn record_types(
+    state: web::Data<State>,
+    By(caller): By,
+) -> Result<HttpResponse, Problem> {
     let registry = state.api.members.registry();
     let listed = registry
         .record_types
         .iter()
         .map(|(name, found)| ListedRecordType::of(name.clone(), found.clone()));
-    HttpResponse::Ok().json(VersionedTypes::new(listed, &registry))
+    let mut types = VersionedTypes::new(listed, &registry);
+
+    let reader = state.api.ledger.state();
+    let own = &caller.identity.organisation;
+    for entry in &mut types.record_types {
+        if entry.listed.keyed.is_some() {
+            entry.may_have_private = may_have_private(&reader, &registry, &entry.listed.name, own)?;
+        }
+    }
+    Ok(HttpResponse::Ok().json(types))
 }
 
 pub async fn type_version(

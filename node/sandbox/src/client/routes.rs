@@ -3,6 +3,7 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
+    advice::may_have_private,
     book_pages::{BalanceList, PageLimits},
     bookkeeping::BookView,
     books::OUTSTANDING,
@@ -57,15 +58,20 @@ pub(super) fn answer(
 
     let answer = match path.trim_start_matches("/v1/").split('/').collect::<Vec<_>>()[..] {
         ["record-types"] => {
-            let types = registry.record_types.iter().map(|(name, found)| {
-                json!({
+            let mut types = Vec::new();
+            for (name, found) in &registry.record_types {
+                let state = &*network.chain.state;
+                types.push(json!({
                     "name": name,
                     "keyed": found.keyed,
                     "versions": TypeVersions::of(name, &registry),
-                    "checks": found.checks, "computed": registry.computed_fields(name),
-                })
-            });
-            json!({"record_types": Value::from_iter(types)})
+                    "checks": found.checks,
+                    "computed": registry.computed_fields(name),
+                    "checked": registry.checked_fields(name),
+                    "may_have_private": may_have_private(state, &registry, name, member)?,
+                }));
+            }
+            json!({"record_types": types})
         }
         ["record-types", name] => {
             json!({"value": registry.record_types.get(&named(name)?).ok_or_else(not_found)?})

@@ -1,9 +1,11 @@
 //! What a member's node tells it about rows and records.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use minidlt_protocol::{
     advice::RecordView,
     books::{Balance, BalanceId, BookTable},
-    comparison::{ComparingNode, Request, compare_keyed, compare_unkeyed},
+    comparison::{ComparingNode, Request, compare_keyed, compare_unkeyed, tags_of},
     detail::ErrorDetail,
     keyed::{Moment, keyed_type},
     private::PrivateRefused,
@@ -12,10 +14,10 @@ use minidlt_protocol::{
     rows::{ComparedRows, Rows},
     state::StateError,
     transaction::Refusal,
-    types::{Identity, Name},
+    types::{Hash, Identity, Name},
 };
 
-use super::Network;
+use super::{InboxEntry, Network};
 use crate::{
     chain::Chain,
     error::{Error, Result},
@@ -34,6 +36,7 @@ pub(crate) enum Cover {
 struct ServingNode<'a> {
     node: &'a Node,
     chain: &'a Chain,
+    inbox: &'a BTreeMap<Hash, InboxEntry>,
     member: &'a Name,
     cover: Cover,
 }
@@ -51,8 +54,13 @@ impl Network {
         meter::count(|counts| counts.compared_rows += asked.rows.len() as u64);
         let registry = &*self.chain.registry;
         let member = &caller.organisation;
-        let mut node =
-            ServingNode { node: self.node_of(member)?, chain: &self.chain, member, cover };
+        let mut node = ServingNode {
+            node: self.node_of(member)?,
+            chain: &self.chain,
+            inbox: &self.inbox,
+            member,
+            cover,
+        };
         let holders = match &asked.holders[..] {
             [] => vec![],
             others => minidlt_client_core::private::holders(member, others),
@@ -124,6 +132,10 @@ impl ComparingNode for ServingNode<'_> {
             let is_known = view.knows(id, &books.blocked(&id.book, &view)?);
             is_known.then(|| BookTable::at(books.books, Moment::LATEST).balance(id)).transpose()
         })
+    }
+
+    fn proposed_tags(&self, record_type: &Name) -> BTreeSet<Hash> {
+        tags_of(self.inbox.values().map(|entry| &entry.proposal), record_type)
     }
 
     /// No content is ever on its way here.

@@ -37,6 +37,9 @@ pub(super) struct RowAndRecord<'r> {
     pub current_json: &'r Value,
     /// The formulas of the computed fields that the row leaves open.
     pub formulas: &'r [&'r Formula],
+    /// The state and the fields of steps, as far as the row has them from its record. They say
+    /// nothing about how old the row is.
+    pub inherited: &'r [&'r String],
 }
 
 impl RowAndRecord<'_> {
@@ -84,6 +87,7 @@ impl<T: Revisions> ComparisonContext<'_, T> {
             row_json: &json(&row.content),
             current_json: &json(&current.content),
             formulas,
+            inherited: &[],
         })?;
         outcome.comparison.current = Some(current);
         Ok(outcome)
@@ -284,7 +288,7 @@ impl<T: Revisions> ComparisonContext<'_, T> {
         comparison.read += stored_size(&earlier);
 
         let amendment = self.apply_row(pair, &json(&earlier.content));
-        Ok(amendment.changes.is_empty())
+        Ok(amendment.changes.iter().all(|change| pair.inherited.contains(&&change.field)))
     }
 
     /// Applies a row to the content `before`. Open computed fields keep their values, and so do

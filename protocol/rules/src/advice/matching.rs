@@ -51,12 +51,45 @@ impl<T: Revisions> ComparisonContext<'_, T> {
             };
         }
 
-        if current.is_none()
-            && let Some(content) = with_first_state(self.rules(), &row.content)
-        {
+        if let Some(current) = current {
+            return self.compare_keeping_state(row, id, current, formulas);
+        }
+
+        if let Some(content) = with_first_state(self.rules(), &row.content) {
             row.content = content;
         }
-        self.compare_with(row, id, current, formulas)
+        self.compare_new(row, id, formulas)
+    }
+
+    /// Judges a row that is no report. Without a state, it keeps that of its record.
+    fn compare_keeping_state(
+        &self,
+        row: &mut RowToCompare,
+        id: &RecordId,
+        current: Revision,
+        formulas: &[&Formula],
+    ) -> Result<RowOutcome, T::Error> {
+        let current_json = &json(&current.content);
+        let mut row_json = json(&row.content);
+
+        let inherited = &keep_state(self.rules(), &mut row_json, current_json);
+        if !inherited.is_empty() {
+            row.content = Content::from_json(&row_json);
+        }
+
+        let row_json = &row_json;
+        let pair = RowAndRecord {
+            row,
+            id,
+            current: &current,
+            row_json,
+            current_json,
+            formulas,
+            inherited,
+        };
+        let mut outcome = self.compare_existing(&pair)?;
+        outcome.comparison.current = Some(current);
+        Ok(outcome)
     }
 
     /// Judges the first report of a record, which then waits for another party's.
@@ -91,7 +124,18 @@ impl<T: Revisions> ComparisonContext<'_, T> {
         let row_json = &matching_row(rules, Some(current_json), json(&row.content), takes_step);
         row.content = Content::from_json(row_json);
 
-        let pair = RowAndRecord { row, id, current: &current, row_json, current_json, formulas };
+        // A break may well have the terms that the other party reported at first.
+        let inherited = &if takes_step { Vec::new() } else { fields_without_terms(rules) };
+
+        let pair = RowAndRecord {
+            row,
+            id,
+            current: &current,
+            row_json,
+            current_json,
+            formulas,
+            inherited,
+        };
         let mut outcome = self.compare_existing(&pair)?;
         outcome.comparison.current = Some(current);
 
@@ -146,8 +190,7 @@ pub fn matching_row(
     let Some(row_fields) = row.as_object_mut() else { return row };
     let step = if takes_step { match_step(rules, before) } else { None };
 
-    let step_fields = rules.steps().flat_map(|step| &step.fields);
-    for field in step_fields.chain([&states.field]) {
+    for field in fields_of_steps(rules) {
         let row_may_set = rules.moves.iter().any(|definition| definition.reads(field))
             || step.is_some_and(|step| step.fields.contains(field));
         if row_may_set && row_fields.contains_key(field) {
@@ -164,6 +207,41 @@ pub fn matching_row(
         row_fields.insert(states.field.clone(), step.to.as_str().into());
     }
     row
+}
+
+/// Gives a row without a state that of its record, and what steps have filled in. Returns the
+/// fields that the row has left open for that.
+pub fn keep_state<'a>(rules: &'a KeyRules, row: &mut Value, record: &Value) -> Vec<&'a String> {
+    let Some(states) = &rules.states else { return Vec::new() };
+    if !row.is_object() || !is_blank(&row[&states.field]) || is_blank(&record[&states.field]) {
+        return Vec::new();
+    }
+
+    let open_fields: Vec<_> =
+        fields_of_steps(rules).filter(|field| is_blank(&row[field])).collect();
+    for &field in &open_fields {
+        if let Some(value) = record.get(field) {
+            row[field] = value.clone();
+        }
+    }
+    open_fields
+}
+
+/// Returns whether a value stands for an empty cell.
+pub fn is_blank(value: &Value) -> bool {
+    value.is_null() || value == ""
+}
+
+/// Returns the field of the state, and those that steps set.
+fn fields_of_steps(rules: &KeyRules) -> impl Iterator<Item = &String> {
+    let state_field = rules.states.iter().map(|states| &states.field);
+    rules.steps().flat_map(|step| &step.fields).chain(state_field)
+}
+
+/// Returns the fields that a report has no say in.
+fn fields_without_terms(rules: &KeyRules) -> Vec<&String> {
+    let is_term = |field: &str| rules.moves.iter().any(|definition| definition.reads(field));
+    fields_of_steps(rules).filter(|field| !is_term(field)).collect()
 }
 
 /// Gives the first report of a record a state, unless it has one.
@@ -191,7 +269,7 @@ fn first_state<'a>(rules: &KeyRules, states: &'a States) -> Option<&'a String> {
 pub fn with_first_state(rules: &KeyRules, content: &Content) -> Option<Content> {
     let states = rules.states.as_ref()?;
     let [first] = states.first.as_slice() else { return None };
-    if state_value(states, content).is_some_and(|state| !state.is_null() && state != "") {
+    if state_value(states, content).is_some_and(|state| !is_blank(&state)) {
         return None;
     }
 

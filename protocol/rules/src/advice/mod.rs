@@ -30,10 +30,10 @@ pub mod values;
 pub use self::{
     compare::{MAX_COMPARED_BYTES, merged},
     formulas::{Calculator, Compute, ComputedValue, Formula},
-    matching::{matching_of, matching_row, with_first_state},
+    matching::{is_blank, keep_state, matching_of, matching_row, with_first_state},
     preview::{Preview, PrivateBalances},
     private_fields::PrivateFields,
-    record_view::{PrivateRevision, RecordView, ViewedRecord},
+    record_view::{PrivateRevision, RecordView, ViewedRecord, may_have_private},
     sheet::{Comparison, ComparisonContext, Matching, RowOutcome, RowToCompare, Verdict},
     source::Revisions,
 };

@@ -1,5 +1,5 @@
 //! Predicts what a compared row would do to balances, and the consent that its edit should state.
-//! `comparison` in `minidlt-protocol` calls [`Preview::of`] for a new or changed row.
+//! `comparison` in `minidlt-protocol` calls [`Preview::with_choice`] for a new or changed row.
 //!
 //! This is advice, and no block validity rule. A shortfall here leaves the verdict as it is,
 //! because another row may bring the funds. An overdraft is refused in `books::cover`.
@@ -51,12 +51,24 @@ impl Preview {
         records: &RecordTable<'_, R>,
         balance_of: &mut BalanceReader<'_>,
     ) -> Result<Self, StateError> {
+        Self::with_choice(derivation, comparison, author, None, records, balance_of)
+    }
+
+    /// Previews a row like [`Self::of`]. `choice` says whether the author wants to consent.
+    pub fn with_choice<R: StateReader + ?Sized>(
+        derivation: &Derivation<'_>,
+        comparison: &mut Comparison,
+        author: &Identity,
+        choice: Option<bool>,
+        records: &RecordTable<'_, R>,
+        balance_of: &mut BalanceReader<'_>,
+    ) -> Result<Self, StateError> {
         if !derivation.has_moves() {
             comparison.consent = derivation.versions.after.bare_consent();
             return Ok(Self::without_moves(derivation));
         }
 
-        match Self::with_moves(derivation, comparison, author, records, balance_of) {
+        match Self::with_moves(derivation, comparison, author, choice, records, balance_of) {
             Ok(preview) => Ok(preview),
             Err(Failure::State(error)) => Err(error),
             Err(Failure::Edit(refusal)) => {
@@ -84,6 +96,7 @@ impl Preview {
         derivation: &Derivation<'_>,
         comparison: &mut Comparison,
         author: &Identity,
+        choice: Option<bool>,
         records: &RecordTable<'_, R>,
         balance_of: &mut BalanceReader<'_>,
     ) -> Result<Self, Failure<EditRefusal>> {
@@ -91,7 +104,7 @@ impl Preview {
             return Ok(Self::default());
         };
 
-        let after = derivation.propose_consent(author, demands)?;
+        let after = derivation.propose_consent(author, choice, demands)?;
         let transfers = predict_transfers(derivation, comparison.current.as_ref(), records)?;
         let funds = predict_funds(&transfers, derivation.registry, balance_of)?;
 

@@ -14,8 +14,8 @@ use crate::{
     },
     private::PrivateRefused,
     private_keyed::{
-        HeldRecord, Holdings, HoldingsError, MAX_LOOKBACK, Referrer, Standing, TagEntry, back_from,
-        last_and_first,
+        HeldRecord, Holdings, HoldingsError, MAX_LOOKBACK, Referrer, Scope, Standing, TagEntry,
+        back_from, last_and_first,
     },
     registry::Registry,
 };
@@ -24,10 +24,10 @@ use minidlt_core::{
     private::{Attachment, PrivateContent},
     types::Name,
 };
-use minidlt_state::StateReader;
+use minidlt_state::{StateError, StateReader};
 
-/// The records at one moment. If a name fits both a public and a private record, it means the
-/// public one.
+/// The records at one moment. If a public and a private record have the same id, it means the public
+/// one.
 pub struct RecordView<'a, R: ?Sized> {
     pub reader: &'a R,
     pub registry: &'a Registry,
@@ -159,7 +159,9 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         }
     }
 
-    /// Finds the record that a name means to the organisation `own`, as in [`RecordTable::find`].
+    /// Finds the record that a name means to the organisation `own`. A bare key means its own record,
+    /// public or private, before anyone else's.
+    ///
     /// The result has a [`HeldRecord`] if the record is private. No private content is read, so a
     /// view with `holders` also finds a purged record.
     pub fn identify(
@@ -176,12 +178,37 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             _ => Lookup::Missing,
         };
 
-        match self.private.filter(|_| public == Lookup::Missing) {
-            Some(holdings) => holdings
-                .lookup((record_type, name, own), (self.holders, self.moment), |_| true)?
-                .try_map(|_, all| Ok(holdings.choose(all)?)),
-            None => public.try_map(|_, _| Ok(None)),
+        let Some(holdings) = self.private else { return public.try_map(|_, _| Ok(None)) };
+        let may_mean_private = match &public {
+            Lookup::Missing => true,
+            Lookup::Found(_, revision) if revision.owner == *own => false,
+            _ => may_have_private(self.reader, self.registry, record_type, own)?,
+        };
+        if !may_mean_private {
+            return public.try_map(|_, _| Ok(None));
         }
+
+        let is_rival = |held: &HeldRecord| match &public {
+            Lookup::Missing => true,
+            _ if held.last.owner == *own => held.last.standing != Standing::Purged,
+            Lookup::Found(id, _) if *id == held.id => false,
+            _ => held.last.standing == Standing::Active,
+        };
+        let private =
+            holdings.lookup((record_type, name, own), (self.holders, self.moment), is_rival)?;
+
+        let is_private = match &private {
+            _ if public == Lookup::Missing => true,
+            Lookup::Missing => return public.try_map(|_, _| Ok(None)),
+            Lookup::Found(_, all) => all.iter().any(|held| held.last.owner == *own),
+            Lookup::Ambiguous(_) => false,
+        };
+        if is_private {
+            return private.try_map(|_, all| Ok(holdings.choose(all)?));
+        }
+
+        let candidates: BTreeSet<_> = ids_of(public).into_iter().chain(ids_of(private)).collect();
+        Ok(Lookup::Ambiguous(candidates.into_iter().collect()))
     }
 
     /// Finds the record that a name means to the organisation `own`, with its latest revision.
@@ -340,6 +367,28 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         };
         is_private.then(|| look(holdings, &from)).transpose()
     }
+}
+
+fn ids_of<T>(lookup: Lookup<T>) -> Vec<RecordId> {
+    match lookup {
+        Lookup::Found(id, _) => vec![id],
+        Lookup::Ambiguous(ids) => ids,
+        Lookup::Missing => Vec::new(),
+    }
+}
+
+/// Returns whether an organisation may have private records of a type. This uses only public facts,
+/// so every node can tell.
+pub fn may_have_private(
+    reader: &(impl StateReader + ?Sized),
+    registry: &Registry,
+    record_type: &Name,
+    organisation: &Name,
+) -> Result<bool, StateError> {
+    if registry.privacy(record_type).is_some() {
+        return Ok(true);
+    }
+    Ok(!Scope::all(reader, record_type, organisation)?.is_empty())
 }
 
 impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {

@@ -27,6 +27,11 @@ use crate::{
 /// Most rows of one request.
 pub const COMPARED_ROWS: usize = 1_000;
 
+/// The kind of an objection to a public row whose key a private record or proposal has.
+pub const HELD_PRIVATELY: &str = "held-privately";
+/// The kind of an objection to a public row if the node cannot tell whether one has.
+pub const MAY_BE_PRIVATE: &str = "may-be-private";
+
 /// One revision of a record with a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "KeyedRecord")]
@@ -221,8 +226,8 @@ pub struct Rows {
     #[serde(default, skip_serializing_if = "is_false")]
     pub attach: bool,
     /// In a type with a match step: ignore the state and the step fields of rows without
-    /// `revision`, and let a party's row take that step. In any type with only one first state, a
-    /// new row without a state gets that.
+    /// `revision`, and let a party's row take that step. In any type, a row without a state keeps
+    /// that of its record. A new one gets the first state, if there is only one.
     #[serde(default, skip_serializing_if = "is_false")]
     pub matching: bool,
     /// Fill these computed fields of each row. The client must put the `computed` of the answer
@@ -230,9 +235,19 @@ pub struct Rows {
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compute: Option<Compute>,
+    /// Whether the caller's organisation wants to consent to the moves of these rows. By default it
+    /// does, except as the payer in a step that leads away from payment, such as a dispute. A row
+    /// that needs its consent gets that in any case.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consent: Option<bool>,
 }
 
 impl Rows {
+    pub fn consent(&self) -> Option<bool> {
+        if_unstable!(self.consent)
+    }
+
     pub fn compute(&self) -> Option<Compute> {
         if_unstable!(self.compute)
     }
@@ -345,9 +360,28 @@ pub struct ComparedRow {
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub computed: Vec<ComputedValue>,
+    /// Why a public row should not be published unasked. The kind is `held-privately` if a private
+    /// record or proposal has its key; without `insist`, that also refuses the row. It is
+    /// `may-be-private` if this node cannot tell.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disclosure: Option<Objection>,
 }
 
 impl ComparedRow {
+    pub fn disclosure(&self) -> Option<&Objection> {
+        if_unstable!(self.disclosure.as_ref())
+    }
+
+    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
+    pub fn with_disclosure(self, disclosure: Option<Objection>) -> Self {
+        Self {
+            #[cfg(feature = "unstable-types")]
+            disclosure,
+            ..self
+        }
+    }
+
     pub fn computed(&self) -> &[ComputedValue] {
         if_unstable!(&self.computed[..])
     }

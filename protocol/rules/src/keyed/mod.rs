@@ -36,7 +36,7 @@ pub(crate) use self::{
     refusal::{BookRefusal, VersionRefusal},
     transition::{
         StepPolicy, check_first_state, check_fixed, check_known_state, check_paths, keeps_terms,
-        state_of, state_value, step_between, step_between_states, step_of, steps_with_new_parties,
+        state_of, state_value, step_between, step_between_states, steps_with_new_parties,
     },
     versions::VersionChange,
 };
@@ -50,6 +50,6 @@ pub use self::{
     revision::{Document, Moment, Revision},
     spelling::{Misspelling, check_spelling},
     table::{Lookup, RecordTable, split_name},
-    transition::check_parties,
+    transition::{check_parties, step_of},
     versions::{EditVersions, TypeVersion, terms_of},
 };

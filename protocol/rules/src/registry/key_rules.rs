@@ -364,6 +364,29 @@ impl States {
             .map_or(Phase::Idle, |(_, phase)| phase)
     }
 
+    /// Whether a step leads away from payment, as a dispute or a rejection does: every way from it
+    /// to a pending or posted state leads back through the state that it left.
+    pub fn is_dispute(&self, step: &Step) -> bool {
+        if step.from == step.to {
+            return false;
+        }
+
+        let mut seen = vec![&step.from, &step.to];
+        let mut open = vec![&step.to];
+        while let Some(state) = open.pop() {
+            if self.phase(state) != Phase::Idle {
+                return false;
+            }
+            for next in &self.steps {
+                if next.from == *state && !seen.contains(&&next.to) {
+                    seen.push(&next.to);
+                    open.push(&next.to);
+                }
+            }
+        }
+        true
+    }
+
     /// Whether a step changes this top-level field by its own signatures.
     pub(crate) fn may_change(&self, step: &Step, field: &str) -> bool {
         self.field == field || step.fields.iter().any(|own| own == field)

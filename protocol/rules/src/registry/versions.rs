@@ -11,7 +11,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{Check, ComputedField, KeyRules, RecordType, Registry};
+use super::{Check, ComputedField, KeyRules, Policy, RecordType, Registry, pointer_steps};
 use minidlt_core::{
     codec::{self, CodecError},
     limits::MAX_BULK_TRANSACTION_BYTES,
@@ -188,6 +188,30 @@ impl Registry {
             .filter_map(|(_, earlier)| Some(&earlier.outline()?.checks));
         let all = earlier.chain(self.record_types.get(name).map(|current| &current.checks));
         all.flat_map(|checks| ComputedField::all(checks)).map(|field| field.name.into()).collect()
+    }
+
+    /// Returns the top-level fields that the checks or the policy for creation read, in any version
+    /// of a type that has a match step. `*` stands for all fields.
+    pub fn checked_fields(&self, name: &Name) -> BTreeSet<String> {
+        let mut fields = BTreeSet::new();
+        for (number, rules) in self.rules_by_version(name) {
+            if rules.match_steps().next().is_none() {
+                continue;
+            }
+            let Some(version) = self.type_version(name, number) else { continue };
+
+            for check in version.compiled_checks().unwrap_or_default() {
+                let uses = check.rule.uses();
+                fields.extend(uses.fields.iter().cloned());
+                if uses.all_fields {
+                    fields.insert("*".into());
+                }
+            }
+            for pointer in version.policy.iter().flat_map(Policy::pointers) {
+                fields.extend(pointer_steps(pointer).next().map(String::from));
+            }
+        }
+        fields
     }
 
     /// Whether a type's records keep their version. Changes of any other type apply to its existing

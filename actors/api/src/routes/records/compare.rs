@@ -1,13 +1,13 @@
 //! Compares the rows of a sheet with the records on the ledger. The route only decides what the
 //! caller may read: the comparison itself is in [`minidlt_protocol::comparison`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     advice::ViewedRecord,
     books::{Balance, BalanceId},
-    comparison::{ComparingNode, Request, compare_keyed, compare_unkeyed},
+    comparison::{ComparingNode, Request, compare_keyed, compare_unkeyed, tags_of},
     detail::ErrorDetail,
     keyed::{Moment, PrivateBalances},
     record_type,
@@ -186,6 +186,11 @@ impl ComparingNode for LocalNode<'_, '_> {
             self.causes.extend(explain(self.state, &id, self.own)?.map(|cause| (id, cause)));
         }
         Ok(self.causes.get(&id).cloned())
+    }
+
+    fn proposed_tags(&self, record_type: &Name) -> BTreeSet<Hash> {
+        let proposals = self.state.api.proposals.inbox.store.now().all();
+        tags_of(proposals.iter().map(AsRef::as_ref), record_type)
     }
 
     /// Forgets the content that this row lacked, so that it is not blamed for another row's

@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use minidlt_protocol::{
-    advice::{RecordView, ViewedRecord},
+    advice::{self, RecordView, ViewedRecord},
     contract::SharedReader,
     keyed::Moment,
     limits::MAX_HOLDERS,
     private::PrivateRefused,
-    private_keyed::{Holdings, HoldingsError, Scope},
+    private_keyed::{Holdings, HoldingsError},
     registry::{KeyRules, Registry},
     types::{Identity, Name},
 };
@@ -153,7 +153,7 @@ pub fn may_have_private<'a>(
     own: &Name,
 ) -> Result<bool, HoldingsError> {
     for name in types {
-        if registry.privacy(name).is_some() || !Scope::all(reader, name, own)?.is_empty() {
+        if advice::may_have_private(reader, registry, name, own)? {
             return Ok(true);
         }
     }

@@ -115,11 +115,13 @@ impl Approval {
     }
 
     /// Returns the consent that `author` should state. It lists the required parties, and those
-    /// whose consent takes no further signature. `demands` are those of the type's policies.
+    /// whose consent takes no further signature, unless they are `unwilling`. `demands` are those of
+    /// the type's policies.
     pub fn proposed_consent(
         &self,
         author: &Identity,
         demands: &[Demand],
+        unwilling: &BTreeSet<Name>,
         registry: &Registry,
     ) -> RecordConsent {
         let signs_anyway = |party: &Name, role: SignerRole| {
@@ -130,8 +132,9 @@ impl Approval {
 
         let mut parties = Vec::new();
         for (party, roles) in &self.parties {
+            let is_willing = !unwilling.contains(party);
             if self.required_parties.contains(party)
-                || roles.iter().all(|&role| signs_anyway(party, role.into()))
+                || (is_willing && roles.iter().all(|&role| signs_anyway(party, role.into())))
             {
                 parties.push(party.clone());
             }

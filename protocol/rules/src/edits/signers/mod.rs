@@ -75,15 +75,18 @@ mod parties;
 mod policies;
 mod rules_4;
 
+use std::collections::BTreeSet;
+
 use self::approval::Approval;
 pub(crate) use self::approval::{check_joining, requires};
 use super::{demand::Demand, derivation::Derivation};
 use crate::{
+    books::Transfer,
     keyed::{
         Difference, Edit, EditConsent, EditRefusal, EditVersions, RecordConsent, RecordId,
         TypeVersion,
     },
-    registry::{KeyRules, RecordType, Registry, VERSIONS_SINCE},
+    registry::{KeyRules, RecordType, Registry, VERSIONS_SINCE, organisation_of},
 };
 use minidlt_core::types::{Identity, Name, RulesVersion};
 
@@ -147,23 +150,46 @@ impl<'a> Derivation<'a> {
             return Ok((demands, None));
         }
 
-        let consent = self.propose_consent(author, &mut demands)?;
+        let consent = self.propose_consent(author, None, &mut demands)?;
         Ok((demands, Some(consent)))
     }
 
     /// Returns the consent that an edit with moves should state. `demands` holds what the type's
-    /// policies demand, and gets what the moves demand with that consent.
+    /// policies demand, and gets what the moves demand with that consent. `choice` says
+    /// whether the author wants to consent, if it has decided that.
     pub(crate) fn propose_consent(
         &self,
         author: &Identity,
+        choice: Option<bool>,
         demands: &mut Vec<Demand>,
     ) -> Result<RecordConsent, EditRefusal> {
         let approval = self.by_moves()?;
-        let consent = approval.proposed_consent(author, demands, self.registry);
+        let unwilling = self.unwilling_parties(choice)?;
+        let consent = approval.proposed_consent(author, demands, &unwilling, self.registry);
         demands.extend(approval.into_demands(self.edit, &consent)?);
 
         authority::allow_cancellation(self, demands)?;
         Ok(consent)
+    }
+
+    /// Returns the parties whose signature is not to be taken for their consent.
+    fn unwilling_parties(&self, choice: Option<bool>) -> Result<BTreeSet<Name>, EditRefusal> {
+        let mut parties = BTreeSet::new();
+        match choice {
+            Some(true) => return Ok(parties),
+            Some(false) => _ = parties.insert(self.author.clone()),
+            None => {}
+        }
+
+        if let Some(step) = self.step
+            && let Some(states) = &self.versions.after.rules.states
+            && states.is_dispute(step)
+        {
+            let [_, after] = self.moves()?;
+            let payers = after.transfers.iter().filter_map(Transfer::consenting_payer);
+            parties.extend(payers.filter_map(organisation_of));
+        }
+        Ok(parties)
     }
 
     /// Returns what the type's policies demand of the edit.

@@ -33,8 +33,8 @@
 //! | [`keyed::Load::run`] | [`keyed::Load::send`] |
 //! | [`keyed::Load::edits`] | [`keyed::Load::changes`] |
 //! | [`keyed::Load::take_waiting`] | [`keyed::Load::take_changes`] |
-//! | [`keyed::Request::edits`] | [`keyed::Request::held_edits`], then [`keyed::changes_of`] |
-//! | [`keyed::Holders::judge`] | [`keyed::changes_of`] |
+//! | [`keyed::Request::edits`] | [`keyed::Request::held_edits`], then [`keyed::changes_with`] |
+//! | [`keyed::Holders::judge`], [`keyed::held_privately`] | [`keyed::changes_with`] |
 //! | [`keyed::Holders::sign`], [`signer::Signer::sign_edits`] | [`signer::Signer::sign_changes`] |
 //! | [`keyed::step_all`] | [`keyed::step_all_with`] |
 //! | [`keyed::walk`] | [`keyed::walk_with_gaps`] |

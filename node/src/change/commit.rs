@@ -15,6 +15,8 @@ use minidlt_client::{
         transactions::TransactionOutcome,
     },
     changes::{Summary, decide_with, result_of},
+    counted,
+    keyed::Audiences,
     proposals::{Proposer, fate},
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
@@ -65,6 +67,14 @@ pub fn needs_rules(what: &str, needed: RulesVersion, in_force: RulesVersion) -> 
 pub fn warn_if_hopeless(Objection { kind, detail, .. }: &Objection) {
     if !is_lack_of_signatures(kind) {
         say::warn(format_args!("it would be refused now: {detail}"));
+    }
+}
+
+/// Says how many of the records that a check has found would be public.
+pub fn note_public(records: u64, private: &Audiences) {
+    let count = records.saturating_sub(private.row_count() as u64);
+    if count > 0 {
+        say::note(format_args!("{} public to all members", counted(count, "record")));
     }
 }
 

@@ -3,6 +3,7 @@
 pub mod completeness;
 pub mod conditions;
 pub mod connect;
+pub mod consent;
 pub mod export;
 pub mod input;
 pub mod keys;

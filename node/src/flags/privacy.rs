@@ -9,7 +9,7 @@ use minidlt_wire::OneRecordQuery;
 pub struct Holders {
     /// Select only private records held by exactly these organisations and yours
     #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',')]
-    private_to: Vec<Name>,
+    pub private_to: Vec<Name>,
 }
 
 // The same for commands that also read public records.

@@ -43,6 +43,9 @@ pub struct Action {
     /// They run if a field that they read changes, or if the record moves more.
     pub conditional_checks: Vec<usize>,
     pub moves: Vec<String>,
+    /// The payers that agree to pay by signing a creation or a step, unless they decline to.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub agrees: Vec<String>,
     /// Why the rules refuse it, whoever signs.
     pub refusal: Option<String>,
 }

@@ -5,8 +5,9 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use minidlt_protocol::{
+    books::{Moves, Transfer},
     keyed::{Derivation, Edit, EditConsent, EditRefusal, RecordConsent},
-    registry::{CompiledCheck, KeyRules, Step},
+    registry::{CompiledCheck, KeyRules, Step, organisation_of},
     transaction::Content,
     types::Name,
 };
@@ -42,6 +43,10 @@ enum Kind<'a> {
 /// The predicate with which [`Sample::content`] leaves every amount at its base value.
 fn no_amount_raised(_field: &str) -> bool {
     false
+}
+
+fn lists(consent: Option<&RecordConsent>, party: &Name) -> bool {
+    consent.is_some_and(|consent| consent.parties.contains(party))
 }
 
 struct Walk<'a> {
@@ -134,6 +139,10 @@ impl Walk<'_> {
         match self.derive(&self.edit(kind, position), &mut action) {
             Ok(consent) => {
                 self.add_conditional_checks(kind, &mut action);
+                if matches!(kind, Kind::Creation | Kind::Step(_)) {
+                    action.agrees = self.new_payers(position.consent.as_ref(), consent.as_ref());
+                }
+
                 let state = if let Kind::Step(step) = kind {
                     Some(step.to.clone())
                 } else {
@@ -143,6 +152,22 @@ impl Walk<'_> {
             }
             Err(refusal) => (Action { refusal: Some(refusal.to_string()), ..action }, None),
         }
+    }
+
+    /// Returns the payers that a consent lists, and the one before it did not.
+    fn new_payers(
+        &self,
+        before: Option<&RecordConsent>,
+        after: Option<&RecordConsent>,
+    ) -> Vec<String> {
+        let sample = self.sample;
+        let content = Content::from_json(&sample.content(None, &no_amount_raised));
+        let Ok(moves) = Moves::of(self.rules(), &sample.id, &content) else { return Vec::new() };
+
+        let accounts = moves.transfers.iter().filter_map(Transfer::consenting_payer);
+        let mut payers: BTreeSet<Name> = accounts.filter_map(organisation_of).collect();
+        payers.retain(|payer| lists(after, payer) && !lists(before, payer));
+        payers.iter().map(|payer| sample.label(payer)).collect()
     }
 
     /// Builds an edit of this kind for the sample at a position.

@@ -8,13 +8,15 @@ use std::{
 use minidlt_core::types::Name;
 use minidlt_rules::{
     api::rows::PrivateFields,
-    keyed::FieldChange,
+    keyed::{Edit, FieldChange},
     private::PrivateRecord,
     registry::{KeyRules, Policy, organisation_of},
     transaction::Operation,
 };
 use serde::Serialize;
 use serde_json::{Value, json};
+
+use crate::sheet::Change;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Audience {
@@ -67,6 +69,19 @@ impl Audiences {
         all
     }
 
+    pub fn of_changes(changes: &[Change]) -> Self {
+        let mut all = Self::default();
+        for change in changes.iter().filter(|change| change.is_private()) {
+            all.add(change.row, change.private.clone().into());
+        }
+        all
+    }
+
+    /// Returns the number of private rows.
+    pub fn row_count(&self) -> usize {
+        self.0.values().map(Vec::len).sum()
+    }
+
     pub(crate) fn add(&mut self, row: usize, audience: Audience) {
         self.0.entry(audience).or_default().push(row);
     }
@@ -93,17 +108,59 @@ pub fn listed(names: &[Name]) -> String {
     names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
 }
 
-/// The parties that an amendment of a private record newly names, and that will not hold it.
-pub fn outsiders(rules: &KeyRules, changes: &[FieldChange], holders: &[Name]) -> BTreeSet<Name> {
+/// Returns the parties that a private change newly names, and that will not get it.
+pub fn outsiders(rules: &KeyRules, change: &Change) -> BTreeSet<Name> {
+    if !change.is_private() {
+        return BTreeSet::new();
+    }
+
+    let mut parties = match &change.edit.before {
+        None => parties_of_creation(rules, &change.edit),
+        Some(_) => parties_of_amendment(rules, &change.fields),
+    };
+
+    let PrivateFields { holders, readers, .. } = &change.private;
+    parties.retain(|party| !holders.contains(party) && !readers.contains(party));
+    parties
+}
+
+fn parties_of_creation(rules: &KeyRules, edit: &Edit) -> BTreeSet<Name> {
+    // An entry of `holders` or `readers` leaves its party out only if it was added later.
+    let privacy = rules.private.as_ref();
+    let is_holder_field = |pointer: &&str| {
+        privacy.is_some_and(|privacy| privacy.pointers().any(|own| own == *pointer))
+    };
+    let signer_fields =
+        rules.policies().flat_map(Policy::pointers).filter(|pointer| !is_holder_field(pointer));
+    let added_entries = privacy.iter().flat_map(|privacy| privacy.accepted.keys());
+
+    let entries: Vec<&str> = signer_fields.chain(added_entries.map(String::as_str)).collect();
+    if entries.is_empty() {
+        return BTreeSet::new();
+    }
+
+    let content = json!(edit.content);
+    let party = |entry: &str| {
+        if entry.starts_with('/') { party_at(rules, &content, entry) } else { entry.parse().ok() }
+    };
+    entries.into_iter().filter_map(party).collect()
+}
+
+fn parties_of_amendment(rules: &KeyRules, changes: &[FieldChange]) -> BTreeSet<Name> {
     let before: Value = changes.iter().map(|change| (&change.field, json!(change.from))).collect();
     let after: Value = changes.iter().map(|change| (&change.field, json!(change.to))).collect();
-    let pointers = rules
-        .policies()
-        .flat_map(Policy::pointers)
-        .chain(rules.private.iter().flat_map(|it| it.pointers()));
-    let changed = pointers.filter(|pointer| before.pointer(pointer) != after.pointer(pointer));
-    let party =
-        |text: &str| if rules.moves.is_empty() { text.parse().ok() } else { organisation_of(text) };
-    let named = changed.filter_map(|pointer| party(after.pointer(pointer)?.as_str()?));
-    named.filter(|name| !holders.is_empty() && !holders.contains(name)).collect()
+
+    let signer_fields = rules.policies().flat_map(Policy::pointers);
+    let holder_fields = rules.private.iter().flat_map(|privacy| privacy.pointers());
+    signer_fields
+        .chain(holder_fields)
+        .filter(|pointer| before.pointer(pointer) != after.pointer(pointer))
+        .filter_map(|pointer| party_at(rules, &after, pointer))
+        .collect()
+}
+
+/// Returns the organisation that a field names. Only with moves does a sub-account name one.
+fn party_at(rules: &KeyRules, content: &Value, pointer: &str) -> Option<Name> {
+    let text = content.pointer(pointer)?.as_str()?;
+    if rules.moves.is_empty() { text.parse().ok() } else { organisation_of(text) }
 }

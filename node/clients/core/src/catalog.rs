@@ -29,6 +29,8 @@ pub struct TypeCatalog {
     current: KeyedTypes,
     versions: BTreeMap<Name, TypeVersions>,
     with_computed_fields: BTreeSet<Name>,
+    checked_fields: BTreeMap<Name, BTreeSet<String>>,
+    with_private_records: BTreeSet<Name>,
 }
 
 /// What an edit moves.
@@ -47,6 +49,10 @@ struct ListedType {
     versions: Option<TypeVersions>,
     #[serde(default)]
     computed: Vec<String>,
+    #[serde(default)]
+    checked: BTreeSet<String>,
+    #[serde(default)]
+    may_have_private: bool,
 }
 
 impl TypeCatalog {
@@ -65,7 +71,11 @@ impl TypeCatalog {
         let listed = Vec::deserialize(&answer["record_types"])
             .map_err(|_| Error::Node("no list of record types"))?;
         let mut catalog = Self::default();
-        for ListedType { name, keyed, versions, computed } in listed {
+        for ListedType { name, keyed, versions, computed, checked, may_have_private } in listed {
+            if may_have_private {
+                catalog.with_private_records.insert(name.clone());
+            }
+            catalog.checked_fields.insert(name.clone(), checked);
             catalog.with_computed_fields.extend((!computed.is_empty()).then(|| name.clone()));
             catalog.versions.extend(versions.map(|versions| (name.clone(), versions)));
             catalog.current.extend(keyed.map(|rules| (name, rules)));
@@ -158,6 +168,18 @@ impl TypeCatalog {
         self.with_computed_fields.contains(name)
     }
 
+    /// The fields that the checks of a type with a match step read. `*` stands for all.
+    pub(crate) fn checked_fields(&self, name: &Name) -> BTreeSet<String> {
+        self.checked_fields.get(name).cloned().unwrap_or_default()
+    }
+
+    /// Whether a type is not private, but the user's organisation may have private records of it.
+    /// Only its own nodes can then tell what a key means, and whether a row may be published.
+    pub fn is_mixed(&self, name: &Name) -> bool {
+        self.with_private_records.contains(name)
+            && self.get(name).is_some_and(|rules| rules.private.is_none())
+    }
+
     pub fn has_moves(&self, name: &Name) -> bool {
         self.get(name).is_some_and(|rules| !rules.moves.is_empty())
     }
@@ -171,6 +193,8 @@ impl TypeCatalog {
         let mut catalog = self.clone();
         catalog.current.retain(|name, _| is_wanted(name));
         catalog.versions.retain(|name, _| is_wanted(name));
+        catalog.checked_fields.retain(|name, _| is_wanted(name));
+        catalog.with_private_records.retain(&is_wanted);
         catalog.with_computed_fields.retain(is_wanted);
         catalog
     }

@@ -1,71 +1,140 @@
-//! Keeps a run over a filter from agreeing to pay or issue, or from signing as an authority. Any
-//! member can write a record that the filter selects, and the user has seen none of them.
+//! Refuses an edit if one of its [effects](crate::effects) lacks a statement by the user. The option
+//! `consent` is such a statement for all effects, so a command with it has no guard.
 //!
-//! Agreeing only to receive loses nothing, and neither does a step after which the moves can never
-//! count.
+//! | command | may do without `consent` |
+//! |---|---|
+//! | a run of steps | pay or issue what was agreed before. Any member can write a record that a filter selects |
+//! | a run of upgrades | the same, under the new version |
+//! | either run, for a record that the user has named | also return or change a posted amount |
+//! | a row or a single edit | anything, except agree to pay by a mere remark |
+//! | any command with `no_consent` | pay what was agreed before |
 //!
-//! A run of [steps](crate::steps) sets up the guard, and its survey asks it about each changed row.
+//! Agreeing only to receive loses nothing, and needs no statement.
 
 use std::collections::BTreeSet;
 
-use minidlt_core::{decimal::Decimal, types::Name};
+use minidlt_core::types::Name;
 use minidlt_rules::{
     api::rows::Record,
-    books::Transfer,
-    keyed::{Edit, EditConsent},
-    registry::{Control, Phase, Policy, organisation_of},
+    keyed::{Edit, step_of},
+    registry::{Phase, Policy, organisation_of},
 };
 use serde_json::Value;
 
 use crate::{
     authority::BookSigners,
     catalog::EditMoves,
-    currency,
-    effects::effects,
+    effects::{Effect, EffectKind, effects},
     error::{Reason, Result},
     host::Host,
-    states::later_states,
 };
 
 /// The kind of the error for a record that is skipped because its user has not agreed to it.
 pub const CONSENT_REQUIRED: &str = "consent-required";
 
-/// Finds the edits that would bind the signers of a run to something new.
+/// Finds the edits that would bind their signers to more than the user has stated.
 #[derive(Debug, Clone)]
 pub struct ConsentGuard {
     /// The user's organisation.
     organisation: Name,
+    command: Command,
+    /// Whether the user has asked not to consent.
+    declines: bool,
+    /// Whether the user has named the record, instead of selecting it by a filter.
+    is_named: bool,
+
+    /// Whether people of any organisation may sign, too.
+    has_endorsers: bool,
     /// The books whose issuer the signers may be.
     issued_books: BTreeSet<Name>,
     /// The books whose authority the signers may be.
     governed_books: BTreeSet<Name>,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Command {
+    Step,
+    Upgrade,
+    Edit,
+}
+
+/// An edit that a guard judges.
+struct Case<'a> {
+    edit: &'a Edit,
+    moves: &'a EditMoves<'a>,
+    /// The organisation that made the revision before, if that is known.
+    last_author: Option<&'a Name>,
+}
+
 impl ConsentGuard {
-    /// Reads from a node in which books the signers of a run may have powers.
+    /// Returns the guard for rows and single edits. `declines` is the option `no_consent`.
+    pub fn for_edits(organisation: &Name, declines: bool) -> Self {
+        Self {
+            organisation: organisation.clone(),
+            command: Command::Edit,
+            declines,
+            is_named: true,
+
+            has_endorsers: false,
+            issued_books: BTreeSet::new(),
+            governed_books: BTreeSet::new(),
+        }
+    }
+
+    /// Returns the guard for a run of steps. It reads from a node in which books the signers may
+    /// have powers.
     pub async fn read<H: Host>(
         host: &H,
         organisation: &Name,
         has_endorsers: bool,
     ) -> Result<Self, H::Error> {
-        let books = BookSigners::fetch_all(host).await?;
+        let mut guard = Self {
+            command: Command::Step,
+            is_named: false,
+            has_endorsers,
+            ..Self::for_edits(organisation, false)
+        };
 
-        // Endorsers may belong to any organisation.
         let may_meet =
             |policy: &Policy| has_endorsers || may_ask(policy, &Value::Null, organisation);
-
-        let mut issued_books = BTreeSet::new();
-        let mut governed_books = BTreeSet::new();
-        for book in &books {
+        for book in BookSigners::fetch_all(host).await? {
             if book.issuer().is_some_and(may_meet) {
-                issued_books.insert(book.name.clone());
+                guard.issued_books.insert(book.name.clone());
             }
             if book.authority.as_ref().is_some_and(may_meet) {
-                governed_books.insert(book.name.clone());
+                guard.governed_books.insert(book.name);
             }
         }
+        Ok(guard)
+    }
 
-        Ok(Self { organisation: organisation.clone(), issued_books, governed_books })
+    pub(crate) fn for_upgrades(self) -> Self {
+        Self { command: Command::Upgrade, ..self }
+    }
+
+    pub(crate) fn declining(self, declines: bool) -> Self {
+        Self { declines, ..self }
+    }
+
+    pub(crate) fn for_named_record(&self) -> Self {
+        Self { is_named: true, ..self.clone() }
+    }
+
+    /// Returns whether the guard may object to an edit. Most rows of a load need no closer look.
+    pub(crate) fn concerns(&self, edit: &Edit) -> bool {
+        let Some(consent) = &edit.consent else { return false };
+        if self.command != Command::Edit || self.declines {
+            return true;
+        }
+
+        let Some(before) = &consent.before else { return false };
+        let own = &self.organisation;
+        consent.after.parties.contains(own) && !before.parties.contains(own)
+    }
+
+    /// Returns whether a row that states all terms needs no other statement.
+    pub(crate) fn accepts_stated_terms(&self) -> bool {
+        self.command == Command::Edit && !self.declines
     }
 
     /// Returns why an edit of this record needs the user's explicit consent, if it does.
@@ -75,113 +144,149 @@ impl ConsentGuard {
         moves: &EditMoves<'_>,
         record: &Record,
     ) -> Option<Reason> {
-        let consent = edit.consent.as_ref()?;
-        if !moves_can_count(edit, moves) {
+        self.judge(&Case { edit, moves, last_author: Some(&record.author.organisation) })
+    }
+
+    /// Returns the [objection](Self::objection) to an edit whose record is new, or was not read.
+    pub(crate) fn objection_to_edit(&self, edit: &Edit, moves: &EditMoves<'_>) -> Option<Reason> {
+        self.judge(&Case { edit, moves, last_author: None })
+    }
+
+    fn judge(&self, case: &Case<'_>) -> Option<Reason> {
+        if self.accepts_stated_terms() && !case.is_remark() {
             return None;
         }
 
-        let has_same_moves = moves.before.transfers == moves.after.transfers;
-        let mut obligations = Vec::new();
-        for transfer in &moves.after.transfers {
-            if !self.binds_signers(transfer, consent) {
-                continue;
-            }
-            if has_same_moves && self.was_agreed(transfer, consent, moves.before.phase, record) {
-                continue;
-            }
-            obligations.push(describe(transfer, &self.organisation));
-        }
+        let is_signer = |owner: &Name| self.has_endorsers || *owner == self.organisation;
+        let effects = match effects(case.edit, case.moves, &is_signer) {
+            Ok(effects) => effects,
+            Err(refusal) => return Some(Reason::refused(refusal.kind(), refusal)),
+        };
 
-        let obligations = obligations.join(", ");
-        if obligations.is_empty() {
+        let mut clauses = Vec::new();
+        for effect in &effects {
+            if self.lacks_statement(effect, case) && !clauses.contains(&effect.clause()) {
+                clauses.push(effect.clause());
+            }
+        }
+        if clauses.is_empty() {
             return None;
         }
 
-        let detail =
-            format!("you have not agreed that {obligations}; to agree, give the option consent");
-        Some(Reason::refused(CONSENT_REQUIRED, detail))
+        Some(Reason::refused(CONSENT_REQUIRED, self.explain(&clauses.join(", "), case)))
     }
 
-    /// Returns whether an edit may carry the agreement of a transfer's payer, issuer or authority.
-    fn binds_signers(&self, transfer: &Transfer, consent: &EditConsent) -> bool {
-        if transfer.amount <= Decimal::ZERO {
-            return false;
-        }
-        if let Some(payer) = consenting_organisation(transfer) {
-            return consent.after.parties.contains(&payer);
+    fn explain(&self, clauses: &str, case: &Case<'_>) -> String {
+        if self.declines {
+            return format!("it cannot be signed without agreeing that {clauses}");
         }
 
-        let needs_issuer = transfer.is_issue() || transfer.control() == Some(Control::Limit);
-        let as_issuer = needs_issuer && self.issued_books.contains(&transfer.book);
-        let as_authority =
-            transfer.needs_authority() && self.governed_books.contains(&transfer.book);
-        as_issuer || as_authority
+        match self.command {
+            Command::Edit => format!(
+                "signing it would also agree that {clauses}; give the option no-consent to change \
+                 only the record, or consent to agree"
+            ),
+            Command::Upgrade if case.moves.before.phase == Phase::Posted => format!(
+                "the upgrade changes what is posted: {clauses}; to agree, name the record, or give \
+                 the option consent"
+            ),
+            Command::Upgrade | Command::Step => {
+                format!("you have not agreed that {clauses}; to agree, give the option consent")
+            }
+        }
     }
 
-    /// Returns whether the payer, issuer or authority of a transfer had agreed to it in `record`,
-    /// whose moves are in `phase`.
-    fn was_agreed(
-        &self,
-        transfer: &Transfer,
-        consent: &EditConsent,
-        phase: Phase,
-        record: &Record,
-    ) -> bool {
-        if let Some(payer) = consenting_organisation(transfer) {
-            return had_consented(consent, &payer);
-        }
-
-        // The authority has signed for the reservation.
-        if transfer.is_forced() && phase == Phase::Pending {
+    fn lacks_statement(&self, effect: &Effect, case: &Case<'_>) -> bool {
+        let kind = effect.entry.kind;
+        if self.command == Command::Upgrade && posts_now(effect) && !self.is_named {
             return true;
         }
 
-        // A record's consent lists only the owners of accounts, so an issuer or authority needs
-        // other evidence.
-        phase == Phase::Posted
-            || record.author.organisation == self.organisation
-            || had_consented(consent, &self.organisation)
-    }
-}
-
-/// Returns whether a record's moves are pending or posted after an edit, or after any later steps.
-fn moves_can_count(edit: &Edit, moves: &EditMoves<'_>) -> bool {
-    if moves.after.phase != Phase::Idle {
-        return true;
-    }
-
-    let Some(states) = &moves.rules.states else { return false };
-    later_states(moves.rules, edit).into_iter().any(|state| states.phase(state) != Phase::Idle)
-}
-
-/// Returns the owner of the paying account, if the transfer needs its consent.
-fn consenting_organisation(transfer: &Transfer) -> Option<Name> {
-    transfer.consenting_payer().and_then(organisation_of)
-}
-
-/// Returns whether a party had consented before an edit, under the same type version.
-fn had_consented(consent: &EditConsent, party: &Name) -> bool {
-    let Some(before) = &consent.before else { return false };
-    before.terms == consent.after.terms && before.parties.contains(party)
-}
-
-/// Describes a transfer to a user of this organisation.
-fn describe(transfer: &Transfer, organisation: &Name) -> String {
-    if transfer.control().is_some() {
-        return effects(transfer, organisation).map(|effect| effect.text()).collect();
-    }
-
-    let Transfer { book, asset, from, to, amount, .. } = transfer;
-    let amount = format!("{} of {asset} (book {book})", currency::shown(*amount, asset));
-    let receiver = to.as_ref().map(|to| format!(" to {to}")).unwrap_or_default();
-
-    match from {
-        Some(payer) if transfer.is_forced() => {
-            format!("{payer} is forced to pay {amount}{receiver}")
+        let book = &effect.entry.book;
+        let as_issuer = matches!(kind, EffectKind::Issue | EffectKind::RaiseLimit)
+            && self.issued_books.contains(book);
+        if effect.is_reversal {
+            return (kind == EffectKind::Pay || as_issuer) && !self.is_named;
         }
-        Some(payer) => format!("{payer} pays {amount}{receiver}"),
-        None => format!("{amount} is issued{receiver}"),
+
+        match kind {
+            EffectKind::Pay | EffectKind::Reserve => !self.has_payer_agreed(effect, case),
+            EffectKind::Issue => as_issuer && !self.has_agreed_as_issuer(effect, case),
+            EffectKind::RaiseLimit
+            | EffectKind::Freeze
+            | EffectKind::ForcedPay
+            | EffectKind::ForcedReserve => {
+                let has_power = as_issuer || self.governed_books.contains(book);
+                has_power && !self.has_agreed_as_issuer(effect, case)
+            }
+            _ => false,
+        }
     }
+
+    fn has_payer_agreed(&self, effect: &Effect, case: &Case<'_>) -> bool {
+        let Some(payer) = organisation_of(&effect.entry.account) else { return false };
+        self.keeps_terms(case) && case.had_consented(&payer)
+    }
+
+    /// Returns whether the user's organisation had agreed as an issuer or an authority. A record's
+    /// consent lists only the owners of accounts, so that needs other evidence.
+    fn has_agreed_as_issuer(&self, effect: &Effect, case: &Case<'_>) -> bool {
+        if !self.keeps_terms(case) {
+            return false;
+        }
+
+        // The authority has signed for the reservation.
+        let phase = case.moves.before.phase;
+        let is_forced =
+            matches!(effect.entry.kind, EffectKind::ForcedPay | EffectKind::ForcedReserve);
+        if is_forced && phase == Phase::Pending {
+            return true;
+        }
+
+        let own = &self.organisation;
+        phase == Phase::Posted || case.last_author == Some(own) || case.had_consented(own)
+    }
+
+    /// Returns whether an earlier agreement covers the edit. Whoever asks for an upgrade asks to
+    /// renew its agreements under the new terms.
+    fn keeps_terms(&self, case: &Case<'_>) -> bool {
+        self.command == Command::Upgrade || (case.keeps_moves() && case.keeps_version())
+    }
+}
+
+impl Case<'_> {
+    /// Returns whether it is an amendment that takes no step, and changes no move.
+    fn is_remark(&self) -> bool {
+        self.edit.before.is_some()
+            && self.keeps_moves()
+            && step_of(self.moves.rules, self.edit).is_none()
+    }
+
+    fn keeps_moves(&self) -> bool {
+        self.moves.before.transfers == self.moves.after.transfers
+    }
+
+    fn keeps_version(&self) -> bool {
+        let Some(consent) = &self.edit.consent else { return true };
+        consent.before.as_ref().is_some_and(|before| before.terms == consent.after.terms)
+    }
+
+    fn had_consented(&self, party: &Name) -> bool {
+        let before = self.edit.consent.as_ref().and_then(|consent| consent.before.as_ref());
+        before.is_some_and(|before| before.parties.contains(party))
+    }
+}
+
+/// Returns whether an effect changes a posted amount at once.
+fn posts_now(effect: &Effect) -> bool {
+    let is_reservation = matches!(
+        effect.entry.kind,
+        EffectKind::Reserve
+            | EffectKind::Release
+            | EffectKind::ForcedReserve
+            | EffectKind::ForcedRelease
+    );
+    effect.entry.upon.is_none() && !is_reservation
 }
 
 /// Returns whether a policy may ask the organisation `signer` to sign a record with this content.

@@ -5,9 +5,8 @@ use std::cell::OnceCell;
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
-    advice::{ComputedValue, Matching, matching_row, values::Formats},
+    advice::{ComputedValue, Matching, keep_state, matching_row, values::Formats},
     api::rows::{ComparedRow, Record, RowStatus, SheetRow},
-    books::Moves,
     keyed::{Edit, EditRefusal},
 };
 use serde_json::{Value, json};
@@ -16,8 +15,10 @@ use crate::{
     catalog::{EditMoves, TypeCatalog},
     error::{Error, Reason, Result},
     merge::merge,
+    review::edit_digest,
     sheet::{Amend, Change, InputRow, Sheet, has_match, replacement, waits_for_party},
-    states::{keep_state, with_first_state},
+    states::with_first_state,
+    terms::UnstatedTerms,
     verdict::{replaced, takes_step},
 };
 
@@ -78,34 +79,6 @@ impl<'a> DerivedChange<'a> {
     pub fn moves(&self, author: &Name) -> std::result::Result<&EditMoves<'a>, &EditRefusal> {
         self.moves.get_or_init(|| self.types.edit_moves(&self.change.edit, author)).as_ref()
     }
-
-    /// A match must not consent to amounts that only the other party wrote, in fields that the
-    /// table lacks.
-    fn has_only_moves_of(&self, row: &InputRow, verdict: &ComparedRow) -> bool {
-        let Some(Ok(signed)) = self.change.edit.owner.as_ref().map(|owner| self.moves(owner))
-        else {
-            return false;
-        };
-        let given = Moves::of(signed.rules, &signed.id, &row.with_computed(verdict));
-        given.is_ok_and(|given| given.transfers == signed.after.transfers)
-    }
-
-    /// The top-level fields that the record's moves read and the row lacks, in words.
-    fn unstated_fields(&self, row: &InputRow, verdict: &ComparedRow) -> Option<String> {
-        let edit = &self.change.edit;
-        let moves = &self.moves(edit.owner.as_ref()?).ok()?.rules.moves;
-        let record = edit.content.as_ref()?.to_json().ok()?;
-        let given = row.with_computed(verdict).to_json().ok()?;
-        let is_unstated =
-            |field: &&String| given[field].is_null() && moves.iter().any(|one| one.reads(field));
-        let fields: Vec<_> = record
-            .as_object()?
-            .keys()
-            .filter(is_unstated)
-            .map(|field| format!("'{field}'"))
-            .collect();
-        (!fields.is_empty()).then(|| fields.join(", "))
-    }
 }
 
 /// Why a row cannot be loaded, whatever the other rows are.
@@ -132,31 +105,70 @@ pub(crate) fn objection(
             ))
         }
         RowStatus::Changed if !may_amend && !is_report => Some(Reason::Differs {}),
-        RowStatus::Changed
-            if takes_step(verdict.matching) && !derived?.has_only_moves_of(row, verdict) =>
-        {
-            let fields = derived?.unstated_fields(row, verdict).unwrap_or("their fields".into());
-            Some(Reason::refused(
-                "bad-move",
-                format!("the record has moves that the row does not state; add {fields}"),
-            ))
-        }
-        _ if options.is_alone && !verdict.waits_for.is_empty() => {
-            let who = &verdict.waits_for;
-            let detail =
-                format!("it needs {who}; have them take the step, or propose it as an amendment");
-            Some(Reason::refused("policy-not-met", detail))
-        }
-        RowStatus::Changed => {
-            let guard = options.consent_guard.as_ref()?;
-            let record = verdict.current.as_ref()?;
-            match derived?.moves(&record.owner) {
-                Ok(moves) => guard.objection(&derived?.change.edit, moves, record),
-                Err(refusal) => Some(Reason::refused(refusal.kind(), refusal)),
-            }
-        }
-        _ => None,
+        _ => objection_to_change(sheet, row, verdict, derived?),
     }
+}
+
+/// Why the change of a row would do more than its user has stated, or cannot be signed.
+fn objection_to_change(
+    sheet: &Sheet,
+    row: &InputRow,
+    verdict: &ComparedRow,
+    derived: &DerivedChange<'_>,
+) -> Option<Reason> {
+    let options = &sheet.options;
+    let edit = &derived.change.edit;
+
+    let reviewed_edit = row.target.as_ref().and_then(|target| target.reviewed_edit);
+    if reviewed_edit.is_some_and(|reviewed| reviewed != edit_digest(edit)) {
+        let detail =
+            "it would get other values or another version than in the review; check it again";
+        return Some(Reason::refused("stale-revision", detail));
+    }
+
+    if takes_step(verdict.matching)
+        && !options.consent
+        && let Some(reason) = UnstatedTerms::of(sheet, row, verdict, derived).objection()
+    {
+        return Some(reason);
+    }
+
+    if options.is_alone && !verdict.waits_for.is_empty() {
+        let who = &verdict.waits_for;
+        let detail =
+            format!("it needs {who}; have them take the step, or propose it as an amendment");
+        return Some(Reason::refused("policy-not-met", detail));
+    }
+
+    objection_of_guard(sheet, row, verdict, derived)
+}
+
+fn objection_of_guard(
+    sheet: &Sheet,
+    row: &InputRow,
+    verdict: &ComparedRow,
+    derived: &DerivedChange<'_>,
+) -> Option<Reason> {
+    let edit = &derived.change.edit;
+    let guard = sheet.options.consent_guard.as_ref().filter(|guard| guard.concerns(edit))?;
+
+    let author = edit.owner.as_ref().or(sheet.options.organisation.as_ref())?;
+    let moves = match derived.moves(author) {
+        Ok(moves) => moves,
+        Err(refusal) => return Some(Reason::refused(refusal.kind(), refusal)),
+    };
+
+    let is_named = row.target.as_ref().is_some_and(|target| target.is_named);
+    let reason = match &verdict.current {
+        Some(record) if is_named => guard.for_named_record().objection(edit, moves, record),
+        Some(record) => guard.objection(edit, moves, record),
+        None => guard.objection_to_edit(edit, moves),
+    }?;
+
+    if guard.accepts_stated_terms() && UnstatedTerms::of(sheet, row, verdict, derived).is_empty() {
+        return None;
+    }
+    Some(reason)
 }
 
 fn creation<E>(sheet: &Sheet, row: &SheetRow) -> Result<Edit, E> {
@@ -187,7 +199,7 @@ fn amendment<E>(
     if has_match(rules) && row.revision.is_none() {
         content = matching_row(rules, Some(&before), content, takes_step(verdict.matching));
     }
-    keep_state(sheet.state_rules(), &mut content, &before);
+    keep_state(rules, &mut content, &before);
     for field in &verdict.kept {
         if let Some((new, old)) = content.get_mut(field).zip(before.get(field)) {
             if !is_respelled(old, new) {

@@ -21,12 +21,14 @@ use serde::Deserialize;
 use crate::{
     catalog::{TypeCatalog, upgrade_of},
     computed,
+    consent::ConsentGuard,
     error::{Error, Result, RowError},
     funding::Funding,
     host::{Host, KeyedTypes, compare_all_under},
     move_fields::locate,
     new_names::{NamingRow, NewNames},
     private::{agree_on_secret, check_holders, content_of},
+    publication::{Permission, refusal_of_edit},
     sheet::{Change, private_fields},
     verdict::replaced,
 };
@@ -41,16 +43,39 @@ pub struct HeldEdit {
     pub holders: Vec<Name>,
 }
 
+/// What the user has stated about some edits.
+#[derive(Debug, Clone, Copy, Default)]
+#[non_exhaustive]
+pub struct EditOptions {
+    /// Whether to accept new keys, assets and sub-accounts that look damaged, or like others.
+    pub accept_keys: bool,
+    /// Whether the user's organisation agrees to pay what the records say. With `None`, a step or a
+    /// change of the moves agrees, a dispute does not, and a mere remark is refused.
+    pub consent: Option<bool>,
+    /// Whether the edits without holders are meant to be public.
+    pub public_only: bool,
+    /// With `public_only`: whether a new public record may have the key of a private one.
+    pub force: bool,
+    /// Whether the changes are only shown. Nothing is then committed, and new private records may
+    /// lack their tags.
+    pub check: bool,
+}
+
 /// Returns the changes of one transaction. A node checks the private edits, and those with moves or
 /// computed fields. `commit` is called only for secrets that holders still lack.
+///
+/// Consent is judged for `organisation`, which is the user's if that is known.
 pub async fn prepare<H: Host, T>(
-    (host, types): (&H, &TypeCatalog),
+    (host, types, organisation): (&H, &TypeCatalog, Option<&Name>),
     edits: &[HeldEdit],
-    accept_keys: bool,
+    options: EditOptions,
     commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
 ) -> Result<Vec<Change>, H::Error> {
     let has_several_edits = edits.len() > 1;
-    let checker = EditChecker { host, types, accept_keys, has_several_edits };
+    let checker = EditChecker { host, types, options, has_several_edits };
+    for held_edit in edits {
+        checker.check_publication(held_edit).await?;
+    }
 
     let mut changes = Vec::new();
     for (row, held_edit) in edits.iter().enumerate() {
@@ -70,10 +95,16 @@ pub async fn prepare<H: Host, T>(
 
     check_private_books::<H::Error>(types, &changes)?;
     check_holders::<H::Error>(&changes)?;
-    if !accept_keys {
+    if let Some(organisation) = organisation {
+        check_consent::<H::Error>(types, organisation, edits, &changes, options.consent)?;
+    }
+    if !options.accept_keys {
         check_names(host, types, &changes).await?;
     }
     check_cover::<H::Error>(types, edits, &changes)?;
+    if options.check {
+        return Ok(changes);
+    }
 
     // A secret takes a transaction of its own, so it comes after all checks.
     for change in &mut changes {
@@ -96,13 +127,34 @@ impl HeldEdit {
         accept_keys: bool,
     ) -> Result<Change, H::Error> {
         let types = TypeCatalog::from(types.clone());
-        let checker = EditChecker { host, types: &types, accept_keys, has_several_edits: false };
+        let options = EditOptions { accept_keys, ..EditOptions::default() };
+        let checker = EditChecker { host, types: &types, options, has_several_edits: false };
         checker.check(self).await
     }
 
     /// Returns whether only nodes of the user's organisation may see this edit.
     pub fn may_be_private(&self, types: &KeyedTypes) -> bool {
         !self.holders.is_empty() || self.has_private_type(types)
+    }
+
+    /// Returns whether only a node of `organisation` can tell that this edit may be published. Its
+    /// amendment of its own public record can be left to any node.
+    pub fn needs_own_node(
+        &self,
+        types: &TypeCatalog,
+        organisation: &Name,
+        options: EditOptions,
+    ) -> bool {
+        let is_own_record =
+            self.edit.owner.as_ref() == Some(organisation) && self.edit.replaces.is_some();
+        self.may_disclose(types) && !is_own_record && !options.public_only
+    }
+
+    /// Returns whether this edit publishes something, and may be meant for a private record.
+    fn may_disclose(&self, types: &TypeCatalog) -> bool {
+        self.holders.is_empty()
+            && self.edit.content.is_some()
+            && types.is_mixed(&self.edit.record_type)
     }
 
     fn has_private_type(&self, types: &KeyedTypes) -> bool {
@@ -147,7 +199,7 @@ impl HeldEdit {
 struct EditChecker<'a, H> {
     host: &'a H,
     types: &'a TypeCatalog,
-    accept_keys: bool,
+    options: EditOptions,
     has_several_edits: bool,
 }
 
@@ -177,15 +229,42 @@ impl<H: Host> EditChecker<'_, H> {
 
         Ok(Rows {
             rows: vec![SheetRow { content, revision: edit.replaces, owner: edit.owner.clone() }],
-            insist: self.accept_keys || edit.replaces.is_some(),
+            insist: self.options.accept_keys || self.options.force || edit.replaces.is_some(),
             cancel: edit.content.is_none(),
             holders: holders.clone(),
             private: held_edit.has_private_type(self.types),
             // An edit repeats the fields that its author has not touched.
             #[cfg(feature = "unstable-types")]
             compute: self.types.computes(&edit.record_type).then_some(Compute::Unchanged),
+            #[cfg(feature = "unstable-types")]
+            consent: self.options.consent,
             ..Rows::default()
         })
+    }
+
+    /// Refuses a public edit unless it may be published.
+    async fn check_publication(&self, held_edit: &HeldEdit) -> Result<(), H::Error> {
+        if !held_edit.may_disclose(self.types) {
+            return Ok(());
+        }
+
+        let edit = &held_edit.edit;
+        let request = Rows {
+            insist: false,
+            accept_keys: true,
+            attach: !edit.documents.is_empty(),
+            ..self.request(held_edit)?
+        };
+        let verdict = self.send(held_edit, request).await?;
+
+        let is_new = edit.replaces.is_none();
+        let EditOptions { public_only, force, .. } = self.options;
+        let permission = Permission { public_only, force: force || !is_new };
+        let Some(objection) = permission.objection(&verdict) else { return Ok(()) };
+
+        let record =
+            format!("{} {}", edit.record_type, verdict.name.as_deref().unwrap_or_default());
+        Err(refusal_of_edit(&record, objection, is_new))
     }
 
     /// Returns the node's verdict on an edit. It asks again if the first verdict may be due to what
@@ -293,6 +372,34 @@ impl<H: Host> EditChecker<'_, H> {
 /// Returns whether an error comes from a check that reads referenced records.
 fn reads_references(error: &ErrorDetail) -> bool {
     error.values.get("rule").is_some_and(|rule| rule.contains("refs"))
+}
+
+/// Refuses the first change that would agree to more than the user has stated. An edit that states
+/// its own consent is taken as it is.
+fn check_consent<E>(
+    types: &TypeCatalog,
+    organisation: &Name,
+    edits: &[HeldEdit],
+    changes: &[Change],
+    choice: Option<bool>,
+) -> Result<(), E> {
+    if choice == Some(true) {
+        return Ok(());
+    }
+
+    let guard = ConsentGuard::for_edits(organisation, choice == Some(false));
+    for Change { row, edit, name, .. } in changes {
+        if edits[*row].edit.consent.is_some() || !guard.concerns(edit) {
+            continue;
+        }
+
+        let moves = types.edit_moves(edit, organisation).map_err(Error::<E>::unfit)?;
+        if let Some(reason) = guard.objection_to_edit(edit, &moves) {
+            let error = RowError { row: *row, name: name.clone(), changes: Vec::new(), reason };
+            return Err(named_refusal(error));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses a transaction in which some changes move a private book, and others do not.

@@ -110,6 +110,11 @@ pub(crate) async fn compare_all_under<H: Host>(
             }
             Ok(_) => return Err(Error::Node("a comparison of other rows")),
             Err(error) if error.is_oversized() && most > 1 => most /= 2,
+            // Nodes before 0.6.0 do not know the field, and always propose consent.
+            #[cfg(feature = "unstable-types")]
+            Err(error) if error.is("bad-request") && asked.consent == Some(true) => {
+                asked.consent = None;
+            }
             Err(error) => return Err(error),
         }
     }

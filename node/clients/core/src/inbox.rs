@@ -401,7 +401,7 @@ async fn waiting<H: Host>(
     list(host, "/v1/proposals", |proposal| is_wanted(proposal) && may_have(proposal, of)).await
 }
 
-fn may_have(proposal: &Value, record_type: &Name) -> bool {
+pub(crate) fn may_have(proposal: &Value, record_type: &Name) -> bool {
     let operation = &proposal["operation"];
     operation.is_null() || operation.to_string().contains(&format!("\"{record_type}\""))
 }

@@ -7,16 +7,14 @@ use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
     api::draft::Draft,
     keyed::{Edit, EditRefusal},
-    registry::{KeyRules, Phase},
 };
 use serde::Serialize;
 
 use crate::{
     catalog::{EditMoves, TypeCatalog},
-    effects::{Effect, EffectKind, effects},
+    effects::{Entry, effects},
     host::KeyedTypes,
     private::creation,
-    states::later_states,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -47,20 +45,11 @@ pub fn payments<'a>(
 
 /// Adds up [`payments`] of edits that are not in memory together.
 #[derive(Debug, Default)]
-pub(crate) struct PaymentSums(BTreeMap<SumKey, Decimal>);
-
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct SumKey {
-    upon: Option<String>,
-    kind: EffectKind,
-    book: Name,
-    account: String,
-    asset: String,
-}
+pub(crate) struct PaymentSums(BTreeMap<Entry, Decimal>);
 
 /// What each row adds to each sum, while it is not known which rows will count.
 #[derive(Default)]
-pub(crate) struct RowPayments(BTreeMap<SumKey, Vec<(usize, Decimal)>>);
+pub(crate) struct RowPayments(BTreeMap<Entry, Vec<(usize, Decimal)>>);
 
 impl RowPayments {
     pub fn add(
@@ -70,8 +59,8 @@ impl RowPayments {
         moves: &EditMoves<'_>,
         own: &Name,
     ) -> Result<(), EditRefusal> {
-        for (key, amount) in amounts(edit, moves, own)? {
-            self.0.entry(key).or_default().push((row, amount));
+        for effect in effects(edit, moves, &|owner| owner == own)? {
+            self.0.entry(effect.entry).or_default().push((row, effect.amount));
         }
         Ok(())
     }
@@ -97,9 +86,10 @@ impl PaymentSums {
         moves: &EditMoves<'_>,
         organisation: &Name,
     ) -> Result<(), EditRefusal> {
-        amounts(edit, moves, organisation)?
-            .iter()
-            .try_for_each(|(key, amount)| self.add_amount(key, *amount))
+        for effect in effects(edit, moves, &|owner| owner == organisation)? {
+            self.add_amount(&effect.entry, effect.amount)?;
+        }
+        Ok(())
     }
 
     pub fn add_rows(
@@ -114,7 +104,7 @@ impl PaymentSums {
         Ok(())
     }
 
-    fn add_amount(&mut self, key: &SumKey, amount: Decimal) -> Result<(), EditRefusal> {
+    fn add_amount(&mut self, key: &Entry, amount: Decimal) -> Result<(), EditRefusal> {
         match self.0.get_mut(key) {
             Some(sum) => {
                 *sum =
@@ -126,14 +116,15 @@ impl PaymentSums {
     }
 
     pub fn into_payments(self) -> Vec<Payment> {
-        let all =
-            self.0.into_iter().map(|(SumKey { upon, kind, book, account, asset }, amount)| {
-                let effect = Effect { kind, book: &book, account: &account, asset: &asset, amount };
-                let when = upon.as_ref().map_or("now".into(), |state| format!("upon '{state}'"));
-                let text = format!("{} {when}", effect.text());
-                Payment { kind: kind.name(), book, account, asset, amount, upon, text }
-            });
-        all.collect()
+        let mut payments = Vec::new();
+        for (entry, amount) in self.0 {
+            let when = entry.upon.as_ref().map_or("now".into(), |state| format!("upon '{state}'"));
+            let text = format!("{} {when}", entry.text(amount));
+
+            let Entry { upon, kind, book, account, asset } = entry;
+            payments.push(Payment { kind: kind.name(), book, account, asset, amount, upon, text });
+        }
+        payments
     }
 }
 
@@ -196,38 +187,4 @@ impl TypeCatalog {
         self.payments(edits, &draft.body.author.organisation, organisation)
             .map_err(|error| error.to_string())
     }
-}
-
-/// What an edit adds to the sums of an organisation.
-fn amounts(
-    edit: &Edit,
-    moves: &EditMoves<'_>,
-    organisation: &Name,
-) -> Result<Vec<(SumKey, Decimal)>, EditRefusal> {
-    let EditMoves { rules, before, after, .. } = moves;
-    let upon = if after.phase == Phase::Posted { None } else { posting_state(rules, edit) };
-    let changed = after.since(before)?;
-    let now = changed.iter().map(|transfer| (None, transfer));
-    let later = after.transfers.iter().filter(|_| upon.is_some()).map(|transfer| (upon, transfer));
-
-    let mut amounts = Vec::new();
-    for (upon, transfer) in now.chain(later) {
-        for Effect { kind, book, account, asset, amount } in effects(transfer, organisation) {
-            let key = SumKey {
-                upon: upon.cloned(),
-                kind,
-                book: book.clone(),
-                account: account.into(),
-                asset: asset.into(),
-            };
-            amounts.push((key, amount));
-        }
-    }
-    Ok(amounts)
-}
-
-/// A posted state that steps can reach after an edit.
-fn posting_state<'a>(rules: &'a KeyRules, edit: &Edit) -> Option<&'a String> {
-    let posted = &rules.states.as_ref()?.posted;
-    later_states(rules, edit).into_iter().find(|state| posted.contains(state))
 }

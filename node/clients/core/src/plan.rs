@@ -39,6 +39,8 @@ pub struct Plan {
     pub audiences: Audiences,
     /// The parties that private rows newly name, and that will not hold them.
     pub outsiders: BTreeSet<Name>,
+    /// The terms that matching rows accept without stating them, in words, for the first such rows.
+    pub accepted_terms: Vec<String>,
     /// The rows that need a private content which the node lacks. A load sends the others, and then
     /// fails.
     pub deferred: BTreeMap<usize, RowError>,

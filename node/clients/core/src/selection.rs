@@ -1,52 +1,407 @@
-//! Lists the records that a run of steps or upgrades selects.
+//! Finds the records of a run of steps or upgrades, and makes a row for each. From then on, a row
+//! stands for exactly one record, whatever namesakes that has.
+//!
+//! | the user gives | the run takes |
+//! |---|---|
+//! | conditions | every record that is due |
+//! | a key | the one record with that key that is due. Several are an error |
+//! | conditions that name a whole key | the same with `consent`; without, every one that is due |
+//! | a review | the revisions in it. Those that have changed are errors |
 
-use minidlt_core::types::Name;
+mod keys;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use minidlt_core::{
+    content::Content,
+    types::{Hash, Height, Name},
+};
 use minidlt_rules::{
-    api::rows::{COMPARED_ROWS, Record},
+    api::rows::{COMPARED_ROWS, Record, SheetRow},
     books::{Moves, Transfer},
     inventory::Gaps,
     keyed::RecordId,
     registry::{KeyRules, organisation_of},
 };
 
+use self::keys::{Filter, KeyQuery};
 use crate::{
+    audience::listed,
     error::{Error, NOT_HERE, Reason, Result, RowError},
     host::{Host, escaped, for_each_page},
-    sheet::Sheet,
+    review::{ReviewedRecord, RevisionId},
+    sheet::{InputRow, Sheet, Target},
 };
 
 /// Limit: most records of one run, which are in memory.
 const MAX_RECORDS: usize = 200_000;
+/// Limit: most records with one key that an error lists.
+const LISTED_NAMESAKES: usize = 10;
+
 pub const KEEPER_REFUSAL: &str = "the keeper of its books refused it: an account has too little, \
                                   is frozen or would exceed its credit limit; ask its parties to \
                                   check theirs";
 
-/// Returns what the node lacks.
-pub async fn for_each_record<H: Host>(
-    host: &H,
-    sheet: &Sheet,
-    conditions: &[String],
-    mut each: impl FnMut(Record) -> Result<(), H::Error>,
-) -> Result<Gaps, H::Error> {
-    let mut path = format!("/v1/records/{}?limit={COMPARED_ROWS}", sheet.record_type);
-    path.extend(conditions.iter().map(|condition| format!("&where={}", escaped(condition))));
-    path += if sheet.is_private() { "&private=true" } else { "" };
-    for_each_page(host, &path, |page| {
-        page.records.ok_or(Error::Node("no list"))?.into_iter().try_for_each(&mut each)
-    })
-    .await
+/// What a run does with a record.
+pub(crate) trait Criteria {
+    /// Returns conditions of which each due record meets one. With none, all records are listed.
+    fn due_conditions(&self) -> &BTreeSet<String>;
+    fn standing(&self, record: &Record) -> Standing;
+    /// Returns whether a record is for other organisations. A run over a filter leaves it out.
+    fn is_for_others(&self, record: &Record) -> bool;
+    /// Returns the content of the row for a record that is due.
+    fn content(&self, record: &Record) -> Content;
 }
 
-pub fn check_count<E>(selected: usize) -> Result<(), E> {
-    let detail = || format!("more than {MAX_RECORDS} records are selected; add a condition");
-    if selected > MAX_RECORDS { Err(Error::refused("bad-request", detail())) } else { Ok(()) }
+#[derive(PartialEq, Eq)]
+pub(crate) enum Standing {
+    Due,
+    /// The run has nothing left to do, as after an earlier one.
+    Done,
+    /// The run does not apply to the record, for this reason.
+    Unfit(String),
 }
 
-/// A user who names one record must learn why it is left out.
-pub fn selects_key(conditions: &[String], rules: &KeyRules) -> bool {
-    let is_selected =
-        |field| conditions.iter().any(|given| given.starts_with(&format!("{field}:eq:")));
-    rules.key.iter().all(is_selected)
+#[derive(Default)]
+pub(crate) struct Selection {
+    /// A row for each record. Those that have been unchanged longest come first.
+    pub rows: Vec<InputRow>,
+    /// The records that the user has named, and that the run cannot take.
+    pub errors: Vec<RowError>,
+    /// The private records that the node lacks, and so could not list.
+    pub gaps: Gaps,
+    /// Whether the user has said which records are meant.
+    pub is_by_name: bool,
+}
+
+impl Selection {
+    /// Returns the errors that a run reports besides those of its rows.
+    pub fn into_errors(self, has_taken_any: bool) -> Vec<RowError> {
+        let mut errors = self.errors;
+
+        // A missing record may be due, unless the user has named another one.
+        if !self.is_by_name || (!has_taken_any && errors.is_empty()) {
+            errors.extend(unseen(&self.gaps));
+        }
+        errors
+    }
+}
+
+/// Selects the records of one run.
+pub(crate) struct Resolver<'a, H, C> {
+    pub host: &'a H,
+    pub sheet: &'a Sheet,
+    /// Each is `FIELD:OP:VALUE`.
+    pub conditions: &'a [String],
+    pub criteria: C,
+}
+
+/// The rows of a selection while it grows.
+#[derive(Default)]
+struct Rows(BTreeMap<(Height, RevisionId), (SheetRow, Target)>);
+
+impl<H: Host, C: Criteria> Resolver<'_, H, C> {
+    /// Returns the rows of the records that are due now. `taken` has the revisions that the run has
+    /// replaced so far.
+    pub async fn select(&self, taken: &BTreeSet<RevisionId>) -> Result<Selection, H::Error> {
+        let selection = self.select_once(taken).await?;
+        if selection.gaps.missing == 0 {
+            return Ok(selection);
+        }
+
+        // The latest revisions may still be on their way to the node.
+        self.host.pause().await;
+        self.select_once(taken).await
+    }
+
+    async fn select_once(&self, taken: &BTreeSet<RevisionId>) -> Result<Selection, H::Error> {
+        let options = &self.sheet.options;
+        let filter = Filter::parse(self.conditions, &options.rules)?;
+        let queries = filter.key_queries(&options.keys, &options.rules);
+
+        let mut rows = Rows::default();
+        let mut selection = Selection::default();
+        if let Some(reviewed) = &options.reviewed {
+            if !options.keys.is_empty() {
+                return Err(Error::refused("bad-request", "give either keys or a review"));
+            }
+            self.add_reviewed(reviewed, &filter, taken, &mut rows, &mut selection).await?;
+        } else if queries.is_empty() {
+            self.add_all_due(&filter, &mut rows, &mut selection).await?;
+        } else {
+            for query in &queries {
+                self.add_by_key(query, &filter, &mut rows, &mut selection).await?;
+            }
+        }
+
+        for (number, (given, target)) in rows.0.into_values().enumerate() {
+            let target = Some(Box::new(target));
+            selection.rows.push(InputRow { target, ..InputRow::new(number, given) });
+        }
+        Ok(selection)
+    }
+
+    async fn add_all_due(
+        &self,
+        filter: &Filter,
+        rows: &mut Rows,
+        selection: &mut Selection,
+    ) -> Result<(), H::Error> {
+        let add = |record: Record| {
+            if self.criteria.is_for_others(&record) {
+                return Ok(());
+            }
+            self.add(record, Naming::Filter, rows)
+        };
+
+        selection.gaps = self.for_each_due(filter, self.sheet.is_private(), add).await?;
+        Ok(())
+    }
+
+    async fn add_reviewed(
+        &self,
+        reviewed: &[ReviewedRecord],
+        filter: &Filter,
+        taken: &BTreeSet<RevisionId>,
+        rows: &mut Rows,
+        selection: &mut Selection,
+    ) -> Result<(), H::Error> {
+        let mut open: BTreeMap<_, _> = reviewed.iter().map(|one| (one.id(), one.edit)).collect();
+        open.retain(|id, _| !taken.contains(id));
+
+        let has_private = open.keys().any(|id| id.private_id.is_some());
+        let add = |record: Record| match open.remove(&RevisionId::of(&record)) {
+            Some(edit) => self.add(record, Naming::Review(edit), rows),
+            None => Ok(()),
+        };
+        selection.gaps =
+            self.for_each_due(filter, has_private || self.sheet.is_private(), add).await?;
+        selection.is_by_name = true;
+
+        for RevisionId { name, revision, .. } in open.into_keys() {
+            let detail = format!(
+                "it has changed since revision {revision} was reviewed, or this run does not apply \
+                 to it; check it again"
+            );
+            selection.errors.push(error_of(name, Reason::refused("stale-revision", detail)));
+        }
+        Ok(())
+    }
+
+    async fn add_by_key(
+        &self,
+        query: &KeyQuery,
+        filter: &Filter,
+        rows: &mut Rows,
+        selection: &mut Selection,
+    ) -> Result<(), H::Error> {
+        let (namesakes, gaps) = self.namesakes(query, filter).await?;
+        let resolution = self.resolve(query, namesakes, &gaps);
+        selection.gaps.merge(gaps);
+        selection.is_by_name = true;
+
+        match resolution {
+            Ok((records, naming)) => {
+                for record in records {
+                    self.add(record, naming, rows)?;
+                }
+            }
+            Err(reason) => selection.errors.push(error_of(query.text.clone(), reason)),
+        }
+        Ok(())
+    }
+
+    /// Returns the records that a key may mean, whatever their states.
+    async fn namesakes(
+        &self,
+        query: &KeyQuery,
+        filter: &Filter,
+    ) -> Result<(Vec<Record>, Gaps), H::Error> {
+        let with_private =
+            self.sheet.is_private() || (query.is_argument && self.sheet.may_mean_private());
+
+        let mut namesakes = BTreeMap::new();
+        let mut gaps = Gaps::default();
+        for reading in &query.readings {
+            let add = |record: Record| {
+                if reading.fits(&record) {
+                    namesakes.insert(RevisionId::of(&record), record);
+                }
+                check_count(namesakes.len())
+            };
+            gaps.merge(self.for_each(filter, &reading.conditions, with_private, add).await?);
+        }
+        Ok((namesakes.into_values().collect(), gaps))
+    }
+
+    /// Decides which of the records with a key the run takes.
+    fn resolve(
+        &self,
+        query: &KeyQuery,
+        namesakes: Vec<Record>,
+        gaps: &Gaps,
+    ) -> std::result::Result<(Vec<Record>, Naming), Reason> {
+        let is_due = |record: &Record| self.criteria.standing(record) == Standing::Due;
+        let is_done = |record: &Record| self.criteria.standing(record) == Standing::Done;
+
+        if !namesakes.iter().any(is_due) {
+            if query.is_argument && !namesakes.iter().any(is_done) {
+                return Err(self.absence(&namesakes));
+            }
+            return Ok((Vec::new(), Naming::Filter));
+        }
+
+        // A user who names another's record must learn why it cannot be taken.
+        let mut candidates = namesakes;
+        candidates.retain(|record| is_due(record) || is_done(record));
+        let is_ours = |record: &Record| !self.criteria.is_for_others(record);
+        if candidates.iter().any(is_ours) {
+            candidates.retain(is_ours);
+        }
+
+        // One that is done counts, or repeating a command would take its namesake.
+        let may_lack_namesake =
+            (gaps.missing > 0 || gaps.hidden) && !query.names_owner(&candidates);
+        let is_certain = candidates.len() == 1 && !may_lack_namesake;
+        let must_be_certain = self.sheet.options.consent || (query.is_argument && gaps.hidden);
+
+        let due_count = candidates.iter().filter(|record| is_due(record)).count();
+        let is_ambiguous = if must_be_certain {
+            candidates.len() > 1 && due_count > 0
+        } else {
+            query.is_argument && due_count > 1
+        };
+        if is_ambiguous {
+            return Err(ambiguity(&candidates));
+        }
+        if must_be_certain && may_lack_namesake && due_count > 0 {
+            let detail = format!(
+                "another record with this key may be missing ({gaps}); write KEY@OWNER, or try again"
+            );
+            return Err(Reason::refused(NOT_HERE, detail));
+        }
+
+        candidates.retain(is_due);
+        Ok((candidates, if is_certain { Naming::Key } else { Naming::Filter }))
+    }
+
+    /// Returns why a key selects nothing.
+    fn absence(&self, namesakes: &[Record]) -> Reason {
+        for record in namesakes {
+            if let Standing::Unfit(cause) = self.criteria.standing(record) {
+                return Reason::refused("bad-step", cause);
+            }
+        }
+        Reason::refused("not-found", "there is no such record, or it is cancelled; check the key")
+    }
+
+    fn add(&self, record: Record, naming: Naming, rows: &mut Rows) -> Result<(), H::Error> {
+        let content = self.criteria.content(&record);
+        let place = (record.height, RevisionId::of(&record));
+        let Record { name, owner, revision, holders, private_id, .. } = record;
+
+        let is_named = naming != Naming::Filter;
+        let reviewed_edit = if let Naming::Review(edit) = naming { edit } else { None };
+        let target = Target { name, holders, private_id, is_named, reviewed_edit };
+
+        let row = SheetRow { content, revision: Some(revision), owner: Some(owner) };
+        rows.0.insert(place, (row, target));
+        check_count(rows.0.len())
+    }
+
+    /// Lists the records that are due. Returns what the node lacks.
+    async fn for_each_due(
+        &self,
+        filter: &Filter,
+        with_private: bool,
+        mut each: impl FnMut(Record) -> Result<(), H::Error>,
+    ) -> Result<Gaps, H::Error> {
+        let mut each_due = |record: Record| match self.criteria.standing(&record) {
+            Standing::Due => each(record),
+            Standing::Done | Standing::Unfit(_) => Ok(()),
+        };
+
+        let due_conditions = self.criteria.due_conditions();
+        if due_conditions.is_empty() {
+            return self.for_each(filter, &filter.key_conditions, with_private, each_due).await;
+        }
+
+        let mut gaps = Gaps::default();
+        for condition in due_conditions {
+            let mut conditions = filter.key_conditions.clone();
+            conditions.push(condition.clone());
+            gaps.merge(self.for_each(filter, &conditions, with_private, &mut each_due).await?);
+        }
+        Ok(gaps)
+    }
+
+    /// Lists the records that meet the user's filter and further conditions. Returns what the node
+    /// lacks.
+    async fn for_each(
+        &self,
+        filter: &Filter,
+        conditions: &[String],
+        with_private: bool,
+        mut each: impl FnMut(Record) -> Result<(), H::Error>,
+    ) -> Result<Gaps, H::Error> {
+        let mut path = format!("/v1/records/{}?limit={COMPARED_ROWS}", self.sheet.record_type);
+        for condition in filter.conditions.iter().chain(conditions) {
+            path += &format!("&where={}", escaped(condition));
+        }
+        if with_private {
+            path += "&private=true";
+        }
+
+        let holders = self.sheet.options.holders.as_ref();
+        for_each_page(self.host, &path, |page| {
+            for record in page.records.ok_or(Error::Node("no list"))? {
+                let has_holders = holders.is_none_or(|holders| record.holders == *holders);
+                if has_holders && filter.owners.iter().all(|owner| record.owner == *owner) {
+                    each(record)?;
+                }
+            }
+            Ok(())
+        })
+        .await
+    }
+}
+
+/// How the user has chosen a record.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Naming {
+    Filter,
+    Key,
+    /// With the digest of the edit that was shown, if any.
+    Review(Option<Hash>),
+}
+
+fn ambiguity(candidates: &[Record]) -> Reason {
+    let mut names = Vec::new();
+    for Record { key, owner, holders, .. } in candidates.iter().take(LISTED_NAMESAKES) {
+        if holders.is_empty() {
+            names.push(format!("{key}@{owner} (public)"));
+        } else {
+            names.push(format!("{key}@{owner} (private to {})", listed(holders)));
+        }
+    }
+
+    let count = candidates.len();
+    let names = names.join(", ");
+    let detail =
+        format!("{count} records have this key: {names}; write KEY@OWNER, or name the holders");
+    Reason::refused("ambiguous-key", detail)
+}
+
+fn error_of(name: String, reason: Reason) -> RowError {
+    RowError { row: 0, name: Some(name), changes: Vec::new(), reason }
+}
+
+fn check_count<E>(selected: usize) -> Result<(), E> {
+    if selected <= MAX_RECORDS {
+        return Ok(());
+    }
+    let detail = format!("more than {MAX_RECORDS} records are selected; add a condition");
+    Err(Error::refused("bad-request", detail))
 }
 
 /// What an authority does to an account makes its owner no party.
@@ -62,7 +417,7 @@ pub fn is_party(rules: &KeyRules, record: &Record, own: &Name) -> bool {
 
 /// An error for each missing record, under its private id, and one for those that the node does not
 /// name.
-pub fn unseen(gaps: &Gaps) -> Vec<RowError> {
+fn unseen(gaps: &Gaps) -> Vec<RowError> {
     let error = |name, detail: &str| RowError {
         row: 0,
         name,

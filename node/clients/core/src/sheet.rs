@@ -23,6 +23,7 @@ use minidlt_rules::{
     registry::KeyRules,
 };
 
+pub(crate) use self::row::Target;
 pub use self::{
     change::{Change, replacement},
     options::{Amend, Options},
@@ -30,6 +31,7 @@ pub use self::{
 };
 use crate::{
     catalog::{TypeCatalog, all_earlier, earlier_rules},
+    consent::ConsentGuard,
     error::{Error, Result},
     verdict::takes_step,
 };
@@ -47,7 +49,15 @@ pub struct Sheet {
 impl Sheet {
     /// Completes the user's options with what the catalog says about the record type.
     pub fn new(record_type: &Name, types: &TypeCatalog, options: Options) -> Self {
+        let consent_guard = match &options.organisation {
+            Some(own) if !options.consent => Some(ConsentGuard::for_edits(own, options.no_consent)),
+            _ => None,
+        };
+
         let options = Options {
+            consent_guard,
+            checked_fields: types.checked_fields(record_type),
+            is_mixed: types.is_mixed(record_type),
             rules: types.get(record_type).cloned().unwrap_or_default(),
             versions: types.versions(record_type).cloned(),
             compute: types.computes(record_type).then_some(Compute::Empty),
@@ -86,6 +96,12 @@ impl Sheet {
         earlier_rules(options.versions.as_ref(), version).unwrap_or(&options.rules)
     }
 
+    /// Returns the rules under which a record lives now.
+    pub(crate) fn rules_of(&self, record: &Record) -> &KeyRules {
+        let version = terms_of(record.consent.as_deref());
+        earlier_rules(self.options.versions.as_ref(), version).unwrap_or(&self.options.rules)
+    }
+
     /// Returns the rules under which a row without a state keeps that of its record.
     pub(crate) fn state_rules(&self) -> impl Iterator<Item = &KeyRules> {
         let versions = match self.options.version {
@@ -109,6 +125,12 @@ impl Sheet {
     /// the sheet.
     pub fn is_private(&self) -> bool {
         self.has_private_type() || self.options.holders.is_some()
+    }
+
+    /// Returns whether public rows may be meant for private records. If so, only nodes of the user's
+    /// organisation can tell, and others must not see them.
+    pub fn may_mean_private(&self) -> bool {
+        self.options.is_mixed && !self.is_private() && !self.options.is_public_only()
     }
 
     /// Returns whether private rows may share a transaction.

@@ -26,8 +26,9 @@ pub(crate) struct SheetPayments<'a> {
 
 impl<'a> SheetPayments<'a> {
     pub fn new(sheet: &'a Sheet, types: &'a TypeCatalog) -> Self {
-        let own =
-            sheet.options.payments_of.as_ref().filter(|_| !sheet.options.rules.moves.is_empty());
+        let options = &sheet.options;
+        let is_wanted = options.sums_payments && !options.rules.moves.is_empty();
+        let own = if is_wanted { options.organisation.as_ref() } else { None };
         Self { types, own, sums: PaymentSums::default(), candidates: BTreeMap::new() }
     }
 

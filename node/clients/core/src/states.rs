@@ -3,30 +3,23 @@
 
 use minidlt_core::content::Content;
 pub use minidlt_rules::advice::with_first_state;
-use minidlt_rules::{
-    api::rows::ComparedRow,
-    keyed::Edit,
-    registry::{KeyRules, States},
-};
+use minidlt_rules::{advice, api::rows::ComparedRow, keyed::Edit, registry::KeyRules};
 use serde_json::Value;
 
-/// Gives a row without a state that of its record, and what steps have filled in. A refused row
-/// comes without its record's version, so the steps of all `versions` count.
+/// Gives a row without a state that of its record, for nodes before 0.6.0, which refuse such a row.
+/// It comes back without its record's version, so the steps of all `versions` count.
 pub(crate) fn keep_state<'a>(
     versions: impl Iterator<Item = &'a KeyRules>,
     row: &mut Value,
     record: &Value,
 ) {
-    let is_left_out = |states: &&States| {
-        row.is_object() && is_blank(&row[&states.field]) && !is_blank(&record[&states.field])
-    };
-    let all = versions.flat_map(|rules| &rules.states).filter(is_left_out);
-    let fields = all.flat_map(|states| {
-        states.steps.iter().flat_map(|step| &step.fields).chain([&states.field])
-    });
-    for field in fields.into_iter().collect::<Vec<_>>() {
-        if let Some(value) = record.get(field).filter(|_| is_blank(&row[field])) {
-            row[field] = value.clone();
+    let given = row.clone();
+    for rules in versions {
+        let mut completed = given.clone();
+        for field in advice::keep_state(rules, &mut completed, record) {
+            if let Some(value) = completed.get(field) {
+                row[field] = value.clone();
+            }
         }
     }
 }
@@ -48,10 +41,6 @@ pub(crate) fn advise(rules: &KeyRules, verdict: &mut ComparedRow) {
 /// A top-level field, without decoding the others. `Null` if it is missing, a list or an object.
 pub(crate) fn scalar_of(content: &Content, field: &str) -> Value {
     content.in_place().ok().and_then(|record| record.member(field)?.scalar()).unwrap_or_default()
-}
-
-fn is_blank(value: &Value) -> bool {
-    value.is_null() || value == ""
 }
 
 /// The other states that steps can reach after an edit.

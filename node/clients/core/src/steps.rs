@@ -2,7 +2,7 @@
 //! call [`StepRun::run`]. A run is a load of rows with only a key and the new fields.
 //!
 //! ```text
-//! list records ─▶ rows ─ survey ─▶ round ─▶ announce payments ─▶ load ─▶ report
+//! find records ─▶ rows ─ survey ─▶ round ─▶ announce payments ─▶ load ─▶ report
 //!      ▲                                                          │
 //!      └──────────── records or balances have changed ────────────┘
 //! ```
@@ -18,14 +18,16 @@ use serde_json::{Map, Value};
 
 use self::{
     runner::{RoundOutcome, Runner},
-    selector::{Selection, Selector},
+    selector::Selector,
 };
 use crate::{
+    audience::Audiences,
     consent::ConsentGuard,
     error::{Result, RowError},
     host::Host,
     payments::Payment,
-    selection::{selects_key, unseen},
+    review::ReviewedRecord,
+    selection::Resolver,
     sheet::{Amend, Change, Options, Sheet},
 };
 
@@ -58,6 +60,30 @@ pub struct StepReport<T, E = RowError> {
     pub payments: Vec<Payment>,
 }
 
+/// A report, with what a check shows besides.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct StepOutcome<T, E = RowError> {
+    pub report: StepReport<T, E>,
+    /// In a check: the records that would take the step, for a later run to take just these.
+    pub records: Vec<ReviewedRecord>,
+    /// In a check: who would get the private ones.
+    pub audiences: Audiences,
+    /// The parties that the step's fields name, and that do not get the record.
+    pub outsiders: BTreeSet<Name>,
+}
+
+impl<T> StepOutcome<T> {
+    /// Gives the errors another form.
+    pub fn map_errors<E>(self, convert: impl FnOnce(Vec<RowError>) -> Vec<E>) -> StepOutcome<T, E> {
+        let Self { report, records, audiences, outsiders } = self;
+        let StepReport { stepped, transactions, errors, payments } = report;
+
+        let report = StepReport { stepped, transactions, errors: convert(errors), payments };
+        StepOutcome { report, records, audiences, outsiders }
+    }
+}
+
 impl StepRun {
     /// Takes the step for all selected records, as a user of `organisation`.
     ///
@@ -76,18 +102,30 @@ impl StepRun {
     /// signed.
     pub async fn run_announcing<H: Host, T>(
         &self,
+        context: (&H, Sheet, &Name),
+        commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
+        progress: impl FnMut(u64, u64),
+        announce: impl FnMut(Payment),
+    ) -> Result<StepReport<T>, H::Error> {
+        Ok(self.execute(context, commit, progress, announce).await?.report)
+    }
+
+    /// Takes the step like [`Self::run_announcing`], and also returns what a check shows.
+    pub async fn execute<H: Host, T>(
+        &self,
         (host, mut sheet, organisation): (&H, Sheet, &Name),
         commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
         mut progress: impl FnMut(u64, u64),
         mut announce: impl FnMut(Payment),
-    ) -> Result<StepReport<T>, H::Error> {
+    ) -> Result<StepOutcome<T>, H::Error> {
         self.configure_load(host, &mut sheet.options, organisation).await?;
-        let selector = Selector::new(self, &sheet, organisation);
-        let mut runner = Runner::new(host, &sheet, organisation);
+        let criteria = Selector::new::<H::Error>(self, &sheet, organisation)?;
+        let resolver = Resolver { host, sheet: &sheet, conditions: &self.conditions, criteria };
+        let mut runner = Runner::new(host, &sheet, organisation, self.check);
 
         loop {
-            let Selection { rows, gaps } = selector.select(host).await?;
-            let round = runner.plan_round(&rows).await?;
+            let selection = resolver.select(runner.taken_revisions()).await?;
+            let round = runner.plan_round(&selection.rows).await?;
 
             let outcome = if self.check {
                 runner.dry_run(round)?
@@ -98,16 +136,14 @@ impl StepRun {
                 runner.send(round, &commit, &mut progress).await?
             };
 
-            let mut report = match outcome {
+            let mut outcome = match outcome {
                 RoundOutcome::Repeat => continue,
-                RoundOutcome::Done { errors } => runner.into_report(errors),
+                RoundOutcome::Done { errors } => runner.into_outcome(errors),
             };
 
-            // A missing record may be due, unless the user has named another one.
-            if !selects_key(&self.conditions, &sheet.options.rules) || report.stepped == 0 {
-                report.errors.extend(unseen(&gaps));
-            }
-            return Ok(report);
+            let report = &mut outcome.report;
+            report.errors.extend(selection.into_errors(report.stepped > 0));
+            return Ok(outcome);
         }
     }
 
@@ -134,7 +170,7 @@ impl StepRun {
 
         if !options.consent && !options.rules.moves.is_empty() {
             let guard = ConsentGuard::read(host, organisation, self.endorsers).await?;
-            options.consent_guard = Some(guard);
+            options.consent_guard = Some(guard.declining(options.no_consent));
         }
         Ok(())
     }

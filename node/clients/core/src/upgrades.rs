@@ -9,9 +9,8 @@ use minidlt_core::{
 };
 use minidlt_rules::{
     advice::Compute,
-    api::rows::{COMPARED_ROWS, ComparedRow, Record, RowStatus, SheetRow},
-    inventory::Gaps,
-    keyed::{Edit, EditConsent, RecordConsent, terms_of},
+    api::rows::{COMPARED_ROWS, ComparedRow, Record},
+    keyed::terms_of,
     registry::KeyRules,
 };
 use serde::{Deserialize, Serialize};
@@ -19,16 +18,16 @@ use serde_json::{Map, Value};
 
 use crate::{
     batches::{Pace, by_parties, cut, send_all, waits_for},
-    catalog::TypeCatalog,
-    consent::{CONSENT_REQUIRED, may_ask},
+    consent::{ConsentGuard, may_ask},
     error::{Error, REFUSED_BY_KEEPER, Reason, Result, RowError},
     host::Host,
     inbox::{Offer, offers, sign_crossed},
     load::{Load, in_memory},
     payments::Payment,
     proposals::{EarlierProposal, Halving, Records, propose, skip_proposed},
-    selection::{KEEPER_REFUSAL, check_count, for_each_record, is_party, selects_key, unseen},
-    sheet::{Amend, Change, InputRow, Sheet, replacement},
+    review::ReviewedRecord,
+    selection::{Criteria, KEEPER_REFUSAL, Resolver, Standing, is_party},
+    sheet::{Amend, Change, InputRow, Sheet},
     survey::{Finding, survey},
 };
 
@@ -46,7 +45,7 @@ pub struct UpgradeRun {
     /// Whether nothing is sent.
     pub check: bool,
     /// Whether it includes records by which the user's organisation pays or issues, and to which it
-    /// has never agreed.
+    /// has never agreed, and records whose posted amounts would change.
     pub consent: bool,
 }
 
@@ -67,6 +66,12 @@ pub struct UpgradeReport {
     pub errors: Vec<RowError>,
     /// What the user's organisation pays and receives if all upgrades take effect.
     pub payments: Vec<Payment>,
+    /// In a check: the records that would be upgraded, for a later run to take just these.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub records: Vec<ReviewedRecord>,
+    /// The parties that the new fields name, and that do not get the record.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub outsiders: BTreeSet<Name>,
 }
 
 /// Signs and sends for a run.
@@ -89,10 +94,16 @@ pub struct UpgradePlan<'a, H> {
     pub report: UpgradeReport,
 }
 
-struct Selection {
-    rows: Vec<InputRow>,
-    errors: Vec<RowError>,
-    gaps: Gaps,
+/// Says which records are due for an upgrade, and makes the row for each.
+struct Selector<'a> {
+    run: &'a UpgradeRun,
+    sheet: &'a Sheet,
+    /// The current version of the type.
+    version: u64,
+    /// The user's organisation.
+    organisation: &'a Name,
+    /// Empty, because no condition can ask for a record's version.
+    conditions: BTreeSet<String>,
 }
 
 impl UpgradeRun {
@@ -110,25 +121,28 @@ impl UpgradeRun {
         sheet.options.compute = sheet.options.compute.and(Some(Compute::Unchanged));
         sheet.options.signer = None;
         sheet.options.sends_waiting = true;
+        sheet.options.consent |= self.consent;
+
         let own = &user.organisation;
         let types = sheet.types();
+        sheet.options.consent_guard = None;
+        if !sheet.options.consent && types.has_moves(&sheet.record_type) {
+            let guard = ConsentGuard::read(host, own, false).await?;
+            sheet.options.consent_guard = Some(guard.for_upgrades());
+        }
 
-        let mut selection = self.select(host, &sheet, version, own).await?;
-        if selection.gaps.missing > 0 {
-            // The latest revisions may still be on their way to the node.
-            host.pause().await;
-            selection = self.select(host, &sheet, version, own).await?;
-        }
-        let (mut changes, refused) =
-            changes_of(host, &sheet, &selection.rows, (!self.consent).then_some(own)).await?;
-        let mut errors = [selection.errors, refused].concat();
-        if !selects_key(&self.conditions, &sheet.options.rules) || changes.is_empty() {
-            errors.extend(unseen(&selection.gaps));
-        }
-        let payments = types
+        let conditions = BTreeSet::new();
+        let criteria =
+            Selector { run: self, sheet: &sheet, version, organisation: own, conditions };
+        let resolver = Resolver { host, sheet: &sheet, conditions: &self.conditions, criteria };
+        let selection = resolver.select(&BTreeSet::new()).await?;
+
+        let mut report = UpgradeReport { version, ..UpgradeReport::default() };
+        let mut changes = self.changes_of(host, &sheet, &selection.rows, &mut report).await?;
+        report.errors.extend(selection.into_errors(!changes.is_empty()));
+        report.payments = types
             .payments(changes.iter().map(|change| &change.edit), own, own)
             .map_err(Error::unfit)?;
-        let mut report = UpgradeReport { version, errors, payments, ..UpgradeReport::default() };
 
         let offers = offers((host, &types, own), &changes).await?;
         let offered: BTreeSet<_> = offers.iter().flat_map(|offer| &offer.rows).collect();
@@ -168,55 +182,37 @@ impl UpgradeRun {
         options.versions.as_ref().map(|versions| versions.current).ok_or_else(unversioned)
     }
 
-    async fn select<H: Host>(
+    /// Returns the changes of the rows that can be upgraded, and reports the others.
+    async fn changes_of<H: Host>(
         &self,
         host: &H,
         sheet: &Sheet,
-        version: u64,
-        own: &Name,
-    ) -> Result<Selection, H::Error> {
-        let types = sheet.types();
-        let is_named = selects_key(&self.conditions, &sheet.options.rules);
-        // Only a node knows which records of a private book are from version 4 of the rules. They
-        // need an upgrade, too.
-        let may_be_legacy = sheet.has_private_type() && types.has_moves(&sheet.record_type);
-        let mut rows = Vec::new();
-        let mut unagreed_rows = Vec::new();
-        let mut reasons = Vec::new();
-        let add = |record: Record| {
-            let content = &record.content.to_json().unwrap_or_default();
-            let consent = record.consent.as_deref();
-            let is_earlier = terms_of(consent) < version;
-            let may_be_due = (is_earlier || may_be_legacy) && record.superseded_by.is_none();
-            let Some(rules) = types.rules(&sheet.record_type, consent).filter(|_| may_be_due)
-            else {
-                return Ok(());
-            };
-            if !is_named && (is_final(rules, content) || !has_part(rules, &record, content, own)) {
-                return Ok(());
+        rows: &[InputRow],
+        report: &mut UpgradeReport,
+    ) -> Result<Vec<Change>, H::Error> {
+        let mut records = Vec::new();
+        let on_row = |row: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
+            if self.check
+                && let Some(derived) = &finding.derived
+                && let Some(record) = &verdict.current
+            {
+                records.push((row.number, ReviewedRecord::of(record, &derived.change.edit)));
             }
-            let content = if is_earlier { self.changed(content) } else { content.clone() };
-            let reason = unagreed(&types, &upgrade(&record, &content, version), &record, own)
-                .filter(|_| !self.consent);
-            let list = if reason.is_some() { &mut unagreed_rows } else { &mut rows };
-            let content = Content::from_json(&content);
-            let given =
-                SheetRow { content, revision: Some(record.revision), owner: Some(record.owner) };
-            list.push(InputRow { number: list.len(), given, is_tied: false });
-            reasons.extend(reason);
-            check_count(rows.len() + unagreed_rows.len())
         };
-        let gaps = for_each_record(host, sheet, &self.conditions, add).await?;
-        let verdicts = sheet.compare(host, &unagreed_rows).await?;
-        let due = verdicts
-            .iter()
-            .zip(reasons)
-            .filter(|(verdict, _)| verdict.status != RowStatus::Unchanged);
-        Ok(Selection {
-            rows,
-            errors: due.map(|(verdict, reason)| reason.at(0, verdict)).collect(),
-            gaps,
-        })
+        let on_refusal = |error| report.errors.push(error);
+        let mut plan = survey((host, sheet), in_memory(rows), on_row, on_refusal).await?;
+
+        plan.skip_failed(&mut report.errors);
+        records.retain(|(row, _)| plan.is_open(*row));
+        report.records = records.into_iter().map(|(_, record)| record).collect();
+        report.outsiders.clone_from(&plan.outsiders);
+
+        let load = Load::new(host, sheet.clone(), || in_memory(rows), plan);
+        let mut changes = Vec::new();
+        for page in load.pages(usize::MAX) {
+            changes.extend(load.changes(page?).await?);
+        }
+        Ok(changes)
     }
 
     fn changed(&self, content: &Value) -> Value {
@@ -278,38 +274,47 @@ impl<H: Host> UpgradePlan<'_, H> {
     }
 }
 
-/// The changes of the rows that can be upgraded, and the errors of the others. `payer` has not
-/// consented to new payments.
-async fn changes_of<H: Host>(
-    host: &H,
-    sheet: &Sheet,
-    rows: &[InputRow],
-    payer: Option<&Name>,
-) -> Result<(Vec<Change>, Vec<RowError>), H::Error> {
-    let mut errors = Vec::new();
-    // The selection did not know the computed amounts.
-    let types = sheet.types();
-    let objection = |verdict: &ComparedRow, finding: &Finding<'_>| {
-        let derived = finding
-            .derived
-            .as_ref()
-            .filter(|_| finding.is_acceptable && !verdict.computed().is_empty())?;
-        let reason = unagreed(&types, &derived.change.edit, verdict.current.as_ref()?, payer?)?;
-        Some(reason.at(derived.change.row, verdict))
-    };
-    let mut objections = Vec::new();
-    let each = |_: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
-        objections.extend(objection(verdict, finding))
-    };
-    let mut plan = survey((host, sheet), in_memory(rows), each, |error| errors.push(error)).await?;
-    errors.append(&mut objections);
-    plan.skip_failed(&mut errors);
-    let load = Load::new(host, sheet.clone(), || in_memory(rows), plan);
-    let mut changes = Vec::new();
-    for page in load.pages(usize::MAX) {
-        changes.extend(load.changes(page?).await?);
+impl Selector<'_> {
+    fn is_earlier(&self, record: &Record) -> bool {
+        terms_of(record.consent.as_deref()) < self.version
     }
-    Ok((changes, errors))
+}
+
+impl Criteria for Selector<'_> {
+    fn due_conditions(&self) -> &BTreeSet<String> {
+        &self.conditions
+    }
+
+    fn standing(&self, record: &Record) -> Standing {
+        if record.superseded_by.is_some() {
+            return Standing::Unfit("your organisation does not get its latest revision".into());
+        }
+
+        // Only a node knows which records of a private book are from version 4 of the rules. They
+        // need an upgrade, too.
+        let may_be_legacy =
+            self.sheet.has_private_type() && !self.sheet.options.rules.moves.is_empty();
+        let is_current = terms_of(record.consent.as_deref()) == self.version;
+        if self.is_earlier(record) || (is_current && may_be_legacy) {
+            Standing::Due
+        } else {
+            Standing::Done
+        }
+    }
+
+    /// A run over a filter also leaves out the records that have ended.
+    fn is_for_others(&self, record: &Record) -> bool {
+        let rules = self.sheet.rules_of(record);
+        let content = record.content.to_json().unwrap_or_default();
+        is_final(rules, &content) || !has_part(rules, record, &content, self.organisation)
+    }
+
+    fn content(&self, record: &Record) -> Content {
+        if !self.is_earlier(record) {
+            return record.content.clone();
+        }
+        Content::from_json(&self.run.changed(&record.content.to_json().unwrap_or_default()))
+    }
 }
 
 fn is_final(rules: &KeyRules, content: &Value) -> bool {
@@ -323,29 +328,6 @@ fn has_part(rules: &KeyRules, record: &Record, content: &Value, own: &Name) -> b
     record.owner == *own
         || is_party(rules, record, own)
         || rules.policies().any(|policy| may_ask(policy, content, own))
-}
-
-/// An upgrade as far as its moves depend on it. A node tells its parties.
-fn upgrade(record: &Record, content: &Value, version: u64) -> Edit {
-    let after = RecordConsent { terms: version, parties: vec![] };
-    let consent = EditConsent { before: record.consent.as_deref().cloned(), after };
-    Edit { consent: Some(consent.into()), ..replacement(record, Some(content)) }
-}
-
-/// The user has asked to renew consent, not to give it to a record that any member may have
-/// written.
-fn unagreed(types: &TypeCatalog, edit: &Edit, record: &Record, own: &Name) -> Option<Reason> {
-    if record.author.organisation == *own
-        || record.consent.as_ref().is_some_and(|consent| consent.parties.contains(own))
-    {
-        return None;
-    }
-    // If the moves cannot be read, the node refuses the row.
-    let payments = types.payments([edit], own, own).ok()?;
-    let owed = payments.iter().filter(|payment| !matches!(payment.kind, "receive" | "release"));
-    let owed = owed.map(|payment| payment.text.as_str()).collect::<Vec<_>>().join(", ");
-    let detail = format!("you have not agreed that {owed}; to agree, give the option consent");
-    (!owed.is_empty()).then(|| Reason::refused(CONSENT_REQUIRED, detail))
 }
 
 fn refused_by_keeper(change: &Change) -> RowError {

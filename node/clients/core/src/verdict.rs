@@ -2,7 +2,7 @@
 
 use minidlt_rules::{
     advice::Matching,
-    api::rows::{ComparedRow, RowStatus},
+    api::rows::{ComparedRow, Objection, RowStatus},
 };
 
 pub(crate) fn takes_step(matching: Option<Matching>) -> bool {
@@ -17,4 +17,14 @@ pub(crate) fn consented_version(verdict: &ComparedRow) -> Option<u64> {
 pub(crate) fn replaced(verdict: &ComparedRow) -> Option<u64> {
     let is_open = matches!(verdict.status, RowStatus::New | RowStatus::Changed);
     is_open.then(|| verdict.current.as_ref().map_or(0, |current| current.revision))
+}
+
+/// Returns the verdict on a row that the client refuses itself.
+pub(crate) fn refused(name: Option<String>, refusal: Objection) -> ComparedRow {
+    ComparedRow {
+        status: RowStatus::Refused,
+        name,
+        refusal: Some(refusal),
+        ..ComparedRow::default()
+    }
 }

@@ -351,6 +351,16 @@ fn nested(name: &str, fields: &Members) -> Result<Option<Target>, [String; 2]> {
     Ok(Some(target))
 }
 
+impl Fields {
+    /// Returns the field that a column with this heading is for, such as `address.city`.
+    pub fn of_heading(&self, heading: &str) -> Option<String> {
+        if let Ok(Some(field)) = named(heading, &self.within(&[])) {
+            return Some(field.name.clone());
+        }
+        Some(nested(heading, self).ok()??.name())
+    }
+}
+
 /// Refuses two columns for one field. Columns with identical headings are left to the survey's
 /// check of the names.
 fn check_overlaps(headings: &[String], targets: &[Target]) -> Result<(), String> {

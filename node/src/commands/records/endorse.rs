@@ -66,6 +66,9 @@ pub struct Endorse {
     /// Your public key for verifying --signature, as hexadecimal or a PEM file
     #[arg(long, value_name = "FILE|HEX", requires = "signature")]
     key: Option<String>,
+    /// Show the transaction, and what you would pay, without signing it
+    #[arg(long, conflicts_with_all = ["message", "signature"])]
+    check: bool,
     /// The transaction file
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -79,6 +82,11 @@ impl Endorse {
         user.warnings.iter().for_each(say::warn);
         let mut draft = read_draft(&self.file, &user.network)?;
         let bad = |reason| bad_draft(&self.file, reason);
+
+        if self.check {
+            self.present(&draft, &user)?;
+            return Ok(writeln!(say::out(), "nothing was signed")?);
+        }
 
         // An earlier signature from a token may be wrong, or the user's key may have been replaced
         // since. That signature is removed, so that the right one can take its place.

@@ -92,8 +92,7 @@ impl InboxCommand {
         )?;
         if inbox.step_count > 0 {
             say::note(
-                "to take a step: minidlt record step TYPE STATE, with --where FIELD:eq:VALUE to \
-                 choose records",
+                "to take a step: minidlt record step TYPE STATE KEY…, or without keys for all",
             );
         }
         if node.mail().await?.failing {

@@ -109,8 +109,15 @@ impl Author<'_, '_> {
         );
         row[OWNER] = json!(record.owner);
         row[REVISION] = json!(record.revision);
-        let sheet =
-            json!({"type": name.record_type, "fields": named, "amend": "all", "force": true});
+
+        // A scenario states each action in full, so nothing in it is a guess.
+        let sheet = json!({
+            "type": name.record_type,
+            "fields": named,
+            "amend": "all",
+            "force": true,
+            "consent": state.is_none(),
+        });
         self.run(json!({"load": {"propose": true}}), sheet, vec![row])
     }
 
@@ -140,10 +147,17 @@ impl Author<'_, '_> {
         state: &str,
         cells: &Cells,
     ) -> Result<Vec<Hash>> {
-        let set =
-            assign(&fields_of(&self.version_with_step(record_type, state)?), json!({}), cells)?;
+        let version = self.version_with_step(record_type, state)?;
+        let set = assign(&fields_of(&version), json!({}), cells)?;
         let task = json!({"step": {"state": state, "where": conditions, "set": set}});
-        self.run(task, json!({"type": record_type, "consent": true}), vec![])
+
+        let states = version.keyed.and_then(|rules| rules.states);
+        let no_consent = states.is_some_and(|states| {
+            let mut steps = states.steps.iter().filter(|step| step.to == state);
+            steps.all(|step| states.is_dispute(step))
+        });
+        let sheet = json!({"type": record_type, "consent": true, "no_consent": no_consent});
+        self.run(task, sheet, vec![])
     }
 
     /// The newest one, or else the current one.

@@ -1,34 +1,38 @@
 //! Gets a node's verdict on each row of a page, for the survey and the load.
 //!
 //! Most pages take one request. A row is sent again if its first verdict shows that it was
-//! incomplete, or that it may mean a private record.
+//! incomplete, that it may mean a private record, or that it has met a namesake of its record.
 
-use minidlt_core::content::Content;
+use std::collections::BTreeMap;
+
+use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
     api::rows::{ComparedRow, PrivateFields, RowStatus, Rows, SheetRow},
     keyed::FieldChange,
 };
 use serde_json::Value;
 
-use super::{Amend, InputRow, Sheet};
+use super::{InputRow, Sheet, Target};
 use crate::{
     computed,
-    error::Result,
+    error::{Reason, Result},
     host::{Host, compare_all_under},
     merge::complete,
     move_fields::locate,
-    private_matches::PrivateMatches,
+    publication::{Permission, PrivateMatches},
     states::{advise, keep_state, with_first_state},
-    verdict::takes_step,
+    verdict::{refused, takes_step},
 };
 
 /// Which private records a node compares rows with.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Lookup {
+enum Lookup<'a> {
     /// The node looks only at the records of the holders that the user has named, if any.
     ByHolders,
     /// The node finds private records by their keys, and tells the holders of each.
     ByKey,
+    /// The same, but only among the records of these holders.
+    ByKeyAmong(&'a [Name]),
 }
 
 impl Sheet {
@@ -45,10 +49,63 @@ impl Sheet {
         let lookup = if self.has_private_type() { Lookup::ByKey } else { Lookup::ByHolders };
         let mut verdicts = self.fetch_verdicts(host, rows, lookup).await?;
 
+        let is_run = rows.iter().any(|row| row.target.is_some());
+        if is_run {
+            self.compare_with_targets(host, rows, &mut verdicts).await?;
+            return Ok(verdicts);
+        }
+
         if !self.is_private() && private_matches != PrivateMatches::Ignore {
             self.compare_with_private_records(host, rows, &mut verdicts).await?;
         }
+
+        let permission =
+            Permission { public_only: self.options.is_public_only(), force: self.options.force };
+        for verdict in &mut verdicts {
+            permission.enforce(verdict);
+        }
         Ok(verdicts)
+    }
+
+    /// Compares those rows of a run again, among their own holders, that may have met a namesake.
+    async fn compare_with_targets<H: Host>(
+        &self,
+        host: &H,
+        rows: &[InputRow],
+        verdicts: &mut [ComparedRow],
+    ) -> Result<(), H::Error> {
+        let mut indices_by_holders = BTreeMap::<_, Vec<_>>::new();
+        for (index, row) in rows.iter().enumerate() {
+            let Some(target) = &row.target else { continue };
+            let verdict = &verdicts[index];
+
+            let is_doubtful = verdict.status == RowStatus::Refused || misses(verdict, target);
+            if is_doubtful && !target.holders.is_empty() {
+                indices_by_holders.entry(&target.holders).or_default().push(index);
+            }
+        }
+
+        for (holders, indices) in indices_by_holders {
+            let group: Vec<_> = indices.iter().map(|&index| rows[index].clone()).collect();
+            let lookup = Lookup::ByKeyAmong(holders);
+            let new_verdicts = self.fetch_verdicts(host, &group, lookup).await?;
+
+            for (index, verdict) in indices.into_iter().zip(new_verdicts) {
+                verdicts[index] = verdict;
+            }
+        }
+
+        for (row, verdict) in rows.iter().zip(verdicts) {
+            let Some(target) = &row.target else { continue };
+            if misses(verdict, target) {
+                let reason = Reason::refused("ambiguous-key", "its key also finds another record");
+                *verdict = refused(None, reason.into_objection());
+            }
+            if verdict.name.is_none() {
+                verdict.name = Some(target.name.clone());
+            }
+        }
+        Ok(())
     }
 
     /// Replaces the verdicts on those rows of a public sheet that have the key of a private record.
@@ -98,8 +155,8 @@ impl Sheet {
         match verdict.status {
             // A node refuses to publish a private record, except by force.
             RowStatus::Refused => true,
-            // A user who forces amendments does not mean to publish.
-            RowStatus::New => self.options.force && self.options.amend != Amend::None,
+            // Force alone does not say that the user means to publish.
+            RowStatus::New => self.options.force,
             _ => false,
         }
     }
@@ -109,7 +166,7 @@ impl Sheet {
         &self,
         host: &H,
         rows: &[InputRow],
-        lookup: Lookup,
+        lookup: Lookup<'_>,
     ) -> Result<Vec<ComparedRow>, H::Error> {
         let mut verdicts = self.compare_as_given(host, rows, lookup).await?;
         self.compare_completed_rows(host, rows, lookup, &mut verdicts).await?;
@@ -129,7 +186,7 @@ impl Sheet {
         &self,
         host: &H,
         rows: &[InputRow],
-        lookup: Lookup,
+        lookup: Lookup<'_>,
     ) -> Result<Vec<ComparedRow>, H::Error> {
         // Without a match step, `matching` only has the node fill in the first state of new rows.
         let fills_state = !self.is_matching() && self.rules_for(None).states.is_some();
@@ -150,7 +207,7 @@ impl Sheet {
         &self,
         host: &H,
         rows: &[InputRow],
-        lookup: Lookup,
+        lookup: Lookup<'_>,
         verdicts: &mut [ComparedRow],
     ) -> Result<(), H::Error> {
         let mut indices = Vec::new();
@@ -192,7 +249,9 @@ impl Sheet {
 
         let mut content = given.clone();
         complete(&mut content, &record, &self.options.columns);
-        keep_state(self.state_rules(), &mut content, &record);
+        if is_refused {
+            keep_state(self.state_rules(), &mut content, &record);
+        }
 
         if content == given { None } else { Some(Content::from_json(&content)) }
     }
@@ -220,19 +279,25 @@ impl Sheet {
         advise(rules, verdict);
     }
 
-    fn request(&self, rows: Vec<SheetRow>, lookup: Lookup) -> Rows {
+    fn request(&self, rows: Vec<SheetRow>, lookup: Lookup<'_>) -> Rows {
         let options = &self.options;
+        let holders = match lookup {
+            Lookup::ByKeyAmong(holders) => holders.to_vec(),
+            Lookup::ByHolders | Lookup::ByKey => options.holders.clone().unwrap_or_default(),
+        };
 
         Rows {
             rows,
             fields: options.fields.as_ref().map(|fields| fields.iter().cloned().collect()),
             insist: options.force,
             accept_keys: options.accept_keys,
-            holders: options.holders.clone().unwrap_or_default(),
-            private: lookup == Lookup::ByKey,
+            holders,
+            private: lookup != Lookup::ByHolders,
             matching: self.is_matching(),
             #[cfg(feature = "unstable-types")]
             compute: options.compute,
+            #[cfg(feature = "unstable-types")]
+            consent: options.consent_choice(),
             ..Rows::default()
         }
     }
@@ -241,6 +306,11 @@ impl Sheet {
     async fn send<H: Host>(&self, host: &H, request: Rows) -> Result<Vec<ComparedRow>, H::Error> {
         compare_all_under(host, &self.record_type, self.options.version, request).await
     }
+}
+
+/// Returns whether a verdict would amend another record than the row's target.
+fn misses(verdict: &ComparedRow, target: &Target) -> bool {
+    verdict.current.as_ref().is_some_and(|record| record.private_id != target.private_id)
 }
 
 fn given_rows(rows: &[InputRow]) -> Vec<SheetRow> {

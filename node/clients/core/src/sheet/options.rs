@@ -7,7 +7,9 @@ use minidlt_core::{private::Attachment, types::Name};
 use minidlt_rules::{advice::Compute, api::rows::TypeVersions, registry::KeyRules};
 use serde::Deserialize;
 
-use crate::{consent::ConsentGuard, merge::Column, private_matches::PrivateMatches};
+use crate::{
+    consent::ConsentGuard, merge::Column, publication::PrivateMatches, review::ReviewedRecord,
+};
 
 /// How the rows of a sheet are read, and what they may do.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -28,6 +30,12 @@ pub struct Options {
     /// Which computed fields the node fills in. `None` if the type has none.
     #[serde(skip)]
     pub compute: Option<Compute>,
+    /// The fields that the type's checks read, if it has a match step.
+    #[serde(skip)]
+    pub checked_fields: BTreeSet<String>,
+    /// Whether the type is not private, but the user's organisation may have private records of it.
+    #[serde(skip)]
+    pub is_mixed: bool,
     /// The type version that all rows get. With `None`, new rows get the current one, and records
     /// keep theirs.
     pub version: Option<u64>,
@@ -37,8 +45,13 @@ pub struct Options {
     /// The columns of the table that the rows come from. Empty if they come from no table.
     pub columns: Vec<Column>,
 
-    /// Whether a row may restore an earlier revision, have a suspicious key, or publish a private
-    /// record.
+    /// The records that a run is limited to, each as `KEY` or `KEY@OWNER`.
+    pub keys: Vec<String>,
+    /// The revisions that a run is limited to, as an earlier check has reported them.
+    pub reviewed: Option<Vec<ReviewedRecord>>,
+
+    /// Whether a row may restore an earlier revision, or have a suspicious key. With
+    /// [`PrivateMatches::Ignore`], it may also publish a private record.
     pub force: bool,
     /// Whether a row may have a suspicious key, even without `force`.
     pub accept_keys: bool,
@@ -70,14 +83,42 @@ pub struct Options {
     /// keeper must then net them.
     #[serde(skip)]
     pub nets_rings: bool,
-    /// Whether a run over a filter may agree to pay or issue what its records say.
+    /// Whether the user agrees to all that the records say, also where no row states it.
     pub consent: bool,
-    /// The guard that refuses rows which would agree to pay or issue without `consent`.
+    /// Whether the edits are to add no consent of the user's organisation.
+    pub no_consent: bool,
+    /// The guard that refuses rows which would do more than the user has stated.
     #[serde(skip)]
     pub consent_guard: Option<ConsentGuard>,
-    /// The user's organisation, if the survey is to add up its payments.
+    /// The user's organisation, also if it is hosted.
     #[serde(skip)]
-    pub payments_of: Option<Name>,
+    pub organisation: Option<Name>,
+    /// Whether the survey is to add up its payments.
+    #[serde(skip)]
+    pub sums_payments: bool,
+}
+
+impl Options {
+    /// Returns whether the user wants to consent, if the options say so.
+    pub fn consent_choice(&self) -> Option<bool> {
+        match (self.no_consent, self.consent) {
+            (true, _) => Some(false),
+            (false, true) => Some(true),
+            (false, false) => None,
+        }
+    }
+
+    /// Returns whether a run has keys or a review, either of which may mean private records.
+    pub fn names_records(&self) -> bool {
+        let has_private = |reviewed: &Vec<ReviewedRecord>| {
+            reviewed.iter().any(|record| record.private_id.is_some())
+        };
+        !self.keys.is_empty() || self.reviewed.as_ref().is_some_and(has_private)
+    }
+
+    pub(crate) fn is_public_only(&self) -> bool {
+        self.private_matches == PrivateMatches::Ignore
+    }
 }
 
 /// Which rows may amend their records.

@@ -2,7 +2,10 @@
 
 use std::borrow::Cow;
 
-use minidlt_core::{content::Content, types::Name};
+use minidlt_core::{
+    content::Content,
+    types::{Hash, Name},
+};
 use minidlt_rules::{
     advice::ComputedValue,
     api::rows::{ComparedRow, SheetRow},
@@ -19,11 +22,27 @@ pub struct InputRow {
     pub given: SheetRow,
     /// Whether the row must share a transaction with the next one.
     pub(crate) is_tied: bool,
+    /// The record that a run has made the row for.
+    pub(crate) target: Option<Box<Target>>,
+}
+
+/// The one record that a row of a run stands for. Its key alone might also find a namesake.
+#[derive(Debug, Clone)]
+pub(crate) struct Target {
+    pub name: String,
+    /// The holders and the id of a private revision. A public one has neither.
+    pub holders: Vec<Name>,
+    pub private_id: Option<Hash>,
+
+    /// Whether the user has named the record, instead of selecting it by a filter.
+    pub is_named: bool,
+    /// The digest of the edit that the user has reviewed, if any.
+    pub reviewed_edit: Option<Hash>,
 }
 
 impl InputRow {
     pub(crate) fn new(number: usize, given: SheetRow) -> Self {
-        Self { number, given, is_tied: false }
+        Self { number, given, is_tied: false, target: None }
     }
 
     /// Makes a row of any record, without interpreting its fields.

@@ -6,13 +6,15 @@ use std::collections::BTreeSet;
 use minidlt_core::types::Name;
 use minidlt_rules::api::rows::{COMPARED_ROWS, ComparedRow};
 
-use super::StepReport;
+use super::{StepOutcome, StepReport};
 use crate::{
+    audience::Audiences,
     derived::DerivedChange,
     error::{Error, REFUSED_BY_KEEPER, Reason, Result, RowError},
     host::Host,
     load::{IDLE_ROUNDS, Load, Sending, Unsent, in_memory},
     payments::{Payment, PaymentSums, RowPayments},
+    review::{ReviewedRecord, RevisionId},
     selection::KEEPER_REFUSAL,
     sheet::{Change, InputRow, Sheet},
     survey::{Finding, Plan, survey},
@@ -26,7 +28,10 @@ pub(super) struct Runner<'a, H, T> {
     sheet: &'a Sheet,
     /// The user's organisation.
     organisation: &'a Name,
+    is_check: bool,
 
+    /// The revisions that the run has replaced. Only a run with a review needs them.
+    taken_revisions: BTreeSet<RevisionId>,
     /// The revisions whose payments the user has seen. A later round may have them again.
     announced_revisions: BTreeSet<RevisionId>,
     /// The number of consecutive rounds, up to the latest, that have committed nothing.
@@ -35,12 +40,11 @@ pub(super) struct Runner<'a, H, T> {
     stepped_records: u64,
     transactions: Vec<T>,
     payments: PaymentSums,
-}
+    outsiders: BTreeSet<Name>,
 
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct RevisionId {
-    record: Option<String>,
-    revision: u64,
+    /// What only a check reports.
+    records: Vec<ReviewedRecord>,
+    audiences: Audiences,
 }
 
 /// What a run would do with the records as they are now.
@@ -48,8 +52,8 @@ pub(super) struct Round<'a> {
     rows: &'a [InputRow],
     /// The plan of the load, in which only the rows that can take the step are open.
     plan: Plan,
-    /// The name of each row's record.
-    names: Vec<Option<String>>,
+    /// In a check: the record of each acceptable row, by its number.
+    records: Vec<(usize, ReviewedRecord)>,
     payments: RowPayments,
     /// The rows that cannot take the step.
     errors: Vec<RowError>,
@@ -63,34 +67,49 @@ pub(super) enum RoundOutcome {
 }
 
 impl<'a, H: Host, T> Runner<'a, H, T> {
-    pub fn new(host: &'a H, sheet: &'a Sheet, organisation: &'a Name) -> Self {
+    pub fn new(host: &'a H, sheet: &'a Sheet, organisation: &'a Name, is_check: bool) -> Self {
         Self {
             host,
             sheet,
             organisation,
+            is_check,
+            taken_revisions: BTreeSet::new(),
             announced_revisions: BTreeSet::new(),
             idle_rounds: 0,
             stepped_records: 0,
             transactions: Vec::new(),
             payments: PaymentSums::default(),
+            outsiders: BTreeSet::new(),
+            records: Vec::new(),
+            audiences: Audiences::default(),
         }
+    }
+
+    pub fn taken_revisions(&self) -> &BTreeSet<RevisionId> {
+        &self.taken_revisions
     }
 
     /// Surveys the rows. Unlike a file, a round goes ahead without the rows that are refused.
     pub async fn plan_round<'r>(&self, rows: &'r [InputRow]) -> Result<Round<'r>, H::Error> {
-        let mut names = Vec::new();
+        let mut records = Vec::new();
         let mut errors = Vec::new();
         let mut payments = RowPayments::default();
         // The callback cannot fail, so its first error waits for the end of the survey.
         let mut payments_result = Ok(());
 
-        let on_row = |_: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
-            names.push(verdict.name.clone());
-            if let Some(derived) = &finding.derived
-                && finding.is_acceptable
-                && payments_result.is_ok()
-            {
+        let on_row = |row: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
+            let Some(derived) = &finding.derived else { return };
+            if !finding.is_acceptable {
+                return;
+            }
+
+            if payments_result.is_ok() {
                 payments_result = self.add_payments(&mut payments, derived);
+            }
+            if self.is_check
+                && let Some(record) = &verdict.current
+            {
+                records.push((row.number, ReviewedRecord::of(record, &derived.change.edit)));
             }
         };
         let on_refusal = |error| errors.push(error);
@@ -98,7 +117,7 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
         payments_result?;
 
         plan.skip_failed(&mut errors);
-        Ok(Round { rows, plan, names, payments, errors })
+        Ok(Round { rows, plan, records, payments, errors })
     }
 
     fn add_payments(
@@ -117,11 +136,12 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
 
     /// Returns the payments of a round that no earlier round had, and notes them as announced.
     pub fn new_payments(&mut self, round: &Round<'_>) -> Result<Vec<Payment>, H::Error> {
-        let mut is_new = vec![false; round.names.len()];
-        for (row, name) in round.names.iter().enumerate() {
-            if let Some(revision) = round.plan.open[row] {
-                let id = RevisionId { record: name.clone(), revision };
-                is_new[row] = self.announced_revisions.insert(id);
+        let mut is_new = vec![false; round.rows.len()];
+        for row in round.rows {
+            if round.plan.is_open(row.number)
+                && let Some(revision) = revision_of(row)
+            {
+                is_new[row.number] = self.announced_revisions.insert(revision);
             }
         }
 
@@ -132,10 +152,22 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
 
     /// Counts a round as if all its open rows were committed.
     pub fn dry_run(&mut self, round: Round<'_>) -> Result<RoundOutcome, H::Error> {
-        let Round { plan, payments, errors, .. } = round;
+        let Round { plan, records, payments, errors, .. } = round;
 
         self.stepped_records += plan.open.iter().flatten().count() as u64;
         self.payments.add_rows(&payments, |row| plan.is_open(row)).map_err(Error::unfit)?;
+
+        for (row, record) in records {
+            if plan.is_open(row) {
+                self.records.push(record);
+            }
+        }
+        for (audience, rows) in &plan.audiences.0 {
+            for &row in rows.iter().filter(|&&row| plan.is_open(row)) {
+                self.audiences.add(row, audience.clone());
+            }
+        }
+        self.outsiders.extend(plan.outsiders);
 
         Ok(RoundOutcome::Done { errors })
     }
@@ -147,7 +179,8 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
         commit: &impl AsyncFn(&[Change]) -> Result<T, H::Error>,
         progress: &mut impl FnMut(u64, u64),
     ) -> Result<RoundOutcome, H::Error> {
-        let Round { rows, plan, names, payments, errors } = round;
+        let Round { rows, plan, payments, errors, .. } = round;
+        self.outsiders.extend(plan.outsiders.iter().cloned());
 
         let load = Load::new(self.host, self.sheet.clone(), || in_memory(rows), plan);
         load.agree_on_secrets(commit).await?;
@@ -166,6 +199,11 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
 
         // Even a load that fails may have committed some rows.
         self.payments.add_rows(&payments, |row| is_committed[row]).map_err(Error::unfit)?;
+        if self.sheet.options.reviewed.is_some() {
+            let committed_rows = rows.iter().filter(|row| is_committed[row.number]);
+            self.taken_revisions.extend(committed_rows.filter_map(revision_of));
+        }
+
         if is_committed.contains(&true) {
             self.idle_rounds = 0;
         } else {
@@ -173,7 +211,7 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
         }
 
         match result {
-            Ok(()) => self.finish_round(load.take_unsent(), &names, errors),
+            Ok(()) => self.finish_round(load.take_unsent(), rows, errors),
             Err(error) if is_concurrent_change(&error) && self.idle_rounds < IDLE_ROUNDS => {
                 Ok(RoundOutcome::Repeat)
             }
@@ -185,7 +223,7 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
     fn finish_round(
         &self,
         unsent: Vec<Unsent<H::Error>>,
-        names: &[Option<String>],
+        rows: &[InputRow],
         mut errors: Vec<RowError>,
     ) -> Result<RoundOutcome, H::Error> {
         let (keeper_refusals, mut holder_failures): (Vec<_>, Vec<_>) =
@@ -203,19 +241,33 @@ impl<'a, H: Host, T> Runner<'a, H, T> {
 
         for row in keeper_refusals.into_iter().flat_map(|group| group.rows) {
             let reason = Reason::refused(REFUSED_BY_KEEPER, KEEPER_REFUSAL);
-            errors.push(RowError { row, name: names[row].clone(), changes: Vec::new(), reason });
+            let name = revision_of(&rows[row]).map(|revision| revision.name);
+            errors.push(RowError { row, name, changes: Vec::new(), reason });
         }
         Ok(RoundOutcome::Done { errors })
     }
 
-    pub fn into_report(self, errors: Vec<RowError>) -> StepReport<T> {
-        StepReport {
+    pub fn into_outcome(self, errors: Vec<RowError>) -> StepOutcome<T> {
+        let report = StepReport {
             stepped: self.stepped_records,
             transactions: self.transactions,
             errors,
             payments: self.payments.into_payments(),
+        };
+        StepOutcome {
+            report,
+            records: self.records,
+            audiences: self.audiences,
+            outsiders: self.outsiders,
         }
     }
+}
+
+/// Returns the revision that a row of a run replaces.
+fn revision_of(row: &InputRow) -> Option<RevisionId> {
+    let target = row.target.as_ref()?;
+    let revision = row.given.revision?;
+    Some(RevisionId { name: target.name.clone(), revision, private_id: target.private_id })
 }
 
 /// Returns whether a load failed because others have changed records or balances since the survey.

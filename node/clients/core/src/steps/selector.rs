@@ -1,22 +1,21 @@
-//! Finds the records that can take the step of a run, and makes a row for each. A run does this at
-//! the start of every round.
+//! Says which records can take the step of a run, and makes the row for each. The
+//! [resolver](crate::selection) asks at the start of every round.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
-    api::rows::{Record, SheetRow},
-    inventory::Gaps,
+    api::rows::Record,
     registry::{KeyRules, States, Step},
 };
+use serde_json::{Map, Value};
 
 use super::StepRun;
 use crate::{
     consent::may_ask,
     error::{Error, Result},
-    host::Host,
-    selection::{check_count, for_each_record, is_party, selects_key},
-    sheet::{InputRow, Sheet},
+    selection::{Criteria, Standing, is_party},
+    sheet::Sheet,
     states::scalar_of,
 };
 
@@ -25,85 +24,33 @@ pub(super) struct Selector<'a> {
     sheet: &'a Sheet,
     /// The user's organisation.
     organisation: &'a Name,
-    /// Whether records whose step is for other organisations are left out without an error.
-    skips_others: bool,
-}
-
-pub(super) struct Selection {
-    /// A row for each record. Those that have been unchanged longest come first.
-    pub rows: Vec<InputRow>,
-    /// The private records that the node lacks, and so could not list.
-    pub gaps: Gaps,
+    /// A condition for each state from which any version of the type has a step to the run's state.
+    state_conditions: BTreeSet<String>,
 }
 
 impl<'a> Selector<'a> {
-    pub fn new(run: &'a StepRun, sheet: &'a Sheet, organisation: &'a Name) -> Self {
-        let skips_others = !run.endorsers && !selects_key(&run.conditions, &sheet.options.rules);
-        Self { run, sheet, organisation, skips_others }
-    }
-
-    /// Returns the rows of the records that can take the step now.
-    pub async fn select<H: Host>(&self, host: &H) -> Result<Selection, H::Error> {
-        let selection = self.list(host).await?;
-        if selection.gaps.missing == 0 {
-            return Ok(selection);
-        }
-
-        // The latest revisions may still be on their way to the node.
-        host.pause().await;
-        self.list(host).await
-    }
-
-    async fn list<H: Host>(&self, host: &H) -> Result<Selection, H::Error> {
-        let mut rows_by_age = BTreeMap::new();
-        let mut gaps = Gaps::default();
-
-        for state_condition in self.state_conditions::<H::Error>()? {
-            let mut conditions = self.run.conditions.clone();
-            conditions.push(state_condition);
-
-            let list_gaps = for_each_record(host, self.sheet, &conditions, |record| {
-                let Some(content) = self.row_content(&record) else { return Ok(()) };
-                let row = SheetRow {
-                    content,
-                    revision: Some(record.revision),
-                    owner: Some(record.owner),
-                };
-                rows_by_age.insert((record.height, record.name), row);
-                check_count(rows_by_age.len())
-            })
-            .await?;
-            gaps.merge(list_gaps);
-        }
-
-        let numbered_rows = rows_by_age.into_values().enumerate();
-        let rows = numbered_rows.map(|(number, row)| InputRow::new(number, row)).collect();
-        Ok(Selection { rows, gaps })
-    }
-
-    /// Returns a condition for each state from which any version of the type has a step to the
-    /// run's state. Fails if there is no such step, or if none sets a field that the run gives.
-    fn state_conditions<E>(&self) -> Result<BTreeSet<String>, E> {
-        let mut conditions = BTreeSet::new();
+    /// Fails if the type has no step to the run's state, or if none sets a field that the run gives.
+    pub fn new<E>(run: &'a StepRun, sheet: &'a Sheet, organisation: &'a Name) -> Result<Self, E> {
+        let mut state_conditions = BTreeSet::new();
         let mut steps = Vec::new();
-        for rules in self.sheet.all_rules() {
+        for rules in sheet.all_rules() {
             let Some(states) = &rules.states else { continue };
-            for step in self.steps_to_target(states) {
-                conditions.insert(format!("{}:eq:{}", states.field, step.from));
+            for step in steps_to(&run.state, states) {
+                state_conditions.insert(format!("{}:eq:{}", states.field, step.from));
                 steps.push(step);
             }
         }
 
-        let state = &self.run.state;
+        let state = &run.state;
         if steps.is_empty() {
-            let name = &self.sheet.record_type;
-            let targets = self.reachable_states();
+            let name = &sheet.record_type;
+            let targets = reachable_states(sheet);
             let detail =
                 format!("type {name} has no step to '{state}'; its steps lead to {targets:?}");
             return Err(Error::refused("bad-request", detail));
         }
 
-        for field in self.run.set.keys() {
+        for field in run.set.keys() {
             if !steps.iter().any(|step| step.fields.contains(field)) {
                 let detail = format!(
                     "the step to '{state}' does not set {field}; amend that field separately"
@@ -112,54 +59,29 @@ impl<'a> Selector<'a> {
             }
         }
 
-        Ok(conditions)
+        Ok(Self { run, sheet, organisation, state_conditions })
     }
 
-    /// Returns the steps that lead from another state to the run's state.
-    fn steps_to_target<'s>(&self, states: &'s States) -> impl Iterator<Item = &'s Step> {
-        let target = &self.run.state;
-        states.steps.iter().filter(move |step| step.to == *target && step.from != *target)
+    /// Returns the steps of a record's version that lead to the run's state.
+    fn steps_for(&self, record: &Record) -> impl Iterator<Item = &'a Step> + use<'a> {
+        let run = self.run;
+        let states = self.sheet.rules_for(Some(record)).states.iter();
+        states.flat_map(move |states| steps_to(&run.state, states))
     }
 
-    /// Returns the states to which a step of any version leads from another state, sorted.
-    fn reachable_states(&self) -> Vec<&String> {
-        let steps = self.sheet.all_rules().flat_map(KeyRules::steps);
-        let states: BTreeSet<_> =
-            steps.filter(|step| step.from != step.to).map(|step| &step.to).collect();
-        states.into_iter().collect()
+    /// Returns the step that a record would take.
+    fn step_of(&self, record: &Record) -> Option<&'a Step> {
+        let state = self.state_of(record);
+        self.steps_for(record).find(|step| state == step.from)
     }
 
-    /// Returns the row that takes the step for a record: the step's fields, the key and the new
-    /// state. Returns `None` if the run leaves the record out.
-    fn row_content(&self, record: &Record) -> Option<Content> {
-        // A condition also finds nested fields of that name, and records whose version lacks the
-        // step.
-        let rules = self.sheet.rules_for(Some(record));
-        let states = rules.states.as_ref()?;
-        let step = self
-            .steps_to_target(states)
-            .find(|step| scalar_of(&record.content, &states.field) == step.from)?;
-
-        if self.skips_others && self.is_for_others(rules, step, record) {
-            return None;
-        }
-
-        let mut row = self.run.set.clone();
-        row.retain(|field, _| step.fields.contains(field));
-        for field in &rules.key {
-            row.insert(field.clone(), scalar_of(&record.content, field));
-        }
-        row.insert(states.field.clone(), self.run.state.as_str().into());
-
-        Some(Content::from_json(&row.into()))
+    fn state_of(&self, record: &Record) -> Value {
+        let states = self.sheet.rules_for(Some(record)).states.as_ref();
+        states.map(|states| scalar_of(&record.content, &states.field)).unwrap_or_default()
     }
 
-    /// Returns whether a record decides who takes its step, and leaves the user's organisation out.
-    fn is_for_others(&self, rules: &KeyRules, step: &Step, record: &Record) -> bool {
-        if record.owner == *self.organisation {
-            return false;
-        }
-
+    /// Returns whether a record decides who takes a step, and leaves the user's organisation out.
+    fn leaves_user_out(&self, rules: &KeyRules, step: &Step, record: &Record) -> bool {
         // Without a policy, the step is for the owner or the parties.
         let default_policy = if step.is_match() { None } else { rules.amend.as_ref() };
         if let Some(policy) = step.policy.as_ref().or(default_policy) {
@@ -177,4 +99,83 @@ impl<'a> Selector<'a> {
 
         !is_party(rules, record, self.organisation)
     }
+}
+
+impl Criteria for Selector<'_> {
+    fn due_conditions(&self) -> &BTreeSet<String> {
+        &self.state_conditions
+    }
+
+    // A condition also finds nested fields of that name, and records whose version lacks the step.
+    fn standing(&self, record: &Record) -> Standing {
+        if self.step_of(record).is_some() {
+            return Standing::Due;
+        }
+
+        let state = self.state_of(record);
+        let target = &self.run.state;
+        if state == *target {
+            return Standing::Done;
+        }
+        Standing::Unfit(format!("its state is {state}, and no step leads from there to '{target}'"))
+    }
+
+    fn is_for_others(&self, record: &Record) -> bool {
+        if self.run.endorsers || record.owner == *self.organisation {
+            return false;
+        }
+
+        let rules = self.sheet.rules_for(Some(record));
+        match self.step_of(record) {
+            Some(step) => self.leaves_user_out(rules, step, record),
+            None => self.steps_for(record).all(|step| self.leaves_user_out(rules, step, record)),
+        }
+    }
+
+    /// The row has the step's fields, the key and the new state.
+    fn content(&self, record: &Record) -> Content {
+        let rules = self.sheet.rules_for(Some(record));
+        let step_fields = self.step_of(record).map(|step| &step.fields[..]).unwrap_or_default();
+
+        let mut row = self.run.set.clone();
+        row.retain(|field, _| step_fields.contains(field));
+        for field in &rules.key {
+            copy_key_field(&record.content, field, &mut row);
+        }
+        if let Some(states) = &rules.states {
+            row.insert(states.field.clone(), self.run.state.as_str().into());
+        }
+
+        Content::from_json(&row.into())
+    }
+}
+
+/// Gives a row one field of its record's key. A row replaces whole top-level fields, so for a nested
+/// one such as `head.id` it gets all of `head`.
+fn copy_key_field(record: &Content, field: &str, row: &mut Map<String, Value>) {
+    let value = scalar_of(record, field);
+    if !value.is_null() {
+        row.insert(field.into(), value);
+        return;
+    }
+
+    let Ok(Value::Object(fields)) = record.to_json() else { return };
+    for (name, value) in fields {
+        if name == field || field.starts_with(&format!("{name}.")) {
+            row.entry(name).or_insert(value);
+        }
+    }
+}
+
+/// Returns the steps that lead from another state to this one.
+fn steps_to<'s>(target: &'s str, states: &'s States) -> impl Iterator<Item = &'s Step> {
+    states.steps.iter().filter(move |step| step.to == target && step.from != target)
+}
+
+/// Returns the states to which a step of any version leads from another state, sorted.
+fn reachable_states(sheet: &Sheet) -> Vec<&String> {
+    let steps = sheet.all_rules().flat_map(KeyRules::steps);
+    let states: BTreeSet<_> =
+        steps.filter(|step| step.from != step.to).map(|step| &step.to).collect();
+    states.into_iter().collect()
 }

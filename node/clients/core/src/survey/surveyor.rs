@@ -3,9 +3,9 @@
 
 use std::mem;
 
-use minidlt_rules::api::rows::{COMPARED_ROWS, ComparedRow};
+use minidlt_rules::api::rows::{COMPARED_ROWS, ComparedRow, HELD_PRIVATELY};
 
-use super::keys::KeyIndex;
+use super::{breaks::BreakHistory, keys::KeyIndex};
 use crate::{
     audience::outsiders,
     catalog::TypeCatalog,
@@ -20,8 +20,12 @@ use crate::{
     plan::Plan,
     sheet::{Change, InputRow, Sheet, waits_for_party},
     sheet_payments::SheetPayments,
+    terms::UnstatedTerms,
     verdict::takes_step,
 };
+
+/// Limit: most rows whose unstated terms are listed.
+const LISTED_ROWS: usize = 1_000;
 
 /// The plan so far, and what can be judged only after the last row.
 pub(super) struct Surveyor<'a, H> {
@@ -39,6 +43,8 @@ pub(super) struct Surveyor<'a, H> {
     /// The proposals that wait for the user's organisation. They are read when a row needs them.
     inbox: Option<Inbox<'a>>,
     candidates: Vec<Candidate>,
+    /// The organisation's earlier breaks. They are read when a row may repeat one.
+    breaks: Option<BreakHistory<'a>>,
 
     payments: SheetPayments<'a>,
     new_names: NewNames,
@@ -99,6 +105,7 @@ impl<'a, H: Host> Surveyor<'a, H> {
 
             inbox: None,
             candidates: Vec::new(),
+            breaks: None,
 
             payments: SheetPayments::new(sheet, types),
             new_names: NewNames::default(),
@@ -124,6 +131,23 @@ impl<'a, H: Host> Surveyor<'a, H> {
         Ok(())
     }
 
+    /// Reads the organisation's earlier breaks for the first page in which a row may repeat one.
+    pub async fn read_breaks_if_needed(
+        &mut self,
+        verdicts: &[ComparedRow],
+    ) -> Result<(), H::Error> {
+        let sheet = self.sheet;
+        let Some(organisation) = &sheet.options.organisation else { return Ok(()) };
+        if self.breaks.is_some() || sheet.options.force || !sheet.is_matching() {
+            return Ok(());
+        }
+
+        if verdicts.iter().any(|verdict| verdict.current.is_some()) {
+            self.breaks = Some(BreakHistory::read(self.host, sheet, organisation).await?);
+        }
+        Ok(())
+    }
+
     /// Adds the next row, and returns whether it is acceptable: neither refused, nor deferred, nor
     /// a [`Candidate`].
     pub fn add_row(
@@ -136,8 +160,7 @@ impl<'a, H: Host> Surveyor<'a, H> {
         self.plan.add_row(row, verdict);
         self.add_references(number, verdict);
 
-        let key_objection = self.keys.add(number, verdict);
-        let objection = key_objection.or_else(|| objection(self.sheet, row, verdict, derived));
+        let objection = self.objection(row, verdict, derived);
         let is_candidate = match derived {
             Some(derived) => self.match_with_proposals(&derived.change, objection.as_ref()),
             None => false,
@@ -149,6 +172,7 @@ impl<'a, H: Host> Surveyor<'a, H> {
 
         if let Some(derived) = derived {
             self.add_audience(&derived.change, verdict);
+            self.add_accepted_terms(row, verdict, derived);
             self.payments.add::<H::Error>(derived, is_candidate)?;
             if objection.is_none() {
                 self.add_names(row, verdict);
@@ -165,6 +189,48 @@ impl<'a, H: Host> Surveyor<'a, H> {
 
         self.accept(number, verdict);
         Ok(true)
+    }
+
+    fn objection(
+        &mut self,
+        row: &InputRow,
+        verdict: &ComparedRow,
+        derived: Option<&DerivedChange<'_>>,
+    ) -> Option<Reason> {
+        // The rows of a run are for different records, even if these have one name.
+        let key_objection = self.keys.add(row.number, verdict);
+        if key_objection.is_some() && row.target.is_none() {
+            return key_objection;
+        }
+
+        if let Some(breaks) = &self.breaks
+            && let Some(derived) = derived
+            && let Some(reason) = breaks.objection(&derived.change)
+        {
+            return Some(reason);
+        }
+
+        objection(self.sheet, row, verdict, derived)
+    }
+
+    /// Notes the other party's terms that a row accepts only because of the option `consent`.
+    fn add_accepted_terms(
+        &mut self,
+        row: &InputRow,
+        verdict: &ComparedRow,
+        derived: &DerivedChange<'_>,
+    ) {
+        if !self.sheet.options.consent || !takes_step(verdict.matching) {
+            return;
+        }
+
+        let terms = UnstatedTerms::of(self.sheet, row, verdict, derived);
+        if !terms.is_empty() && self.plan.accepted_terms.len() < LISTED_ROWS {
+            let record_type = &self.sheet.record_type;
+            let name = verdict.name.as_deref().unwrap_or_default();
+            let line = format!("{record_type} {name}: accepts {}", terms.listed());
+            self.plan.accepted_terms.push(line);
+        }
     }
 
     fn add_references(&mut self, row: usize, verdict: &ComparedRow) {
@@ -212,9 +278,9 @@ impl<'a, H: Host> Surveyor<'a, H> {
         }
         let holders = &change.private.holders;
 
-        if self.changes_more_than_state(verdict) {
+        if verdict.current.is_none() || self.changes_more_than_state(verdict) {
             let rules = self.sheet.rules_for(verdict.current.as_ref());
-            self.plan.outsiders.extend(outsiders(rules, &verdict.changes, holders));
+            self.plan.outsiders.extend(outsiders(rules, change));
         }
         if change.lacks_tag() {
             self.plan.without_secret.insert(holders.clone());
@@ -381,7 +447,7 @@ impl<'a, H: Host> Surveyor<'a, H> {
         let detail = "it is private, and the new rows would be public; name their holders, or load \
                       them separately";
         for row in mem::take(&mut self.private_matches) {
-            self.refuse(row.into_error(Reason::refused("held-privately", detail)));
+            self.refuse(row.into_error(Reason::refused(HELD_PRIVATELY, detail)));
         }
     }
 

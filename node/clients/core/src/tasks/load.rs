@@ -29,6 +29,8 @@ use crate::{
 /// Commits or proposes rows. Returns the counts, and the ids in the order of the rows.
 pub async fn load(job: &Job, rows: &[InputRow], delivery: &Delivery) -> Result<Value, Failure> {
     let plan = survey_rows(job, rows, delivery).await?;
+    let accepted_terms = plan.accepted_terms.clone();
+    let outsiders = plan.outsiders.clone();
     let load = Load::new(job, job.sheet.clone(), || in_memory(rows), plan);
 
     let options = DeliveryOptions {
@@ -40,7 +42,14 @@ pub async fn load(job: &Job, rows: &[InputRow], delivery: &Delivery) -> Result<V
     deliver(&mut library, options).await?;
 
     let history = library.history.take();
-    Ok(json!(history.report(library.load.counts(), history.by_first_row.values())))
+    let mut report = json!(history.report(library.load.counts(), history.by_first_row.values()));
+    if !accepted_terms.is_empty() {
+        report["accepted_terms"] = json!(accepted_terms);
+    }
+    if !outsiders.is_empty() {
+        report["outsiders"] = json!(outsiders);
+    }
+    Ok(report)
 }
 
 /// Compares the rows with the ledger, and fails unless all can be loaded.

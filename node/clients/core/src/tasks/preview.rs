@@ -63,6 +63,7 @@ pub async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
         "parties": parties,
         "audience": plan.audiences.to_json(),
         "outsiders": plan.outsiders,
+        "accepted_terms": plan.accepted_terms,
         "signs": plan.offers,
         "payments": payments,
     }))

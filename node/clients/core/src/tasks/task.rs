@@ -24,12 +24,15 @@ use super::{
 };
 use crate::{
     catalog::TypeCatalog,
-    edits::{HeldEdit, prepare},
+    edits::{EditOptions, HeldEdit, prepare},
+    error::Error,
+    host::Host as _,
     inbox::{breaks, equal, unmatched},
     merge::fields,
     private::{edits_of, holders},
+    publication::without_own_node,
     sheet::{Change, InputRow, Options, Sheet},
-    steps::{StepReport, StepRun},
+    steps::StepRun,
     upgrades::UpgradeRun,
 };
 
@@ -88,6 +91,7 @@ impl Start {
     pub fn machine(self) -> Machine {
         let GivenSheet { record_type, author, mut options } = self.sheet;
         options.holders = options.holders.map(|others| holders(&author.organisation, &others));
+        options.organisation = Some(author.organisation.clone());
         options.fields = fields(&options.columns).or(options.fields);
 
         let exchange = Rc::new(Exchange::default());
@@ -119,6 +123,15 @@ impl Task {
             _ => true,
         }
     }
+
+    /// Returns whether the task takes keys that the user has given, which may mean private records.
+    fn resolves_keys(&self, options: &Options) -> bool {
+        match self {
+            Self::Load(_) | Self::Compare {} | Self::Preview {} => true,
+            Self::Step(_) | Self::Upgrade(_) => options.names_records(),
+            _ => false,
+        }
+    }
 }
 
 async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Failure> {
@@ -127,6 +140,10 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
     let types = TypeCatalog::fetch(&job).await?;
     job.sheet = Sheet::new(&job.sheet.record_type, &types, job.sheet.options);
     job.is_private = job.sheet.is_private();
+    if job.sheet.may_mean_private() && task.resolves_keys(&job.sheet.options) {
+        let record_type = job.sheet.record_type.clone();
+        require_own_node(&mut job, &record_type).await?;
+    }
     if task.may_sign(&job.sheet) {
         job.sheet.options.signer = Some(job.author.organisation.clone());
     }
@@ -158,6 +175,16 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
         Task::Payments { transaction, network } => {
             payments(job, &types, &transaction, &network).await
         }
+    }
+}
+
+/// Keeps all further requests of a job at the nodes of the user's organisation. Fails if none answers.
+async fn require_own_node(job: &mut Job, record_type: &Name) -> Result<(), Failure> {
+    job.is_private = true;
+    match job.get("/v1/record-types").await {
+        Ok(_) => Ok(()),
+        Err(Error::Host { .. }) => Err(Failure::Refused(without_own_node(record_type))),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -193,9 +220,10 @@ fn held_edit(job: &Job, mut edit: Edit) -> HeldEdit {
 }
 
 /// Asks the node to check an edit. It is left to [`apply`] if it may be private or has computed
-/// fields.
+/// fields, or if it may be meant for a private record.
 async fn check_public_edit(job: &Job, types: &TypeCatalog, edit: &HeldEdit) -> Result<(), Failure> {
-    if !edit.may_be_private(types) && !types.computes(&edit.edit.record_type) {
+    let record_type = &edit.edit.record_type;
+    if !edit.may_be_private(types) && !types.computes(record_type) && !types.is_mixed(record_type) {
         edit.check(job, types, true).await?;
     }
     Ok(())
@@ -215,8 +243,21 @@ async fn apply(
     }
     job.is_private = edits.iter().any(|edit| edit.may_be_private(types));
 
+    let stated = &job.sheet.options;
+    let options = EditOptions {
+        accept_keys: true,
+        consent: stated.consent_choice(),
+        public_only: stated.is_public_only(),
+        force: stated.force,
+        check: false,
+    };
+    let own = job.author.organisation.clone();
+    if let Some(doubtful) = edits.iter().find(|edit| edit.needs_own_node(types, &own, options)) {
+        require_own_node(&mut job, &doubtful.edit.record_type).await?;
+    }
+
     let commit_secret = async |part: &[Change]| job.commit(part).await;
-    let changes = prepare((&job, types), &edits, true, commit_secret).await?;
+    let changes = prepare((&job, types, Some(&own)), &edits, options, commit_secret).await?;
     let mut transaction = job.keyed_transaction(&changes)?;
     transaction["endorse"] = true.into();
 
@@ -234,9 +275,17 @@ async fn step(job: &Job, run: &StepRun) -> Result<Value, Failure> {
         job.exchange.progress.replace(json!({ "stepped": stepped }));
     };
 
-    let StepReport { stepped, transactions, errors, payments } =
-        run.run((job, job.sheet.clone(), &job.author.organisation), commit, progress).await?;
-    Ok(json!(StepReport { stepped, transactions, errors: described(errors), payments }))
+    let context = (job, job.sheet.clone(), &job.author.organisation);
+    let outcome = run.execute(context, commit, progress, |_| {}).await?.map_errors(described);
+
+    let mut report = json!(outcome.report);
+    if run.check {
+        report["records"] = json!(outcome.records);
+    }
+    if !outcome.outsiders.is_empty() {
+        report["outsiders"] = json!(outcome.outsiders);
+    }
+    Ok(report)
 }
 
 async fn list_breaks(job: &Job, types: &TypeCatalog) -> Result<Value, Failure> {

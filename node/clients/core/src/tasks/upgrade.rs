@@ -20,6 +20,9 @@ impl Job {
         let plan = run.plan(self, self.sheet.clone(), &self.author).await?;
         let report = if run.check { plan.report } else { plan.send(self).await? };
         let mut shown = json!(report);
+        if run.check {
+            shown["records"] = json!(report.records);
+        }
         shown["errors"] = json!(described(report.errors));
         Ok(shown)
     }

@@ -1,8 +1,9 @@
 //! The usual way into a network.
 
 use std::{
+    cell::Cell,
     path::{Path, PathBuf},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use minidlt_protocol::{
@@ -28,7 +29,7 @@ use crate::{
     },
     changes::{decide_with, result_of},
     error::ClientError,
-    keyed::{Request, StepOptions, StepReport, StepRun, changes_of, step_all_with},
+    keyed::{EditOptions, Request, StepOptions, StepReport, StepRun, changes_with, step_all_with},
     notices::Notices,
     proofs::{
         receipts,
@@ -37,6 +38,7 @@ use crate::{
     proposals::{UpgradeReport, UpgradeRun, upgrade_all},
     session::Session,
     signer::{Envelope, Signer},
+    submission::untyped::PrivateTypes,
     time::now,
     transport::node::NodeClient,
 };
@@ -45,12 +47,16 @@ use crate::{
 const LIFETIME_MILLIS: u64 = 3_600_000;
 /// Time for the block after a transaction's, which its receipt needs.
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long the private types are remembered, so that a record costs no further request.
+const TYPES_LIFETIME: Duration = Duration::from_secs(60);
 
 /// A user's connection to a network. If a node fails, the next one in the user's settings is asked.
 /// Once it has handled a private type or edit, it uses only nodes of the user's organisation.
 pub struct Client {
     session: Session,
     node: NodeClient,
+    /// The private types, and when they were read.
+    private_types: Cell<Option<(Instant, PrivateTypes)>>,
 }
 
 /// A transaction that is on the ledger.
@@ -70,16 +76,24 @@ impl Client {
 
     /// Connects with other nodes or CAs than the user's own, or with a receiver for notices.
     pub async fn of(session: Session) -> Result<Self, ClientError> {
-        Ok(Self { node: session.clone().into_node().await?, session })
+        let node = session.clone().into_node().await?;
+        Ok(Self { session, node, private_types: Cell::new(None) })
     }
 
     /// Signs and submits a record, and waits until it is committed. With a type, it must match
     /// that, and the type has no key. Its empty computed fields are filled.
+    ///
+    /// Without a type, a record that looks like one of a private type is refused. [`Self::commit`]
+    /// publishes it all the same.
     pub async fn submit(
         &self,
         record: &Value,
         record_type: Option<Name>,
     ) -> Result<Commit, ClientError> {
+        if record_type.is_none() {
+            self.check_untyped(record).await?;
+        }
+
         let commit = |record: &Value| {
             let contents = vec![Content::from_json(record)];
             self.commit(Operation::Record {
@@ -102,6 +116,25 @@ impl Client {
                 return commit(&filled).await;
             }
         }
+        outcome
+    }
+
+    /// Refuses a record that looks like one of a private type. A failed lookup refuses nothing.
+    async fn check_untyped(&self, record: &Value) -> Result<(), ClientError> {
+        let is_recent = |(read_at, _): &(Instant, _)| read_at.elapsed() < TYPES_LIFETIME;
+        let (read_at, types) = match self.private_types.take().filter(is_recent) {
+            Some(recent) => recent,
+            None => (Instant::now(), PrivateTypes::fetch(&self.node).await),
+        };
+
+        let outcome = match types.lookalike(record) {
+            Some(name) => Err(ClientError::Usage(format!(
+                "this looks like a record of the private type {name}; create it with \
+                 Client::revise, or publish it permanently with Client::commit"
+            ))),
+            None => Ok(()),
+        };
+        self.private_types.set(Some((read_at, types)));
         outcome
     }
 
@@ -131,14 +164,26 @@ impl Client {
     /// Creates, amends or cancels records with a key, all or none. `None` if they are all so
     /// already.
     pub async fn revise(&self, requests: &[Request]) -> Result<Option<Commit>, ClientError> {
+        let mut options = EditOptions::default();
+        options.accept_keys = true;
+        self.revise_with(requests, options).await
+    }
+
+    /// [Revises](Self::revise) records with options, such as whether the user agrees to pay. After
+    /// a check, it returns `None`.
+    pub async fn revise_with(
+        &self,
+        requests: &[Request],
+        options: EditOptions,
+    ) -> Result<Option<Commit>, ClientError> {
         let mut session = self.session.clone();
         let types: Vec<_> = requests.iter().map(|one| &one.record_type).collect();
         let node = session.node_for(self.node.clone(), &types).await?;
-        let edits = Request::held_edits(requests, &node, Some(true)).await?;
+        let edits = Request::held_edits(requests, &node, Some(!options.public_only)).await?;
         if edits.is_empty() {
             return Ok(None);
         }
-        let (changes, node) = changes_of(&edits, (&mut session, node), true).await?;
+        let (changes, node) = changes_with(&edits, &mut session, node, options).await?;
         let public: Vec<_> =
             changes.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()).collect();
         if !public.is_empty() {
@@ -149,6 +194,10 @@ impl Client {
                 .filter(|it| it.is(ProblemKind::RecordDoesNotFit))
                 .map_or(Ok(()), Err)?;
         }
+        if options.check {
+            return Ok(None);
+        }
+
         commit(&session, Signer::new(&session.user, LIFETIME_MILLIS)?.sign_changes(&changes)?, &[])
             .await
             .map(Some)

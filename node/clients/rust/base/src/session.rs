@@ -5,6 +5,7 @@ mod sign_in;
 use std::{path::Path, rc::Rc, time::Duration};
 
 use futures_util::{FutureExt as _, future::join_all};
+use minidlt_client_core::publication::without_own_node;
 use minidlt_config::user::{self, UserSettings};
 use minidlt_protocol::{
     keyed::Calculator,
@@ -17,7 +18,7 @@ use tokio::time::sleep;
 use crate::{
     api::{
         proven,
-        record_types::{existing_type, is_any_private},
+        record_types::{Visibility, existing_type, visibility},
         status::{is_apart, lag},
     },
     error::ClientError,
@@ -77,6 +78,7 @@ impl Session {
         let tls = Rc::new(Tls::new(&user, ca)?);
         let asker = Rc::new(UserOrganisation {
             organisation: user.home().clone(),
+            member: user.identity.organisation.clone(),
             genesis: user.genesis.clone(),
         });
         let nodes = urls
@@ -245,17 +247,38 @@ impl Session {
     }
 
     /// Returns a node that may see the keys of these types: `node`, or [`Self::own_node`] if any
-    /// type is private.
+    /// type is private. If the user's organisation has private records of another type, one of its
+    /// nodes is preferred.
     pub async fn node_for(
         &mut self,
         node: NodeClient,
         types: &[&Name],
     ) -> Result<NodeClient, ClientError> {
-        if is_any_private(&node, types, &self.user.genesis).await? {
-            self.own_node().await
-        } else {
-            Ok(node)
+        match visibility(&node, types, &self.user.genesis).await? {
+            Visibility::Private => self.own_node().await,
+            Visibility::Mixed if !node.is_own().await? => {
+                Ok(self.answering_own_node().await.unwrap_or(node))
+            }
+            Visibility::Mixed | Visibility::Public => Ok(node),
         }
+    }
+
+    /// Returns [`Self::own_node`], to tell whether public rows of a type are meant for private
+    /// records. If none answers, the session keeps its other nodes.
+    pub async fn node_to_judge(&mut self, record_type: &Name) -> Result<NodeClient, ClientError> {
+        if self.answering_own_node().await.is_none() {
+            return Err(ClientError::Usage(without_own_node(record_type).detail));
+        }
+        self.own_node().await
+    }
+
+    async fn answering_own_node(&self) -> Option<NodeClient> {
+        for node in &self.nodes {
+            if node.is_own().await.unwrap_or(false) {
+                return Some(node.clone());
+            }
+        }
+        None
     }
 
     /// Keeps only the nodes that show the user this book. Only the nodes of the user's organisation

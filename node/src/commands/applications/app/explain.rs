@@ -94,5 +94,11 @@ fn print_action(out: &mut impl Write, action: &Action) -> io::Result<()> {
     if !checks.is_empty() {
         writeln!(out, "      checks: {}", checks.join(", "))?;
     }
-    action.moves.iter().try_for_each(|effect| writeln!(out, "      moves:  {effect}"))
+    for effect in &action.moves {
+        writeln!(out, "      moves:  {effect}")?;
+    }
+    if !action.agrees.is_empty() {
+        writeln!(out, "      agrees: {}, to pay", action.agrees.join(" and "))?;
+    }
+    Ok(())
 }

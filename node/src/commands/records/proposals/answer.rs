@@ -62,6 +62,9 @@ pub struct Sign {
     /// Read proposal ids from the start of each line of this file
     #[arg(long, value_name = "FILE", conflicts_with = "ids")]
     from: Option<PathBuf>,
+    /// Show the proposals, and what you would pay, without signing anything
+    #[arg(long)]
+    check: bool,
 }
 
 /// Decline proposals
@@ -149,12 +152,42 @@ impl Sign {
     pub async fn run(self) -> Result<(), Failure> {
         let session = self.connect.session()?;
         let (node, _) = session.first_alive().await?;
-        if let [id] = &self.ids[..] {
+        if let [id] = &self.ids[..]
+            && !self.check
+        {
             return sign_one(id, &session, &node).await;
         }
+
         let ids: Vec<String> = self.ids.iter().map(Hash::to_string).collect();
-        sign_all(&choose(&ids, self.from.as_deref(), &node).await?, &session, &node).await
+        let choices = choose(&ids, self.from.as_deref(), &node).await?;
+        if self.check {
+            return check_all(&choices, &session, &node).await;
+        }
+        sign_all(&choices, &session, &node).await
     }
+}
+
+/// Shows each chosen proposal, and fails if the user could not sign one.
+async fn check_all(
+    choices: &[Choice],
+    session: &Session,
+    node: &NodeClient,
+) -> Result<(), Failure> {
+    let user = &*session.user;
+    let keys = Keys::of_node(node).await;
+
+    let check = async |choice: &Choice| -> Result<Option<String>, Failure> {
+        let review = choice.fetch(node, &user.network).await?;
+        if review.proposal.endorsers.contains(&user.identity) {
+            return Ok(Some("signed before".into()));
+        }
+
+        present(&review, session, node).await?.map_err(unseen)?;
+        check_asked(&review.proposal, &user.identity)?;
+        choice.check(&review, &user.identity.organisation, &keys)?;
+        Ok(Some("can be signed; nothing was".into()))
+    };
+    each(choices, "checked", check).await?.conclude()
 }
 
 async fn sign_one(id: &Hash, session: &Session, node: &NodeClient) -> Result<(), Failure> {

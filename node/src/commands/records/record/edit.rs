@@ -11,7 +11,7 @@ use minidlt_client::{
     },
     block_on,
     files::read_text,
-    keyed::{Audiences, HeldEdit, Keys, Request, changes_of, first_refused, held_privately},
+    keyed::{Audiences, Change, EditOptions, HeldEdit, Keys, Request, changes_with, first_refused},
     proposals::sign_equal,
 };
 use minidlt_client_core::audience::outsiders;
@@ -30,10 +30,10 @@ use super::{Privacy, Target, warn_if_superseded, warn_of_other_owners};
 use crate::{
     change::{
         author::{Author, Delivery},
-        commit::{NeedsPeople, signed_equal, warn_of_outsider},
+        commit::{NeedsPeople, note_public, signed_equal, warn_of_outsider},
     },
     failure::Failure,
-    lines::payments,
+    flags::consent::Consent,
     say,
 };
 
@@ -44,7 +44,7 @@ use crate::{
 #[derive(Debug, clap::Args)]
 pub struct Set {
     #[command(flatten)]
-    author: Author,
+    signing: Signing,
     #[command(flatten)]
     one: One,
     /// The fields and their new values
@@ -56,7 +56,7 @@ pub struct Set {
 #[derive(Debug, clap::Args)]
 pub struct Attach {
     #[command(flatten)]
-    author: Author,
+    signing: Signing,
     #[command(flatten)]
     target: Target,
     #[command(flatten)]
@@ -70,9 +70,20 @@ pub struct Attach {
 #[derive(Debug, clap::Args)]
 pub struct Cancel {
     #[command(flatten)]
-    author: Author,
+    signing: Signing,
     #[command(flatten)]
     one: One,
+}
+
+#[derive(Debug, clap::Args)]
+struct Signing {
+    #[command(flatten)]
+    author: Author,
+    /// Show what would change, who would get it, and what you would pay, without signing anything
+    #[arg(long, conflicts_with = "out", help_heading = "Signing")]
+    check: bool,
+    #[command(flatten)]
+    agreement: Consent,
 }
 
 #[derive(Debug, clap::Args)]
@@ -95,7 +106,7 @@ struct One {
 #[derive(Debug, clap::Args)]
 pub struct Apply {
     #[command(flatten)]
-    author: Author,
+    signing: Signing,
     /// Read the edits from this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -106,7 +117,7 @@ pub struct Apply {
     /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
     #[arg(long)]
     accept_keys: bool,
-    /// Amend and cancel only public records
+    /// Treat all records as public, also if no node can tell whether they are private
     #[arg(long)]
     public_only: bool,
 }
@@ -122,11 +133,15 @@ impl One {
     /// Makes one edit of the record as it is now.
     fn revise(
         &self,
-        author: Author,
+        signing: Signing,
         make: impl AsyncFnOnce(&NodeClient, &Record) -> Result<Option<Edit>, ClientError>,
     ) -> Result<(), Failure> {
         let Self { target: Target { record_type, key }, privacy, .. } = self;
-        revise(author, (privacy, &[record_type]), true, async |node, session| {
+        let mut options = EditOptions::default();
+        options.accept_keys = true;
+        options.public_only = privacy.public_only;
+
+        revise(signing, (privacy, &[record_type]), options, async |node, session| {
             let current = node.held_record(record_type, key, &privacy.query(session)).await?;
             warn_of_other_owners(&current);
             warn_if_superseded(&current);
@@ -151,7 +166,7 @@ impl One {
 
 impl Set {
     pub fn run(self) -> Result<(), Failure> {
-        self.one.revise(self.author, async |node, current| {
+        self.one.revise(self.signing, async |node, current| {
             let fields = fields(&type_of(node, current).await?);
             let before = current.content.to_json().unwrap_or_default();
             let mut content = before.clone();
@@ -172,12 +187,12 @@ impl Set {
 
 impl Attach {
     pub fn run(self) -> Result<(), Failure> {
-        let Self { mut author, target, privacy, paths } = self;
-        author.how.files =
+        let Self { mut signing, target, privacy, paths } = self;
+        signing.author.how.files =
             paths.iter().map(|path| AttachmentFile::read(path)).collect::<Result<_, _>>()?;
-        let documents = AttachmentFile::named(&author.how.files);
+        let documents = AttachmentFile::named(&signing.author.how.files);
         let one = One { target, privacy, revision: None };
-        one.revise(author, async |_, current| {
+        one.revise(signing, async |_, current| {
             let Record { record_type, owner, revision, content, .. } = current.clone();
             let owner = Some(owner);
             let replaces = Some(revision);
@@ -196,7 +211,7 @@ impl Attach {
 impl Cancel {
     pub fn run(self) -> Result<(), Failure> {
         let request = Request { cancel: true, ..self.one.request() };
-        self.one.revise(self.author, async |_, current| request.replace(current))
+        self.one.revise(self.signing, async |_, current| request.replace(current))
     }
 }
 
@@ -219,106 +234,127 @@ impl Apply {
         };
         let requests = items.iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
         let types: Vec<_> = requests.iter().map(|request| &request.record_type).collect();
-        revise(
-            self.author,
-            (&Privacy::default(), &types),
-            self.insist || self.accept_keys,
-            async |node, _| {
-                let all = Request::held_edits(&requests, node, Some(!self.public_only)).await?;
-                let rules = node.keyed_types().await?;
-                let edits: Vec<_> = all
-                    .iter()
-                    .filter(|one| !one.may_be_private(&rules))
-                    .map(|one| one.edit.clone())
-                    .collect();
-                if !self.insist
-                    && let Some(record) = held_privately(&edits, node).await?
-                {
-                    let advice = "to keep that: submit or record set, with --private-to; to \
-                                  publish permanently: --force";
-                    return Err(invalid(format!(
-                        "{record} is held privately ({advice}); nothing was signed"
-                    )));
-                }
-                let edits: Vec<_> = all
-                    .iter()
-                    .filter(|one| one.holders.is_empty())
-                    .map(|one| one.edit.clone())
-                    .collect();
-                if !self.insist
-                    && !self.accept_keys
-                    && let Some((record, why)) =
-                        first_refused(&edits, ProblemKind::SuspiciousKey, node).await?
-                {
-                    return Err(invalid(format!(
-                        "{record}: {why}; nothing was signed without --accept-keys"
-                    )));
-                }
-                Ok(all)
-            },
-        )
+
+        let mut options = EditOptions::default();
+        options.accept_keys = self.insist || self.accept_keys;
+        options.public_only = self.insist || self.public_only;
+        options.force = self.insist;
+
+        revise(self.signing, (&Privacy::default(), &types), options, async |node, _| {
+            let all = Request::held_edits(&requests, node, Some(!self.public_only)).await?;
+            if !options.accept_keys
+                && let Some((record, why)) = first_suspicious(&all, node).await?
+            {
+                let what = format!("{record}: {why}; nothing was signed without --accept-keys");
+                return Err(invalid(what));
+            }
+            Ok(all)
+        })
     }
+}
+
+/// Returns the first new record whose key looks damaged or like another, and the reason.
+async fn first_suspicious(
+    edits: &[HeldEdit],
+    node: &NodeClient,
+) -> Result<Option<(String, String)>, ClientError> {
+    let without_holders = edits.iter().filter(|one| one.holders.is_empty());
+    let edits: Vec<_> = without_holders.map(|one| one.edit.clone()).collect();
+    first_refused(&edits, ProblemKind::SuspiciousKey, node).await
 }
 
 /// Tells the edits, signs them as one transaction, and submits, proposes or writes that.
 fn revise(
-    author: Author,
+    signing: Signing,
     (privacy, types): (&Privacy, &[&Name]),
-    accept_keys: bool,
+    mut options: EditOptions,
     make: impl AsyncFnOnce(&NodeClient, &Session) -> Result<Vec<HeldEdit>, ClientError>,
 ) -> Result<(), Failure> {
-    let connect = author.connect;
-    let how: Delivery = author.how;
+    options.consent = signing.agreement.choice();
+    options.check = signing.check;
+    let Author { connect, how } = signing.author;
+
     block_on(async {
         let mut session = connect.session()?;
         let node = privacy.node(&mut session, types).await?;
         session.first_to_sign_for().await?;
+
         let edits = make(&node, &session).await?;
         if edits.is_empty() {
             return Ok(writeln!(say::out(), "nothing would change; nothing was signed")?);
         }
-        let (all, node) = changes_of(&edits, (&mut session, node), accept_keys).await?;
+
+        let (all, node) = changes_with(&edits, &mut session, node, options).await?;
         let public: Vec<_> =
             all.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()).collect();
         if !public.is_empty() {
             node.check_edits(&public).await?;
         }
-        let own = &session.user.identity.organisation;
-        let keys = Keys::of_catalog(node.type_catalog().await?);
-        for one in &all {
-            // If nobody reads this, the exit code must not say that it was done.
-            writeln!(say::out(), "{}", keys.tell(&one.edit, own)).map_err(Failure::failed)?;
-            let named = keys
-                .catalog()
-                .of_edit(&one.edit)
-                .map(|rules| outsiders(rules, &one.fields, &one.private.holders));
-            named.iter().flatten().for_each(warn_of_outsider);
+
+        print_effects(&all, &node, &session.user.identity.organisation).await?;
+        if options.check {
+            return finish_check(&all, &how);
         }
-        let signed = how.signer(&session).await?.sign_changes(&all)?;
-        let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
-        Audiences::of(&draft.body.operation).lines().iter().for_each(say::note);
-        let private: Vec<_> =
-            all.iter().filter(|one| one.is_private()).map(|one| Some(one.edit.clone())).collect();
-        node.note_authorities(
-            keys.catalog().books_of(&draft.body.operation),
-            &AuthorityNotices::default(),
-        )
-        .await?;
-        payments((&draft, &private), own, &keys).iter().for_each(say::note);
-        if how.may_sign_equal()
-            && let Some(equal) = sign_equal(&session, &node, &all).await?
-        {
-            return Ok(writeln!(say::out(), "{}", signed_equal(&equal))?);
-        }
-        if !how.asks_others() {
-            let people = match &all[..] {
-                [only] if only.is_private() => only.waits_for.clone(),
-                _ => node.explain(&draft).await?.waits_for,
-            };
-            if !people.is_empty() {
-                return Err(Failure::failed(NeedsPeople(people)));
-            }
-        }
-        how.deliver(&session, &node, &draft).await
+        deliver(&all, &how, &session, &node).await
     })
+}
+
+/// Prints what the changes do, who gets them, and what the user's organisation pays and receives.
+async fn print_effects(changes: &[Change], node: &NodeClient, own: &Name) -> Result<(), Failure> {
+    let keys = Keys::of_catalog(node.type_catalog().await?);
+    let types = keys.catalog();
+
+    for change in changes {
+        // If nobody reads this, the exit code must not say that it was done.
+        writeln!(say::out(), "{}", keys.tell(&change.edit, own)).map_err(Failure::failed)?;
+        if let Some(rules) = types.of_edit(&change.edit) {
+            outsiders(rules, change).iter().for_each(warn_of_outsider);
+        }
+    }
+    Audiences::of_changes(changes).lines().iter().for_each(say::note);
+
+    let books = changes.iter().flat_map(|change| types.books(&change.edit.record_type));
+    node.note_authorities(books, &AuthorityNotices::default()).await?;
+
+    let edits = changes.iter().map(|change| &change.edit);
+    let payments = types.payments(edits, own, own).map_err(Failure::failed)?;
+    payments.iter().for_each(|payment| say::note(&payment.text));
+    Ok(())
+}
+
+fn finish_check(changes: &[Change], how: &Delivery) -> Result<(), Failure> {
+    note_public(changes.len() as u64, &Audiences::of_changes(changes));
+    if let Some(change) = changes.iter().find(|change| !change.waits_for.is_empty())
+        && !how.asks_others()
+    {
+        say::note(NeedsPeople(change.waits_for.clone()));
+    }
+    Ok(writeln!(say::out(), "nothing was signed")?)
+}
+
+async fn deliver(
+    changes: &[Change],
+    how: &Delivery,
+    session: &Session,
+    node: &NodeClient,
+) -> Result<(), Failure> {
+    let signed = how.signer(session).await?.sign_changes(changes)?;
+    let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
+
+    if how.may_sign_equal()
+        && let Some(equal) = sign_equal(session, node, changes).await?
+    {
+        return Ok(writeln!(say::out(), "{}", signed_equal(&equal))?);
+    }
+
+    if !how.asks_others() {
+        let people = match changes {
+            [only] if only.is_private() => only.waits_for.clone(),
+            _ => node.explain(&draft).await?.waits_for,
+        };
+        if !people.is_empty() {
+            return Err(Failure::failed(NeedsPeople(people)));
+        }
+    }
+    how.deliver(session, node, &draft).await
 }

@@ -4,6 +4,7 @@ mod edit;
 mod links;
 mod list;
 mod read;
+mod run;
 mod step;
 mod upgrade;
 

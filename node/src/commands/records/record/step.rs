@@ -6,26 +6,32 @@ use minidlt_client::{
     ClientError, Progress as _,
     api::record_types::{fields, type_with_step},
     counted,
-    keyed::{CONSENT_REQUIRED, StepOptions, StepReport, StepRun, step_all_with},
+    keyed::{StepOptions, StepOutcome, StepReport, StepRun, run_step},
 };
-use minidlt_import::Fields;
+use minidlt_import::OWNER;
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Name;
-use serde_json::{Value, json};
 
-use super::{edit::assignment, list::doubt};
+use super::{
+    list::doubt,
+    run::{Argument, RunFlags, advice, whole_value},
+};
 use crate::{
+    change::commit::{note_public, warn_of_outsider},
     failure::{Failure, Interruption},
-    flags::connect::ConnectNode,
+    flags::{connect::ConnectNode, consent::Consent},
     progress::Meter,
     say,
 };
 
-/// Move all records that can take a step to a state, as in a settlement run
+/// Move records to a state: those that you name, or all that can take the step
 ///
 /// Takes the longest-waiting records first, as far as balances cover them, also if they fund each
 /// other. Lists the records that are left, and exits with 1 if there are any. It is safe to repeat,
 /// also after an interruption.
+///
+/// A KEY means the one record with that key that can take the step. If there are several, write
+/// KEY@OWNER.
 #[derive(Debug, clap::Args)]
 pub struct Step {
     #[command(flatten)]
@@ -35,83 +41,80 @@ pub struct Step {
     record_type: Name,
     /// The new state
     state: String,
-    /// Top-level fields that the step sets, and their values
-    #[arg(value_name = "FIELD=VALUE", value_parser = step_value)]
-    values: Vec<(String, String)>,
-    /// Filter by a condition, where OP is eq, ge, gt, le or lt; if repeated, all must match
-    #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
-    conditions: Vec<String>,
-    /// Show what would happen without signing anything
-    #[arg(long)]
-    check: bool,
-    /// Also take the records that your organisation has not yet agreed to pay, issue or authorise;
-    /// review them first
-    #[arg(long)]
-    consent: bool,
-}
-
-fn step_value(text: &str) -> Result<(String, String), String> {
-    assignment(text)
-        .map_err(|expected| format!("{expected}; to choose records, add --where FIELD:eq:VALUE"))
+    /// The keys of the records; and top-level fields that the step sets, with their values
+    #[arg(value_name = "KEY|FIELD=VALUE", value_parser = Argument::parse)]
+    arguments: Vec<Argument>,
+    #[command(flatten)]
+    flags: RunFlags,
+    #[command(flatten)]
+    agreement: Consent,
 }
 
 impl Step {
     pub async fn run(self) -> Result<(), Failure> {
-        let Self { connect, record_type, state, values, conditions, check, consent } = self;
-        let session = connect.session()?;
-        let fields =
-            fields(&type_with_step(&session.first_alive().await?.0, &record_type, &state).await?);
-        conditions
-            .iter()
-            .filter_map(|condition| doubt(condition, &fields.names()))
-            .for_each(say::warn);
-        let mut run = StepRun { state, conditions, check, ..StepRun::default() };
-        for (field, text) in values {
-            run.set.insert(field.clone(), whole_value(&fields, &field, &text)?);
+        let session = self.connect.session()?;
+        let (node, _) = session.first_alive().await?;
+        let fields = fields(&type_with_step(&node, &self.record_type, &self.state).await?);
+
+        let conditions = self.flags.conditions.clone();
+        for condition in conditions.iter().filter(|condition| !condition.starts_with(OWNER)) {
+            doubt(condition, &fields.names()).iter().for_each(say::warn);
         }
-        let mut progress = Meter::new("records");
-        let mut out = say::out();
+
+        let state = self.state.clone();
+        let mut run = StepRun { state, conditions, check: self.flags.check, ..StepRun::default() };
+        let mut keys = Vec::new();
+        for argument in &self.arguments {
+            match argument {
+                Argument::Key(key) => keys.push(key.clone()),
+                Argument::Field { name, text } => {
+                    run.set.insert(name.clone(), whole_value(&fields, name, text)?);
+                }
+            }
+        }
+
         let mut options = StepOptions::default();
-        options.consent = consent;
-        let stepping = step_all_with(&session, &record_type, &run, options, &mut progress);
+        options.consent = self.agreement.consent;
+        options.no_consent = self.agreement.no_consent;
+        options.scope = self.flags.scope(keys)?;
+
+        let mut progress = Meter::new("records");
+        let stepping = run_step(&session, &self.record_type, &run, options, &mut progress);
         let ended = Interrupts::listen()?.until_interrupted(stepping).await;
         progress.finish();
-        let StepReport { stepped, errors, payments, .. } =
+        let outcome =
             ended.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
-        if check {
-            payments.iter().for_each(|payment| say::note(&payment.text));
+
+        outcome.outsiders.iter().for_each(warn_of_outsider);
+        if self.flags.check {
+            print_effects(&outcome);
+            self.flags.save(&outcome.records)?;
         }
-        let done = format!(
-            "{} {}{}",
-            counted(stepped, "record"),
-            if check { "would be " } else { "" },
-            run.state
-        );
+        self.conclude(&outcome.report)
+    }
+
+    /// Prints the records that are left and the count of the others. Fails if any is left.
+    fn conclude(&self, report: &StepReport) -> Result<(), Failure> {
+        let Self { record_type, state, .. } = self;
+        let StepReport { stepped, errors, .. } = report;
+
+        let would_be = if self.flags.check { "would be " } else { "" };
+        let done = format!("{} {would_be}{state}", counted(*stepped, "record"));
         let left = errors.iter().map(|(name, why)| format!("{record_type} {name}: {}", why.detail));
-        let printed = left.chain([done]).try_for_each(|line| writeln!(out, "{line}"));
-        let advice = advice(errors.iter().any(|(_, why)| why.kind == CONSENT_REQUIRED));
-        let what = format!("{} cannot be {}; {advice}", counted(errors.len(), "record"), run.state);
+        let printed = left.chain([done]).try_for_each(|line| writeln!(say::out(), "{line}"));
         if errors.is_empty() {
-            Ok(printed?)
-        } else {
-            Err(Failure::failed(ClientError::Usage(what)))
+            return Ok(printed?);
         }
+
+        let kinds: Vec<&str> = errors.iter().map(|(_, why)| why.kind.as_str()).collect();
+        let count = counted(errors.len(), "record");
+        let what = format!("{count} cannot be {state}; {}", advice(&kinds));
+        Err(Failure::failed(ClientError::Usage(what)))
     }
 }
 
-pub fn whole_value(fields: &Fields, field: &str, text: &str) -> Result<Value, ClientError> {
-    let mut record = json!({});
-    fields.assign(&mut record, field, text).map_err(ClientError::Usage)?;
-    let unfit =
-        || ClientError::Usage(format!("{field}: give a top-level field and its whole value"));
-    record.get(field).cloned().ok_or_else(unfit)
-}
-
-/// What to do about the records that a run has left.
-pub fn advice(needs_consent: bool) -> &'static str {
-    if needs_consent {
-        "review the list, select what you agree to with --where, and add --consent"
-    } else {
-        "fix the causes, and repeat the command"
-    }
+fn print_effects(outcome: &StepOutcome) {
+    outcome.audiences.lines().iter().for_each(say::note);
+    note_public(outcome.report.stepped, &outcome.audiences);
+    outcome.report.payments.iter().for_each(|payment| say::note(&payment.text));
 }

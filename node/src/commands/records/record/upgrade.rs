@@ -6,8 +6,7 @@ use minidlt_client::{
     ClientError, Progress as _,
     api::record_types::{existing_type, fields},
     counted,
-    keyed::CONSENT_REQUIRED,
-    proposals::{UpgradeReport, UpgradeRun, upgrade_all},
+    proposals::{UpgradeReport, UpgradeRun, upgrade_within},
 };
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Name;
@@ -15,9 +14,11 @@ use minidlt_wire::ProblemKind;
 
 use super::{
     edit::assignment,
-    step::{advice, whole_value},
+    key,
+    run::{RunFlags, advice, whole_value},
 };
 use crate::{
+    change::commit::warn_of_outsider,
     failure::{Failure, Interruption},
     flags::connect::ConnectNode,
     progress::Meter,
@@ -37,28 +38,29 @@ pub struct Upgrade {
     /// The record type
     #[arg(value_name = "TYPE")]
     record_type: Name,
-    /// Filter by a condition, where OP is eq, ge, gt, le or lt; if repeated, all must match
-    #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
-    conditions: Vec<String>,
+    /// The keys of the records, each as KEY or KEY@OWNER [default: all that are open]
+    #[arg(value_name = "KEY", value_parser = key)]
+    keys: Vec<String>,
+    #[command(flatten)]
+    flags: RunFlags,
     /// Set a top-level field in each record, or without a value remove it; can be repeated
     #[arg(long, value_name = "FIELD=VALUE", value_parser = assignment)]
     set: Vec<(String, String)>,
-    /// Show what would happen, and what you would pay, without signing anything
-    #[arg(long)]
-    check: bool,
-    /// Also take the records that your organisation has not yet agreed to pay or issue; review them
-    /// first
+    /// Also take the records that your organisation has not yet agreed to pay or issue, and those
+    /// whose posted amounts would change; review them first with --check
     #[arg(long)]
     consent: bool,
 }
 
 impl Upgrade {
     pub async fn run(self) -> Result<(), Failure> {
-        let Self { connect, record_type, conditions, set, check, consent } = self;
+        let Self { connect, record_type, keys, flags, set, consent } = self;
+        let check = flags.check;
+        let scope = flags.scope(keys)?;
         let session = connect.session()?;
         let fields = fields(&existing_type(&session.first_alive().await?.0, &record_type).await?);
         let mut run = UpgradeRun::default();
-        run.conditions = conditions;
+        run.conditions.clone_from(&flags.conditions);
         run.check = check;
         run.consent = consent;
         for (field, text) in set {
@@ -68,23 +70,29 @@ impl Upgrade {
                 run.set.insert(field.clone(), whole_value(&fields, &field, &text)?);
             }
         }
+
         let progress = Meter::new("records");
         let ended = Interrupts::listen()?
-            .until_interrupted(upgrade_all(&session, &record_type, &run, &progress))
+            .until_interrupted(upgrade_within(&session, &record_type, &run, scope, &progress))
             .await;
         progress.finish();
         let report =
             ended.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
+
+        report.outsiders.iter().for_each(warn_of_outsider);
+        flags.save(&report.records)?;
+
         let printed =
             lines(&record_type, &report, check).try_for_each(|line| writeln!(say::out(), "{line}"));
         if report.errors.is_empty() {
             return Ok(printed?);
         }
-        let has = |kind: &str| report.errors.iter().any(|error| error.reason.kind() == kind);
-        let advice = if has(ProblemKind::RecordDoesNotFit.name()) {
+
+        let kinds: Vec<&str> = report.errors.iter().map(|error| error.reason.kind()).collect();
+        let advice = if kinds.contains(&ProblemKind::RecordDoesNotFit.name()) {
             "give the fields that the new version needs with --set FIELD=VALUE"
         } else {
-            advice(has(CONSENT_REQUIRED))
+            advice(&kinds)
         };
         let what =
             format!("{} cannot be upgraded; {advice}", counted(report.errors.len(), "record"));

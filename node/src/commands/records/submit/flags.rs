@@ -23,6 +23,7 @@ use crate::{
     change::lifetime::lifetime_millis,
     flags::{
         connect::ConnectNode,
+        consent::Consent,
         input::InputFlags,
         names,
         values::{lifetime, record_count},
@@ -75,19 +76,19 @@ pub struct Submit {
     /// Update existing records that differ from their rows
     #[arg(long, requires = "record_type", help_heading = "Keyed records")]
     pub amend: bool,
-    /// Accept rows that restore an earlier revision, have a suspicious key or publish a private
-    /// record, and propose declined or committed rows again
+    /// Accept rows that restore an earlier revision or have a suspicious key, and propose declined
+    /// or committed rows again
     ///
-    /// With --amend, private records stay private. Without --type, publishes rows that resemble a
-    /// private type.
+    /// Private records stay private, unless you add --public-only. Without --type, publishes rows
+    /// that resemble a private type.
     #[arg(long, help_heading = "Keyed records")]
     pub force: bool,
     /// The former name of --force. It amends a private record only if --private-to or the type
     /// names the holders
     #[arg(long, hide = true, conflicts_with = "force", help_heading = "Keyed records")]
     pub insist: bool,
-    /// Treat all rows as public: never amend a private record, and with --force publish a row that
-    /// has its key
+    /// Treat all rows as public, also if no node can tell whether they are private; never amend a
+    /// private record, and with --force publish a row that has its key
     #[arg(
         long,
         requires = "record_type",
@@ -151,6 +152,8 @@ pub struct Submit {
         help_heading = "Signing"
     )]
     pub replaces: Option<Hash>,
+    #[command(flatten)]
+    pub agreement: Consent,
     /// Replace these fields with salted hashes before sending
     #[arg(long, value_name = "FIELD,…", value_parser = names::exact, help_heading = "Privacy")]
     pub hash: Vec<names::Names>,

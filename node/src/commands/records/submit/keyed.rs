@@ -30,7 +30,7 @@ use super::{
 use crate::{
     change::{
         author::next_step,
-        commit::{NeedsPeople, warn_of_outsider},
+        commit::{NeedsPeople, note_public, warn_of_outsider},
     },
     failure::Failure,
     flags::input::{list_faults, look},
@@ -122,6 +122,7 @@ impl KeyedSubmission<'_> {
         options.version = flags.type_version;
         options.may_sign = flags.out.is_none() && flags.replaces.is_none();
         options.propose = flags.propose;
+        options.consent = flags.agreement.choice();
 
         if flags.public_only {
             options.private_matches = PrivateMatches::Ignore;
@@ -147,13 +148,18 @@ impl KeyedSubmission<'_> {
         Ok(look(self.file, &Options { schema: Some(fields(self.definition)), ..options })?)
     }
 
-    /// Returns the node that compares the rows. Private rows stay in the user's organisation.
+    /// Returns the node that compares the rows. Those that may be private stay in the user's
+    /// organisation.
     async fn choose_node(&mut self) -> Result<NodeClient, ClientError> {
         if self.is_private() {
-            self.session.own_node().await
-        } else {
-            self.session.clone().into_node().await
+            return self.session.own_node().await;
         }
+
+        let node = self.session.clone().into_node().await?;
+        if !self.flags.public_only && node.type_catalog().await?.is_mixed(self.name) {
+            return self.session.node_to_judge(self.name).await;
+        }
+        Ok(node)
     }
 
     /// Compares the rows with the ledger, and fails unless all can be loaded.
@@ -182,6 +188,11 @@ impl KeyedSubmission<'_> {
     async fn preview(&self, survey: &Survey, node: &NodeClient) -> Result<(), Failure> {
         if self.has_private_type() || self.flags.private_to.is_empty() {
             survey.plan.audiences.lines().iter().for_each(say::note);
+        }
+        if self.flags.check {
+            let counts = survey.counts;
+            let changed = counts.new + counts.amended + counts.matched + counts.breaks;
+            note_public(changed, &survey.plan.audiences);
         }
         survey.plan.outsiders.iter().for_each(warn_of_outsider);
 

@@ -26,6 +26,7 @@ impl Submit {
         for (place, what) in survey.breaks.iter().filter(|_| self.check || self.out.is_some()) {
             writeln!(say::out(), "{}: break in {what}", file.describe(*place))?;
         }
+        survey.plan.accepted_terms.iter().for_each(say::note);
         self.print_payments(&survey.plan.payments);
         if self.check {
             // The records of documents are printed as they are read.

@@ -13,9 +13,9 @@ impl NodeClient {
         books: impl IntoIterator<Item = Name>,
         given: &AuthorityNotices,
     ) -> Result<(), ClientError> {
-        let Some(user) = &self.asker else { return Ok(()) };
+        let Some(organisation) = self.user_organisation() else { return Ok(()) };
         let notices = given
-            .of_books(self, books, &user.organisation)
+            .of_books(self, books, organisation)
             .await
             .map_err(|error| self.error_of(error))?;
         notices.iter().for_each(|notice| self.notices.note(notice));

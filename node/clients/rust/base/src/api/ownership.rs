@@ -29,9 +29,15 @@ pub struct ForeignNode {
 }
 
 impl NodeClient {
+    /// Returns the organisation for which the user signs, if a session has made this client.
+    pub(crate) fn user_organisation(&self) -> Option<&Name> {
+        self.asker.as_ref().map(|user| &user.member)
+    }
+
     /// Whose the node is that has answered, unless it is of the user's organisation.
     pub(crate) async fn stranger(&self) -> Result<Option<ForeignNode>, ClientError> {
-        let Some(UserOrganisation { organisation: own, genesis }) = self.asker.as_deref() else {
+        let Some(UserOrganisation { organisation: own, genesis, .. }) = self.asker.as_deref()
+        else {
             return Ok(None);
         };
         if self.verdict().doubts(own) {

@@ -102,6 +102,16 @@ pub async fn type_with_step(
     }
 }
 
+/// Where the user's organisation keeps the records of some types.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Visibility {
+    Public,
+    /// No type is private, but the organisation may have private records of one.
+    Mixed,
+    /// One of the types is private.
+    Private,
+}
+
 /// Whether any of these types is private. Only the user's organisation is believed if it denies
 /// that.
 pub async fn is_any_private(
@@ -109,16 +119,31 @@ pub async fn is_any_private(
     names: &[&Name],
     genesis: &Genesis,
 ) -> Result<bool, ClientError> {
+    Ok(visibility(node, names, genesis).await? == Visibility::Private)
+}
+
+pub(crate) async fn visibility(
+    node: &NodeClient,
+    names: &[&Name],
+    genesis: &Genesis,
+) -> Result<Visibility, ClientError> {
     let (list, foreign): (Value, _) = node.told("/v1/record-types").await?;
+
+    let mut visibility = Visibility::Public;
     for name in names.iter().copied().collect::<BTreeSet<_>>() {
-        let mut listed = list["record_types"].as_array().into_iter().flatten();
-        if listed.any(|one| one["name"] == name.as_str() && one["keyed"]["private"].is_object())
+        let mut types = list["record_types"].as_array().into_iter().flatten();
+        let listed = types.find(|one| one["name"] == name.as_str()).unwrap_or(&Value::Null);
+
+        if listed["keyed"]["private"].is_object()
             || (foreign.is_some() && is_provably_private(node, name, genesis).await?)
         {
-            return Ok(true);
+            return Ok(Visibility::Private);
+        }
+        if listed["may_have_private"] == true {
+            visibility = Visibility::Mixed;
         }
     }
-    Ok(false)
+    Ok(visibility)
 }
 
 async fn is_provably_private(

@@ -2,12 +2,16 @@
 //! whose signatures they need.
 
 use minidlt_client_core::{
-    edits::{HeldEdit, prepare},
+    edits::{EditOptions, HeldEdit, prepare},
     error::Error,
     private::agree_on_secret,
     sheet::Change,
 };
-use minidlt_protocol::{keyed::Edit, types::Name};
+use minidlt_protocol::{
+    keyed::Edit,
+    rows::{HELD_PRIVATELY, MAY_BE_PRIVATE},
+    types::Name,
+};
 use minidlt_wire::{ComparedRow, PrivateFields};
 
 use crate::{
@@ -97,25 +101,44 @@ pub(super) async fn commit_secret(
     Ok(())
 }
 
-/// The changes of one transaction, and the node for it. If they may be private, the session keeps
-/// only the nodes of the user's organisation, and missing secrets are committed.
+/// Calls [`changes_with`] with one of its options.
 pub async fn changes_of(
     edits: &[HeldEdit],
     (session, node): (&mut Session, NodeClient),
     accept_keys: bool,
 ) -> Result<(Vec<Change>, NodeClient), ClientError> {
+    let mut options = EditOptions::default();
+    options.accept_keys = accept_keys;
+    changes_with(edits, session, node, options).await
+}
+
+/// The changes of one transaction, and the node for it. If they may be private, the session keeps
+/// only the nodes of the user's organisation, and missing secrets are committed.
+pub async fn changes_with(
+    edits: &[HeldEdit],
+    session: &mut Session,
+    mut node: NodeClient,
+    options: EditOptions,
+) -> Result<(Vec<Change>, NodeClient), ClientError> {
     let types = node.type_catalog().await?;
-    let node = if edits.iter().any(|one| one.may_be_private(&types)) {
-        session.own_node().await?
-    } else {
-        node
-    };
+    let own = session.user.identity.organisation.clone();
+    if edits.iter().any(|one| one.may_be_private(&types)) {
+        node = session.own_node().await?;
+    } else if let Some(one) = edits.iter().find(|one| one.needs_own_node(&types, &own, options)) {
+        node = session.node_to_judge(&one.edit.record_type).await?;
+    }
+
     let commit = async |part: &[Change]| {
-        commit_secret(&session.nodes, Signer::new(&session.user, SECRET_LIFETIME_MILLIS), part)
-            .await
+        let signer = Signer::new(&session.user, SECRET_LIFETIME_MILLIS);
+        commit_secret(&session.nodes, signer, part).await
     };
-    let changes = prepare((&node, &types), edits, accept_keys, commit)
-        .await
-        .map_err(|error| node.error_of(error))?;
-    Ok((changes, node))
+    match prepare((&node, &types, Some(&own)), edits, options, commit).await {
+        Ok(changes) => Ok((changes, node)),
+        Err(Error::Refused(refusal))
+            if [HELD_PRIVATELY, MAY_BE_PRIVATE].contains(&&*refusal.kind) =>
+        {
+            Err(ClientError::Usage(refusal.detail))
+        }
+        Err(error) => Err(node.error_of(error)),
+    }
 }

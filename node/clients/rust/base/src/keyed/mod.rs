@@ -7,6 +7,7 @@ mod links;
 mod load;
 mod request;
 mod rows;
+mod scope;
 mod sheet;
 mod steps;
 mod survey;
@@ -16,24 +17,29 @@ pub use minidlt_client_core::{
     audience::{Audience, Audiences},
     catalog::TypeCatalog,
     consent::CONSENT_REQUIRED,
-    edits::HeldEdit,
+    edits::{EditOptions, HeldEdit},
     inbox::{Break, unmatched},
     load::Sending,
     payments::{Payment, payments, payments_of},
-    private_matches::PrivateMatches,
+    publication::PrivateMatches,
+    review::ReviewedRecord,
     sheet::Change,
     steps::StepRun,
     survey::Counts,
 };
 
-pub(crate) use self::steps::{RUN_LIFETIME_MILLIS, commit_changes};
 pub use self::{
-    holders::{Holders, changes_of},
+    holders::{Holders, changes_of, changes_with},
     links::{walk, walk_with_gaps},
     load::{Load, LoadError, WaitingRows},
     request::{Request, first_refused, held_privately},
+    scope::RunScope,
     sheet::{RowEdit, Sheet},
-    steps::{StepOptions, StepReport, step_all, step_all_with},
+    steps::{StepOptions, StepOutcome, StepReport, run_step, step_all, step_all_with},
     survey::{Objections, Survey, SurveyOptions},
     words::{Keys, differences, listed},
+};
+pub(crate) use self::{
+    scope::RunContext,
+    steps::{RUN_LIFETIME_MILLIS, commit_changes},
 };

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use minidlt_client_core::{
-    edits::{HeldEdit, prepare},
+    edits::{EditOptions, HeldEdit, prepare},
+    publication::without_own_node,
     sheet::{Change, replacement},
 };
 #[cfg(feature = "unstable-types")]
@@ -64,9 +65,23 @@ impl Request {
         let types = node.type_catalog().await?;
         let is_public = |name: &Name| types.get(name).is_some_and(|rules| rules.private.is_none());
         let types = types.with_only(|name| {
-            types.needs_consent(name) || (types.computes(name) && is_public(name))
+            types.needs_consent(name)
+                || (types.computes(name) && is_public(name))
+                || types.is_mixed(name)
         });
-        let changes = prepare((node, &types), &all, true, async |_: &[Change]| Ok(())).await;
+
+        let mut options = EditOptions::default();
+        options.accept_keys = true;
+        let own = node.user_organisation();
+        if let Some(own) = own
+            && let Some(one) = all.iter().find(|one| one.needs_own_node(&types, own, options))
+            && !node.is_own().await?
+        {
+            return Err(ClientError::Usage(without_own_node(&one.edit.record_type).detail));
+        }
+
+        let changes =
+            prepare((node, &types, own), &all, options, async |_: &[Change]| Ok(())).await;
         Ok(changes
             .map_err(|error| node.error_of(error))?
             .into_iter()
@@ -75,7 +90,7 @@ impl Request {
     }
 
     /// Returns the [edits](Self::edits) of these requests with their holders, for
-    /// [`super::changes_of`]. `private` is the parameter of the API.
+    /// [`super::changes_with`]. `private` is the parameter of the API.
     pub async fn held_edits(
         requests: &[Self],
         node: &NodeClient,

@@ -134,12 +134,8 @@ impl Sheet<'_> {
 
     /// Returns a record's name without `@OWNER` if the user's organisation owns it.
     fn short_name<'n>(&self, name: &'n str) -> &'n str {
-        let Some(organisation) = self.user_organisation() else { return name };
+        let Some(organisation) = self.node.user_organisation() else { return name };
         name.strip_suffix(&format!("@{organisation}")).unwrap_or(name)
-    }
-
-    pub(super) fn user_organisation(&self) -> Option<&Name> {
-        self.node.asker.as_ref().map(|user| &user.organisation)
     }
 }
 

@@ -4,17 +4,19 @@
 use std::cell::RefCell;
 
 use minidlt_client_core::{
-    error::Error,
+    error::{Error, RowError},
     payments::Payment,
-    sheet::{Change, Options, Sheet},
+    sheet::Change,
     steps::{self, StepRun},
 };
 use minidlt_protocol::types::{Hash, Name};
 use minidlt_wire::Objection;
 
-use super::commit::{failure, nodes_for};
+use super::{
+    commit::{failure, nodes_for},
+    scope::{RunContext, RunScope},
+};
 use crate::{
-    api::authorities::AuthorityNotices,
     changes::decide,
     error::ClientError,
     notices::Progress,
@@ -28,13 +30,19 @@ pub(crate) const RUN_LIFETIME_MILLIS: u64 = 600_000;
 /// What a run has done. Each error comes with the name of its record.
 pub type StepReport = steps::StepReport<Hash, (String, Objection)>;
 
-/// How a [`StepRun`] is signed.
+/// A [`StepReport`], with the records that a check has found.
+pub type StepOutcome = steps::StepOutcome<Hash, (String, Objection)>;
+
+/// Which records a [`StepRun`] takes, and how it is signed.
 #[derive(Default)]
 #[non_exhaustive]
 pub struct StepOptions {
     /// Whether the run may agree to pay or issue what the records say. Otherwise it lists those
     /// records as errors.
     pub consent: bool,
+    /// Whether the step is to add no consent, as for a payer that only confirms a delivery.
+    pub no_consent: bool,
+    pub scope: RunScope,
     /// The signer of the transactions. With `None`, the session's user signs.
     pub signer: Option<Signer>,
 }
@@ -47,7 +55,7 @@ pub async fn step_all(
     signer: Option<Signer>,
     progress: &mut dyn Progress,
 ) -> Result<StepReport, ClientError> {
-    let options = StepOptions { signer, consent: false };
+    let options = StepOptions { signer, ..StepOptions::default() };
     step_all_with(session, record_type, run, options, progress).await
 }
 
@@ -60,21 +68,29 @@ pub async fn step_all_with(
     options: StepOptions,
     progress: &mut dyn Progress,
 ) -> Result<StepReport, ClientError> {
-    let StepOptions { consent, signer } = options;
+    Ok(run_step(session, record_type, run, options, progress).await?.report)
+}
 
-    let first_node = session.first_to_sign_for().await?.0;
-    let mut session = session.clone();
-    let node = session.node_for(first_node, &[record_type]).await?;
+/// Takes a step like [`step_all_with`]. After a check, the outcome has the records for
+/// [`RunScope::reviewed`].
+pub async fn run_step(
+    session: &Session,
+    record_type: &Name,
+    run: &StepRun,
+    options: StepOptions,
+    progress: &mut dyn Progress,
+) -> Result<StepOutcome, ClientError> {
+    let StepOptions { consent, no_consent, scope, signer } = options;
 
-    let types = node.type_catalog().await?;
-    node.note_authorities(types.books(record_type), &AuthorityNotices::default()).await?;
-    let sheet = Sheet::new(record_type, &types, Options { consent, ..Options::default() });
+    let RunContext { session, node, mut sheet, .. } = scope.open(session, record_type).await?;
+    sheet.options.consent = consent;
+    sheet.options.no_consent = no_consent;
 
     let signer = RefCell::new(signer);
     let progress = RefCell::new(progress);
     let mut announced_payments = Vec::new();
-    let report = run
-        .run_announcing(
+    let outcome = run
+        .execute(
             (&node, sheet, &session.user.identity.organisation),
             async |changes: &[Change]| sign_and_commit(&session, &signer, changes).await,
             |done, total| progress.borrow_mut().update(done, total, "done"),
@@ -86,11 +102,12 @@ pub async fn step_all_with(
         .await
         .map_err(|error| node.error_of(error))?;
 
-    if !run.check && report.payments != announced_payments {
-        note_actual_payments(progress.into_inner(), &report.payments);
+    let payments = &outcome.report.payments;
+    if !run.check && *payments != announced_payments {
+        note_actual_payments(progress.into_inner(), payments);
     }
 
-    Ok(with_named_errors(report))
+    Ok(outcome.map_errors(with_names))
 }
 
 /// Signs and commits one transaction. The default signer is made at the first call, so a run that
@@ -137,12 +154,9 @@ fn note_actual_payments(progress: &dyn Progress, payments: &[Payment]) {
     }
 }
 
-fn with_named_errors(report: steps::StepReport<Hash>) -> StepReport {
-    let steps::StepReport { stepped, transactions, errors, payments } = report;
-    let errors = errors
+fn with_names(errors: Vec<RowError>) -> Vec<(String, Objection)> {
+    errors
         .into_iter()
         .map(|error| (error.name.unwrap_or_default(), error.reason.into_objection()))
-        .collect();
-
-    StepReport { stepped, transactions, errors, payments }
+        .collect()
 }

@@ -7,7 +7,7 @@ use std::time::Instant;
 use minidlt_client_core::{
     error::{Error, Reason, RowError},
     merge::fields,
-    private_matches::PrivateMatches,
+    publication::{PrivateMatches, without_own_node},
     sheet::{self, Amend, InputRow, Options, has_match},
     states::with_first_state,
     survey::{Counts, Finding, Plan, survey},
@@ -84,6 +84,9 @@ pub struct SurveyOptions {
     /// The type version that all rows get. With `None`, new rows get the current one, and records
     /// keep theirs.
     pub version: Option<u64>,
+    /// Whether the user's organisation agrees to all that the records say, also where no row states
+    /// it. With `Some(false)`, the rows add no consent.
+    pub consent: Option<bool>,
 }
 
 impl Sheet<'_> {
@@ -166,7 +169,8 @@ impl Sheet<'_> {
 
         let signs_proposals =
             options.may_sign && (options.propose || types.all_rules(record_type).any(has_match));
-        let signer = if signs_proposals { self.user_organisation().cloned() } else { None };
+        let organisation = self.node.user_organisation().cloned();
+        let signer = if signs_proposals { organisation.clone() } else { None };
 
         let core_options = Options {
             holders: self.holders.map(|holders| holders.names.clone()),
@@ -186,10 +190,19 @@ impl Sheet<'_> {
             signer,
             only_commits: !options.propose,
             sends_waiting: options.propose,
-            payments_of: self.user_organisation().cloned(),
+
+            consent: options.consent == Some(true),
+            no_consent: options.consent == Some(false),
+            organisation,
+            sums_payments: true,
             ..Options::default()
         };
-        Ok(sheet::Sheet::new(record_type, &types, core_options))
+
+        let core_sheet = sheet::Sheet::new(record_type, &types, core_options);
+        if core_sheet.may_mean_private() && !self.node.is_own().await? {
+            return Err(ClientError::Usage(without_own_node(record_type).detail));
+        }
+        Ok(core_sheet)
     }
 
     /// Converts the error that ended a survey. If the user may not compare private records, the

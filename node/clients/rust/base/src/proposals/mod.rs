@@ -27,6 +27,6 @@ pub use self::{
     proof::{ProposalProof, ProvenProposal, SigningKeys},
     proposer::{Proposer, check_public},
     review::{Review, add_note, fate},
-    upgrades::upgrade_all,
+    upgrades::{upgrade_all, upgrade_within},
     withdrawal::{NOT_BINDING, withdraw, withdrawal_of},
 };

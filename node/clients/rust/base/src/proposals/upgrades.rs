@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use minidlt_client_core::{
     error::Error,
     inbox::Offer,
-    sheet::{Change, Options, Sheet},
+    sheet::Change,
     upgrades::{UpgradeReport, UpgradeRun, UpgradeSender},
 };
 use minidlt_protocol::{
@@ -16,9 +16,9 @@ use minidlt_protocol::{
 
 use super::{offers::sign_offer, proposer::Proposer};
 use crate::{
-    api::{authorities::AuthorityNotices, patiently},
+    api::patiently,
     error::ClientError,
-    keyed::{RUN_LIFETIME_MILLIS, commit_changes},
+    keyed::{RUN_LIFETIME_MILLIS, RunContext, RunScope, commit_changes},
     notices::Progress,
     session::Session,
     signer::Signer,
@@ -40,18 +40,25 @@ pub async fn upgrade_all(
     run: &UpgradeRun,
     progress: &dyn Progress,
 ) -> Result<UpgradeReport, ClientError> {
-    let (first, _) = session.first_to_sign_for().await?;
-    let mut session = session.clone();
-    let node = session.node_for(first, &[of]).await?;
-    let types = node.type_catalog().await?;
+    upgrade_within(session, of, run, RunScope::default(), progress).await
+}
+
+/// Upgrades like [`upgrade_all`], but only the records of a scope.
+pub async fn upgrade_within(
+    session: &Session,
+    of: &Name,
+    run: &UpgradeRun,
+    scope: RunScope,
+    progress: &dyn Progress,
+) -> Result<UpgradeReport, ClientError> {
+    let RunContext { session, node, types, sheet } = scope.open(session, of).await?;
     for referrer in types.earlier_referrers(of) {
         node.notices.warn(format_args!(
             "the checks of earlier versions of type {referrer} refuse an upgraded {of}; settle \
              those records first, or upgrade them, too"
         ));
     }
-    node.note_authorities(types.books(of), &AuthorityNotices::default()).await?;
-    let sheet = Sheet::new(of, &types, Options::default());
+
     let plan = run
         .plan(&node, sheet, &session.user.identity)
         .await

@@ -62,7 +62,10 @@ pub const JSON: &str = "application/json";
 
 /// What tells whether a node is of the user's own organisation.
 pub struct UserOrganisation {
+    /// The organisation whose nodes serve the user. For a hosted member, that is its host.
     pub organisation: Name,
+    /// The organisation for which the user signs and pays.
+    pub member: Name,
     pub genesis: Genesis,
 }
 

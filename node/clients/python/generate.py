@@ -20,6 +20,17 @@ ROOT = HERE.parents[2]
 
 # Released programs may import these, although no answer has them.
 FORMER_KINDS = ["slow-subscriber", "source-share-full", "strangers-share-full", "unwelcome-frame"]
+# The client core refuses edits with these, and the API's description does not list them.
+CORE_KINDS = {
+    "consent-required": [
+        "An edit would agree to a payment that its user has not stated.",
+        "Give `consent` to agree, or `no_consent` to change the record without agreeing.",
+    ],
+    "may-be-private": [
+        "An edit would be public, and no node can tell whether a private record has its key.",
+        "Use a node of your organisation. If it is meant to be public, give `public_only`.",
+    ],
+}
 # What becomes of asynchronous code, in this order.
 WORDS = [
     (r"\basync (def|for|with) ", r"\1 "),
@@ -55,6 +66,7 @@ def refusals(description: str) -> str:
     code = '"""The refusals of nodes, each with an error of its own."""\n\nfrom .errors import Expired, Refused\n'
     problems = {one["kind"]: [one["meaning"], one["advice"]] for one in json.loads(description)["x-problems"]}
     problems |= {kind: ["Never raised: no answer has this kind."] for kind in FORMER_KINDS if kind not in problems}
+    problems |= {kind: paragraphs for kind, paragraphs in CORE_KINDS.items() if kind not in problems}
     for kind, paragraphs in problems.items():
         bases = "Refused, Expired" if kind == "expired-transaction" else "Refused"
         text = "\n\n".join(fill(one, 110, break_on_hyphens=False, break_long_words=False) for one in paragraphs if one)

@@ -1649,6 +1649,8 @@ class Rows(TypedDict):
     """The rows name records that are to be cancelled. Those that can be are `changed`."""
     compute: NotRequired[Literal["empty", "unchanged"]]
     """Fill these computed fields of each row. The client must put the `computed` of the answer into its edit."""
+    consent: NotRequired[bool]
+    """Whether the caller's organisation wants to consent to the moves of these rows. By default it does, except as the payer in a step that leads away from payment, such as a dispute. A row that needs its consent gets that in any case."""
     fields: NotRequired[list[str]]
     """The sheet's columns. If a row lacks a field of its record, the field is removed, unless it is not among these columns or holds an empty text. Without `fields`, each row is the whole content."""
     holders: NotRequired[list[Name]]
@@ -1656,7 +1658,7 @@ class Rows(TypedDict):
     insist: bool
     """Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's organisation holds a private record with its key. A whole row with its `revision` is then taken exactly as it is written."""
     matching: NotRequired[bool]
-    """In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's row take that step. In any type with only one first state, a new row without a state gets that."""
+    """In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's row take that step. In any type, a row without a state keeps that of its record. A new one gets the first state, if there is only one."""
     private: NotRequired[bool]
     """The client understands holders for each row. Private records are then found by their keys, and new ones get the holders that their type names."""
     rows: list[SheetRow]
@@ -2120,6 +2122,8 @@ class ComparedRow(TypedDict):
     """In a type with moves, for `new` and `changed`: what the edit must have as `consent`."""
     current: NotRequired[KeyedRecord]
     """For `changed`: the revision that an edit replaces."""
+    disclosure: NotRequired[Refusal]
+    """Why a public row should not be published unasked. The kind is `held-privately` if a private record or proposal has its key; without `insist`, that also refuses the row. It is `may-be-private` if this node cannot tell."""
     follows: NotRequired[list[str]]
     """The records of the same type that this row refers to and that do not exist yet, but whose keys other organisations use. If the sheet creates one, commit it before this row, or with it. Otherwise, the reference means the other organisation's record."""
     funds: NotRequired[list[Funds]]
@@ -3094,12 +3098,16 @@ class HistoricOperation(TypedDict):
 class ListedRecordType(TypedDict):
     """A record type without its schema, which may be large."""
 
+    checked: NotRequired[list[str]]
+    """In a type with a match step: the top-level fields that the checks or `policy` of any version read. `*` stands for all. A row should not match values of these that it does not state."""
     checks: NotRequired[list[Check]]
     computed: NotRequired[list[str]]
     """The fields that any of its versions computes."""
     indexes: NotRequired[list[str]]
     keyed: NotRequired[KeyRules]
     """Left out if its records have no key."""
+    may_have_private: NotRequired[bool]
+    """Whether the caller's organisation may have private records of this keyed type. If so, only its own nodes can tell whether a row may be published."""
     moves: NotRequired[list[Move]]
     """In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`. Libraries of 0.4.0 would otherwise refuse the whole list."""
     name: Name

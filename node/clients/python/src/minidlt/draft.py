@@ -77,7 +77,7 @@ class Draft:
         90 days.
 
         It reads no schema, so each `Decimal` becomes a number. `Ledger.draft` and `Ledger.draft_edits` do read it.
-        Only the latter adds the consent that a type with moves needs.
+        Only the latter adds the consent that a type with moves needs, and refuses to publish a private record.
         """
         network = network_of(user.genesis)
         signed = sign(user, bytes.fromhex(network), signed_form(what), lifetime)

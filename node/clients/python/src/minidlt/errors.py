@@ -148,6 +148,17 @@ class BadRows(LedgerError):
         return type(self), (self.faults,), {"args": self.args}
 
 
+class RecordsSkipped(LedgerError):
+    """A `strict` step or upgrade skipped records. What it did with the others stands: see its `report`."""
+
+    def __init__(self, message: str, report: dict[str, Any]) -> None:
+        super().__init__(message)
+        self.report = report
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (str(self), self.report)
+
+
 class Expired(LedgerError):
     """The transaction was not committed before it expired, and never will be."""
 

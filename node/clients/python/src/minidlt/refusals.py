@@ -435,9 +435,9 @@ class EarlierRevision(Refused, kind="earlier-revision"):
 
 
 class HeldPrivately(Refused, kind="held-privately"):
-    """A row would be public, and its organisation holds a private record with its key.
+    """A row would be public, and its organisation holds a private record or proposal with its key.
 
-    Name the holders. To publish it permanently, force the load.
+    Name the holders. To publish it permanently, force the load as public only.
     """
 
 
@@ -820,3 +820,17 @@ class StrangersShareFull(Refused, kind="strangers-share-full"):
 
 class UnwelcomeFrame(Refused, kind="unwelcome-frame"):
     """Never raised: no answer has this kind."""
+
+
+class ConsentRequired(Refused, kind="consent-required"):
+    """An edit would agree to a payment that its user has not stated.
+
+    Give `consent` to agree, or `no_consent` to change the record without agreeing.
+    """
+
+
+class MayBePrivate(Refused, kind="may-be-private"):
+    """An edit would be public, and no node can tell whether a private record has its key.
+
+    Use a node of your organisation. If it is meant to be public, give `public_only`.
+    """

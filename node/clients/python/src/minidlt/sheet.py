@@ -40,6 +40,10 @@ class LoadReport:
     """Among `new` and `unchanged`: the other party's row is still missing."""
     signed: int = 0
     """Equal to a proposal that waited for the user, and is now signed."""
+    outsiders: list[str] = field(default_factory=list, repr=False)
+    """The parties that private rows name, and that do not get them."""
+    accepted_terms: list[str] = field(default_factory=list, repr=False)
+    """The other party's terms that rows did not state, and `consent` accepted: a line for each of the first rows."""
 
 
 def keyed_rows(rows: list[Json]) -> list[Json]:

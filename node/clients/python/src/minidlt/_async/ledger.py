@@ -24,6 +24,7 @@ from ..draft import Draft
 from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
 from ..errors import BadDraft, LedgerError, Unanswered
 from ..gaps import GapHandler
+from ..intent import intent
 from ..keys import Key
 from ..listed_types import restore_moves
 from ..lists import check_records
@@ -128,6 +129,7 @@ class AsyncLedger:
         keep_for: timedelta | None = None,
         endorsers: Sequence[User] = (),
         before_sending: SendingHook | None = None,
+        force: bool = False,
     ) -> AsyncSubmission:
         """Sign a record and submit it.
 
@@ -135,15 +137,25 @@ class AsyncLedger:
         them after `keep_for`. Everybody sees that it exists. Without it, all members get the attachments permanently:
         see `documents`. `endorsers` sign, too, if its type asks for that.
 
+        Without a type, `private_to` or `force`, raise `ValueError` if the record looks like one of a private type.
+
         If the answer was lost, raise `Unreachable`. Its `submissions` can be sent again; a new one would be a second
         record.
 
         `before_sending` gets a list with the submission before it is sent for the first time. If it raises an error,
         nothing is sent. Store the `kept` of the submission, and `resume` continues it after your program has ended.
         """
+        await self._check_untyped(record, record_type, private_to, force=force)
         terms = record_type, private_to, attachments, keep_for
         submission = await self._sign_record(record, *terms, endorsers=endorsers, lifetime=self._lifetime)
         return await self._submitted(submission, before_sending)
+
+    async def _check_untyped(
+        self, record: Json, record_type: str | None, private_to: Sequence[str] | None, *, force: bool, place: str = ""
+    ) -> None:
+        """Keep a forgotten type from publishing a record of a private type."""
+        if record_type is None and private_to is None and not force:
+            await self._privacy.lookalikes.check(record, place)
 
     async def _sign_record(
         self,
@@ -192,13 +204,14 @@ class AsyncLedger:
         record_type: str | None = None,
         on_refused: RefusalHandler | None = None,
         before_sending: SendingHook | None = None,
+        force: bool = False,
     ) -> AsyncIterator[AsyncCommitted]:
         """Submit many records, each in a transaction of its own, and yield each when it is committed.
 
         `on_refused` gets each record that was not committed, and the reason. Only after `Unreachable` it may still be:
         wait for the error's `submissions`. Without it, no more records are taken after the first of these. The error is
         raised when everything sent before is committed: then the ledger has what was yielded, and nothing else of it.
-        The error has the `record`.
+        The error has the `record`. `force` is as for `submit`.
 
         `before_sending` gets the submissions before they are sent for the first time: many at once if `records` is a
         list, and else one by one. Store the `kept` of each, and `resume` continues it if you leave the loop or your
@@ -215,6 +228,7 @@ class AsyncLedger:
             return False
 
         async def signed(record: Json, place: str, has_passed: bool) -> Signed:
+            await self._check_untyped(record, record_type, None, force=force, place=place)
             record = await self._schemas.record(record_type, record, place)
             record = await self._privacy.with_computed(record_type, record)
             operation = _record(record, record_type, place)
@@ -242,6 +256,10 @@ class AsyncLedger:
         *,
         endorsers: Sequence[User] = (),
         before_sending: SendingHook | None = None,
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
+        force: bool = False,
     ) -> AsyncSubmission:
         """Sign any operation and submit it, such as ``{"change": {"change_user": {…}}}``.
 
@@ -249,38 +267,52 @@ class AsyncLedger:
         themselves what policies ask of them; users must be named.
 
         A `Draft` is sent with the endorsements that it has, and those of `endorsers`. `before_sending` is as for
-        `submit`.
+        `submit`. The other options are for edits, as in `revise`.
         """
+        stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
         if isinstance(what, Draft):
+            _require_nothing_stated(stated)
             draft = await aside(what.endorse, *endorsers)
             # Only they may see a private record, which comes with the draft.
             submission = AsyncSubmission(self, draft.signed, draft.operation, draft.holders, draft._files)
             return await self._submitted(submission, before_sending)
-        return await self._submitted(await self._sign_operation(what, (), endorsers), before_sending)
+        return await self._submitted(await self._sign_operation(what, stated, endorsers=endorsers), before_sending)
 
     async def _sign_operation(
         self,
         what: Mapping[str, Any],
-        attachments: Sequence[str | Path],
-        endorsers: Sequence[User],
+        stated: dict[str, Json],
+        *,
+        attachments: Sequence[str | Path] = (),
+        endorsers: Sequence[User] = (),
         lifetime: float | None = None,
     ) -> AsyncSubmission:
         """Sign any operation. Edits that may be private or have moves go through the client core."""
         operation = await self._schemas.operation(what)
         files, given = [Path(path) for path in attachments], operation.get("revise") or ()
         types = [text(one["type"], "type") for one in given]
-        if not (any("holders" in one for one in given) or (types and await self._privacy.need_comparing(types))):
-            await self._privacy.check_edits(given)
-            return await self._sign_public(signed_form(operation), what, lifetime, files=files, endorsers=endorsers)
-        task, transaction = await self._prepare(given, endorsers, files)
-        return await task.sign(transaction, lifetime)
+        if any("holders" in one for one in given) or (types and await self._privacy.need_comparing(types)):
+            task, transaction = await self._prepare(given, stated, endorsers, files)
+            return await task.sign(transaction, lifetime)
+
+        # The core adds nothing to these edits, but must allow them before another organisation's node sees them.
+        if any(map(self._privacy.is_mixed, types)):
+            await self._prepare(given, stated, endorsers, files)
+        await self._privacy.check_edits(given)
+        return await self._sign_public(signed_form(operation), what, lifetime, files=files, endorsers=endorsers)
 
     async def _prepare(
-        self, given: Json, endorsers: Sequence[User] = (), files: Sequence[Path] = (), **how: bool
+        self,
+        given: Json,
+        stated: dict[str, Json],
+        endorsers: Sequence[User] = (),
+        files: Sequence[Path] = (),
+        **how: bool,
     ) -> tuple[AsyncTask, Json]:
         edits = [{"holders": one.pop("holders", []), "edit": one} for one in await self._schemas.rows(None, given)]
         first = edits[0]["edit"]
-        task = AsyncTask(self, {"type": first["type"], "holders": edits[0]["holders"] or None}, endorsers, files)
+        sheet = {"type": first["type"], "holders": edits[0]["holders"] or None, **stated}
+        task = AsyncTask(self, sheet, endorsers, files)
         what: Json = {"edit": {"edit": first, **how}} if len(edits) == 1 else {"apply": {"edits": edits, **how}}
         return task, await task.run(what, [])
 
@@ -296,11 +328,13 @@ class AsyncLedger:
         keep_for: timedelta | None = None,
         endorsers: Sequence[User] = (),
         lifetime: float | None = None,
+        force: bool = False,
     ) -> Draft:
         """Sign a record as `submit` does, and submit nothing. `propose` takes the result.
 
         `lifetime` is as for `propose`, but at most half of `keep_for`.
         """
+        await self._check_untyped(record, record_type, private_to, force=force)
         terms, lifetime = (record_type, private_to, attachments, keep_for), await self._proposals.lifetime(lifetime)
         submission = await self._sign_record(record, *terms, endorsers=endorsers, lifetime=lifetime)
         return await aside(Draft._of_signed, submission.signed.item, self.user.genesis, submission._files)
@@ -312,6 +346,10 @@ class AsyncLedger:
         replaces: str | None = None,
         reason: str = "",
         lifetime: float | None = None,
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
+        force: bool = False,
     ) -> api.WholeProposal:
         """Have the nodes keep a draft, and pass it on to everybody whose signature it needs.
 
@@ -321,14 +359,18 @@ class AsyncLedger:
         most 90 days, and by default `proposal_lifetime`. If the same edits already wait for the user's signature, that
         proposal is signed instead.
 
-        `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why.
+        `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why. The other
+        options are for edits, as in `revise`.
         """
-        if not isinstance(draft, Draft) and draft.keys() == {"revise"}:
+        stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
+        if isinstance(draft, Draft):
+            _require_nothing_stated(stated)
+        elif draft.keys() == {"revise"}:
             if replaces is None and draft["revise"]:
-                _, prepared = await self._prepare(await self._schemas.operation(draft["revise"]), propose=True)
+                _, prepared = await self._prepare(await self._schemas.operation(draft["revise"]), stated, propose=True)
                 if waiting := prepared.get("waiting"):
                     return await self._proposals.sign(waiting)
-            draft, lifetime = await self.draft_edits(draft["revise"], lifetime=lifetime), None
+            draft, lifetime = await self._draft_edits(draft["revise"], stated, (), lifetime), None
         return await self._proposals.propose(await self._schemas.operation(draft), replaces, reason, lifetime)
 
     async def payments(self, draft: Draft) -> list[dict[str, Any]]:
@@ -586,23 +628,56 @@ class AsyncLedger:
         return AsyncTable(self, text(record_type, "record_type"), holders, public_only=public_only)
 
     async def revise(
-        self, edits: Sequence[api.Edit], *, attachments: Sequence[str | Path] = (), endorsers: Sequence[User] = ()
+        self,
+        edits: Sequence[api.Edit],
+        *,
+        attachments: Sequence[str | Path] = (),
+        endorsers: Sequence[User] = (),
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
+        force: bool = False,
     ) -> AsyncCommitted:
         """Commit what the functions of `minidlt.edits` return, also of several types: all of it, or none.
 
         A conflict, such as a record that has changed since it was read, raises a refusal such as `StaleRevision`, or
         `Failed`. A single edit can have `attachments`; those of a public record go to all members. Public and private
         records can be mixed, if the private ones have the same holders.
+
+        With `consent`, your organisation agrees to pay what the records say; with `no_consent`, it does not. Without
+        either, a step or a change of the payments agrees, a dispute does not, and a remark that would agree is refused.
+
+        A public edit with the key of a private record raises `HeldPrivately`, or `MayBePrivate` if no node can tell.
+        `public_only` says that it is meant to be public. To create it despite `HeldPrivately`, also give `force`.
         """
-        submission = await self._sign_operation({"revise": edits}, attachments, endorsers)
+        stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
+        submission = await self._sign_operation({"revise": edits}, stated, attachments=attachments, endorsers=endorsers)
         return await (await self._submitted(submission, None)).committed()
 
     async def draft_edits(
-        self, edits: Sequence[api.Edit], *, attachments: Sequence[str | Path] = (), lifetime: float | None = None
+        self,
+        edits: Sequence[api.Edit],
+        *,
+        attachments: Sequence[str | Path] = (),
+        lifetime: float | None = None,
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
+        force: bool = False,
     ) -> Draft:
         """Sign edits as `revise` does, and submit nothing. `propose` takes the result."""
+        stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
+        return await self._draft_edits(edits, stated, attachments, lifetime)
+
+    async def _draft_edits(
+        self,
+        edits: Sequence[api.Edit],
+        stated: dict[str, Json],
+        attachments: Sequence[str | Path],
+        lifetime: float | None,
+    ) -> Draft:
         lifetime = await self._proposals.lifetime(lifetime)
-        signed = await self._sign_operation({"revise": edits}, attachments, (), lifetime)
+        signed = await self._sign_operation({"revise": edits}, stated, attachments=attachments, lifetime=lifetime)
         return await aside(Draft._of_signed, signed.signed.item, self.user.genesis, signed._files)
 
     # Documents
@@ -928,6 +1003,12 @@ async def _events(frames: AsyncIterator[api.ContractEvents]) -> AsyncIterator[Ev
     async for frame in frames:
         for event in frame["events"]:
             yield Event(frame["height"], event["transaction"], event["name"], event["data"], event)
+
+
+def _require_nothing_stated(stated: dict[str, Json]) -> None:
+    """Refuse options that can no longer have an effect."""
+    if any(stated.values()):
+        raise ValueError("a draft is already signed: give consent, no_consent, public_only and force to draft_edits")
 
 
 def _parameter(value: object, name: str) -> str:

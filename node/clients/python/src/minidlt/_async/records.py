@@ -14,15 +14,17 @@ from typing import Any, Literal, cast
 from .. import api
 from ..errors import LedgerError
 from ..gaps import GapHandler, GapReport
+from ..intent import intent, selection
 from ..mapping import MappedRows, read_documents
 from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
 from ..refusals import NotFound
+from ..reports import finish_run, warn_of_outsiders
 from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content, version_of
 from ..statements import Statement
 from ..user import User
-from ..values import Json, plain, text, with_decimals
+from ..values import Json, plain, text
 from .connection import route
 from .io import aside
 from .statements import fetch_history
@@ -62,7 +64,9 @@ class AsyncKeyedRecords:
         revision = next((one["revision"] for one in types["record_types"] if one["name"] == self.record_type), None)
         change = {"set_record_type": {**definition, "name": self.record_type, "revision": revision}}
         self._schemas.cache.clear()
-        return await (await ledger.send({"change": change}, endorsers=endorsers)).committed()
+        committed = await (await ledger.send({"change": change}, endorsers=endorsers)).committed()
+        ledger._privacy.lookalikes.expire()
+        return committed
 
     async def accept(self, *, holders: Iterable[str] = (), readers: Iterable[str] = ()) -> AsyncCommitted:
         """As an admin, accept for the organisation these holders and readers, which were added to a private type."""
@@ -106,13 +110,19 @@ class AsyncKeyedRecords:
         attachments: Sequence[str | Path] = (),
         endorsers: Sequence[User] = (),
         on_progress: Callable[[LoadReport], object] = lambda _: None,
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
     ) -> LoadReport:
         """Create the records that are not there, and wait until they are committed. It is always safe to repeat.
 
         All rows are compared before any is signed. Raise `BadRows` if one is refused, has the key of another, differs
-        from its record without `amend`, or without `force` has a suspicious key, would bring an earlier revision back
-        or would publish a private record. Rows may name each other in any order. Many rows take several transactions,
-        and `on_progress` gets the report after each. `accept_keys` allows suspicious keys, and nothing else.
+        from its record without `amend`, or without `force` has a suspicious key or would bring an earlier revision
+        back. Rows may name each other in any order. Many rows take several transactions, and `on_progress` gets the
+        report after each. `accept_keys` allows suspicious keys, and nothing else.
+
+        `consent`, `no_consent` and `public_only` are as for `Ledger.revise`. `consent` also accepts the other party's
+        terms that a matching row does not state. Only `public_only` with `force` publishes a private record.
 
         With `fields`, the columns of a table, a record keeps the fields that are neither among these nor in its row. A
         row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
@@ -132,9 +142,9 @@ class AsyncKeyedRecords:
         Rows of a private type share transactions; with `private_to` they do only with `batch`. If a holder is down, the
         other rows are sent, and the error has the rest in `unsent`.
         """
-        sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys) | {
-            "amend": "all" if amend else "none"
-        }
+        sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys, public_only=public_only)
+        sheet |= intent(consent=consent, no_consent=no_consent)
+        sheet["amend"] = "all" if amend else "none"
         sheet["version"] = type_version
         sheet["batch"] = bool(batch)
         sheet["repeat_declined"] = bool(repeat_declined)
@@ -157,6 +167,7 @@ class AsyncKeyedRecords:
             vars(report).update(vars(LoadReport()) | await task.run({"load": how}, encoded, update))
         if report.declined:
             logging.getLogger("minidlt").warning(_DECLINED, self.record_type, report.declined)
+        warn_of_outsiders(self.record_type, report.outsiders)
         return report
 
     async def compare(
@@ -168,9 +179,13 @@ class AsyncKeyedRecords:
         accept_keys: bool = False,
         type_version: int | None = None,
         fields: Iterable[str] | None = None,
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
-        task = AsyncTask(self._table.ledger, self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys))
+        sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys, public_only=public_only)
+        task = AsyncTask(self._table.ledger, sheet | intent(consent=consent, no_consent=no_consent))
         task.sheet["version"] = type_version
         verdicts: builtins.list[api.ComparedRow] = await task.run({"compare": {}}, await self._rows(rows, type_version))
         for verdict in verdicts:
@@ -186,19 +201,34 @@ class AsyncKeyedRecords:
         check: bool = False,
         consent: bool = False,
         endorsers: Sequence[User] = (),
+        no_consent: bool = False,
+        keys: Iterable[str] | None = None,
+        reviewed: Iterable[Mapping[str, Json]] | None = None,
+        private_to: Sequence[str] | None = None,
+        public_only: bool = False,
+        strict: bool = False,
     ) -> dict[str, Any]:
         """Take records to a state, the oldest first, as far as balances cover it. It is safe to repeat.
 
         `fields` are those of the step. With `check`, only report. Return the number `stepped`, the `transactions`, the
         `payments`, and in `errors` each skipped record's `name`, `detail` and `kind`, such as ``shortfall``.
 
+        Skipped records are logged as a warning, except in a check. With `strict`, they raise `RecordsSkipped`.
+
+        `keys` limits the run to these records, each ``KEY`` or ``KEY@OWNER``. `reviewed` limits it to revisions that
+        you have seen: the `records` of a check's report, or records that you have read. One that has changed since is
+        skipped. An empty list takes nothing. `private_to` and `public_only` are as for `Ledger.records`.
+
         Without `consent`, a record that you have not yet agreed to pay or issue is skipped as ``consent-required``.
+        With `no_consent`, the step agrees to nothing new, as for a confirmation.
         """
         how: Json = {"state": text(state, "state"), "where": [condition(*one) for one in where], "check": bool(check)}
         how |= {"set": (await self._rows([fields or {}]))[0], "endorsers": bool(endorsers)}
-        sheet = {**self._table.sheet, "consent": bool(consent)}
+        sheet = self._table.narrowed(private_to, public_only).sheet | selection(keys, reviewed)
+        sheet |= intent(consent=consent, no_consent=no_consent)
+
         report = await AsyncTask(self._table.ledger, sheet, endorsers).run({"step": how}, [])
-        return {**report, "payments": with_decimals(report["payments"])}
+        return finish_run(self.record_type, report, check=check, strict=strict)
 
     async def upgrade(
         self,
@@ -207,17 +237,26 @@ class AsyncKeyedRecords:
         remove: Iterable[str] = (),
         check: bool = False,
         consent: bool = False,
+        no_consent: bool = False,
+        keys: Iterable[str] | None = None,
+        reviewed: Iterable[Mapping[str, Json]] | None = None,
+        private_to: Sequence[str] | None = None,
+        public_only: bool = False,
+        strict: bool = False,
     ) -> dict[str, Any]:
         """Take open records to the current version of their type. It is safe to repeat.
 
         What others must sign is proposed, and their equal proposals are signed. Top-level `fields` get new values, and
-        those in `remove` go. `check` and `consent` are as for `step`. Return the `version`, the numbers `upgraded`,
+        those in `remove` go. The other options are as for `step`. Return the `version`, the numbers `upgraded`,
         `proposed` and `signed`, the `transactions`, `proposals` and `payments`, and the skipped records in `errors`.
         """
-        how: Json = {"where": [condition(*one) for one in where], "check": bool(check), "consent": bool(consent)}
+        how: Json = {"where": [condition(*one) for one in where], "check": bool(check)}
         how |= {"set": (await self._rows([fields or {}]))[0], "remove": field_names(remove, "remove")}
-        report = await AsyncTask(self._table.ledger, self._table.sheet).run({"upgrade": how}, [])
-        return {**report, "payments": with_decimals(report["payments"])}
+        sheet = self._table.narrowed(private_to, public_only).sheet | selection(keys, reviewed)
+        sheet |= intent(consent=consent, no_consent=no_consent)
+
+        report = await AsyncTask(self._table.ledger, sheet).run({"upgrade": how}, [])
+        return finish_run(self.record_type, report, check=check, strict=strict)
 
     async def breaks(self) -> builtins.list[dict[str, Any]]:
         """Return the open breaks, each with its `proposal`, `author`, `changes` and the record's `name`.
@@ -227,17 +266,40 @@ class AsyncKeyedRecords:
         return [*(await AsyncTask(self._table.ledger, self._table.sheet).run({"breaks": {}}, []))["breaks"]]
 
     async def set(
-        self, record: str | api.KeyedRecord, fields: Mapping[str, Json], *, endorsers: Sequence[User] = ()
+        self,
+        record: str | api.KeyedRecord,
+        fields: Mapping[str, Json],
+        *,
+        endorsers: Sequence[User] = (),
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
     ) -> AsyncCommitted:
-        """Change some fields of a record, and wait for the commit. One that was read must not have changed since."""
-        found = await self._record(record)
+        """Change some fields of a record, and wait for the commit. One that was read must not have changed since.
+
+        `consent`, `no_consent` and `public_only` are as for `Ledger.revise`.
+        """
+        table = self._table.narrowed(None, public_only)
+        stated = intent(consent=consent, no_consent=no_consent, public_only=table.public_only)
+
+        found = await self._record(table, record)
         before = stored_content(found)
         content = await self._schemas.record(found["type"], {**before, **fields}, "content", before, version_of(found))
-        return await self._commit(edit_of(found, content), endorsers)
+        return await self._commit(edit_of(found, content), stated, endorsers)
 
-    async def cancel(self, record: str | api.KeyedRecord, *, endorsers: Sequence[User] = ()) -> AsyncCommitted:
-        """Cancel a record for ever, and wait for the commit. One that was read must not have changed since."""
-        return await self._commit(edit_of(await self._record(record), None), endorsers)
+    async def cancel(
+        self,
+        record: str | api.KeyedRecord,
+        *,
+        endorsers: Sequence[User] = (),
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
+    ) -> AsyncCommitted:
+        """Cancel a record for ever, and wait for the commit. The record and the options are as for `set`."""
+        table = self._table.narrowed(None, public_only)
+        stated = intent(consent=consent, no_consent=no_consent, public_only=table.public_only)
+        return await self._commit(edit_of(await self._record(table, record), None), stated, endorsers)
 
     async def get(self, name: str, *, height: int | None = None, time: datetime | None = None) -> api.KeyedRecord:
         """Return a record, which may be `cancelled`. Raise `NotFound` if there is none."""
@@ -353,9 +415,12 @@ class AsyncKeyedRecords:
             record.update(content=shape.decode(record["content"]), json_content=record["content"])
         return record
 
-    def _sheet(self, fields: Iterable[str] | None, *, force: bool, insist: bool, accept_keys: bool) -> dict[str, Json]:
+    def _sheet(
+        self, fields: Iterable[str] | None, *, force: bool, insist: bool, accept_keys: bool, public_only: bool
+    ) -> dict[str, Json]:
         names = None if fields is None else field_names(fields, "fields")
-        sheet = self._table.sheet | {"fields": names, "force": bool(force or insist), "accept_keys": bool(accept_keys)}
+        sheet = self._table.narrowed(None, public_only).sheet
+        sheet |= {"fields": names, "force": bool(force or insist), "accept_keys": bool(accept_keys)}
         if insist and not force:
             sheet.setdefault("private_matches", "refuse")
         return sheet
@@ -366,18 +431,31 @@ class AsyncKeyedRecords:
             raise ValueError(f"{name!r} is not a key")
         return route("records", self.record_type, name, *rest)
 
-    async def _record(self, record: str | api.KeyedRecord) -> api.KeyedRecord:
+    async def _record(self, table: AsyncTable, record: str | api.KeyedRecord) -> api.KeyedRecord:
         if not isinstance(record, Mapping):
-            return await self.get(record)
-        if self._table.public_only and "holders" in record:
+            return await self._find_for_edit(table, record)
+        if table.public_only and "holders" in record:
             raise ValueError("the record is private, but public_only excludes it")
         # Whoever names holders does not mean to publish.
-        if record["type"] != self.record_type or (self._table.holders and "holders" not in record):
+        if record["type"] != self.record_type or (table.holders and "holders" not in record):
             raise ValueError("the record is of another type, or has other holders")
         return record
 
-    async def _commit(self, edit: api.Edit, endorsers: Sequence[User]) -> AsyncCommitted:
-        return await (await self._table.ledger.send({"revise": [edit]}, endorsers=endorsers)).committed()
+    async def _find_for_edit(self, table: AsyncTable, name: str) -> api.KeyedRecord:
+        """Return the record that a name means. Unlike a read, an edit does not guess that it is another's."""
+        record: api.KeyedRecord = await table.read(self._path(name), {})
+
+        is_named = record["name"] == name or record["owner"] == table.ledger.user.identity.organisation
+        if table.is_mixed() and not is_named and "holders" not in record:
+            record = await table.read(self._path(name), {}, await table.scope(True))
+
+        table.mark(record)
+        return record
+
+    async def _commit(self, edit: api.Edit, stated: dict[str, Json], endorsers: Sequence[User]) -> AsyncCommitted:
+        submission = await self._table.ledger._sign_operation({"revise": [edit]}, stated, endorsers=endorsers)
+        await submission.submit()
+        return await submission.committed()
 
     async def _items(
         self,

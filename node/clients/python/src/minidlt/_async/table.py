@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, NamedTuple, TypeVar, cast
 
 from .. import api
@@ -22,6 +23,10 @@ class Scope(NamedTuple):
     retries: bool = True
 
 
+class _NoAnswer(Exception):
+    """The nodes of the user's organisation show no such record, or cannot be asked."""
+
+
 class AsyncTable:
     """One record type. `holders` select private records, and are in order."""
 
@@ -37,6 +42,13 @@ class AsyncTable:
         self.public_only = public_only
         if public_only:
             self.sheet["private_matches"] = "ignore"
+
+    def narrowed(self, private_to: Sequence[str] | None, public_only: bool) -> AsyncTable:
+        """Return the table for one call, which may name holders or exclude private records."""
+        holders = self.holders if private_to is None else self.ledger._holders(private_to)
+        if self.holders is not None and holders != self.holders:
+            raise ValueError("these records already have other holders: give private_to only once")
+        return AsyncTable(self.ledger, self.record_type, holders, public_only=self.public_only or public_only)
 
     def wanted(self, private: bool | None) -> bool | None:
         """Return whether a query includes private records, or `None` if the type decides."""
@@ -63,16 +75,24 @@ class AsyncTable:
         own = await self.scope(True)
         if await self.is_private(wanted):
             return await ask(own)
+
+        # A bare key means the organisation's own private record before the public one of another.
+        if self.is_mixed():
+            with suppress(_NoAnswer):
+                return await _ask_own(ask, own)
+            return await ask(Scope({}))
+
         try:
             return await ask(Scope({}))
         except NotFound as missing:
-            # Users of a public type need no node of their own organisation.
             try:
-                return await ask(own._replace(retries=False))
-            except NotReady:
-                return await ask(own)
-            except LedgerError as error:
-                raise (error if isinstance(error, AmbiguousKey) else missing) from None
+                return await _ask_own(ask, own)
+            except _NoAnswer:
+                raise missing from None
+
+    def is_mixed(self) -> bool:
+        """After a read, whether a key may mean a public or a private record."""
+        return self.holders is None and not self.public_only and self.ledger._privacy.is_mixed(self.record_type)
 
     async def ask(self, scope: Scope, query: Mapping[str, Any], ask: Callable[[AsyncNode, Any], Awaitable[T]]) -> T:
         """Ask the nodes of a scope. `ask` gets the parameters, without those that are `None`."""
@@ -94,3 +114,15 @@ class AsyncTable:
         """Give a private record its `holders`, which nodes of release 0.3 leave out."""
         if self.holders:
             cast(dict[str, Any], record).setdefault("holders", self.holders)
+
+
+async def _ask_own(ask: Callable[[Scope], Awaitable[T]], own: Scope) -> T:
+    """Ask without waiting for a node that is down. Users of a public type need none of their own organisation."""
+    try:
+        return await ask(own._replace(retries=False))
+    except NotReady:
+        return await ask(own)
+    except AmbiguousKey:
+        raise
+    except LedgerError as error:
+        raise _NoAnswer from error

@@ -25,6 +25,7 @@ from ..draft import Draft
 from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
 from ..errors import BadDraft, LedgerError, Unanswered
 from ..gaps import GapHandler
+from ..intent import intent
 from ..keys import Key
 from ..listed_types import restore_moves
 from ..lists import check_records
@@ -129,6 +130,7 @@ class Ledger:
         keep_for: timedelta | None = None,
         endorsers: Sequence[User] = (),
         before_sending: SendingHook | None = None,
+        force: bool = False,
     ) -> Submission:
         """Sign a record and submit it.
 
@@ -136,15 +138,25 @@ class Ledger:
         them after `keep_for`. Everybody sees that it exists. Without it, all members get the attachments permanently:
         see `documents`. `endorsers` sign, too, if its type asks for that.
 
+        Without a type, `private_to` or `force`, raise `ValueError` if the record looks like one of a private type.
+
         If the answer was lost, raise `Unreachable`. Its `submissions` can be sent again; a new one would be a second
         record.
 
         `before_sending` gets a list with the submission before it is sent for the first time. If it raises an error,
         nothing is sent. Store the `kept` of the submission, and `resume` continues it after your program has ended.
         """
+        self._check_untyped(record, record_type, private_to, force=force)
         terms = record_type, private_to, attachments, keep_for
         submission = self._sign_record(record, *terms, endorsers=endorsers, lifetime=self._lifetime)
         return self._submitted(submission, before_sending)
+
+    def _check_untyped(
+        self, record: Json, record_type: str | None, private_to: Sequence[str] | None, *, force: bool, place: str = ""
+    ) -> None:
+        """Keep a forgotten type from publishing a record of a private type."""
+        if record_type is None and private_to is None and not force:
+            self._privacy.lookalikes.check(record, place)
 
     def _sign_record(
         self,
@@ -193,13 +205,14 @@ class Ledger:
         record_type: str | None = None,
         on_refused: RefusalHandler | None = None,
         before_sending: SendingHook | None = None,
+        force: bool = False,
     ) -> Iterator[Committed]:
         """Submit many records, each in a transaction of its own, and yield each when it is committed.
 
         `on_refused` gets each record that was not committed, and the reason. Only after `Unreachable` it may still be:
         wait for the error's `submissions`. Without it, no more records are taken after the first of these. The error is
         raised when everything sent before is committed: then the ledger has what was yielded, and nothing else of it.
-        The error has the `record`.
+        The error has the `record`. `force` is as for `submit`.
 
         `before_sending` gets the submissions before they are sent for the first time: many at once if `records` is a
         list, and else one by one. Store the `kept` of each, and `resume` continues it if you leave the loop or your
@@ -216,6 +229,7 @@ class Ledger:
             return False
 
         def signed(record: Json, place: str, has_passed: bool) -> Signed:
+            self._check_untyped(record, record_type, None, force=force, place=place)
             record = self._schemas.record(record_type, record, place)
             record = self._privacy.with_computed(record_type, record)
             operation = _record(record, record_type, place)
@@ -243,6 +257,10 @@ class Ledger:
         *,
         endorsers: Sequence[User] = (),
         before_sending: SendingHook | None = None,
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
+        force: bool = False,
     ) -> Submission:
         """Sign any operation and submit it, such as ``{"change": {"change_user": {…}}}``.
 
@@ -250,38 +268,52 @@ class Ledger:
         themselves what policies ask of them; users must be named.
 
         A `Draft` is sent with the endorsements that it has, and those of `endorsers`. `before_sending` is as for
-        `submit`.
+        `submit`. The other options are for edits, as in `revise`.
         """
+        stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
         if isinstance(what, Draft):
+            _require_nothing_stated(stated)
             draft = aside(what.endorse, *endorsers)
             # Only they may see a private record, which comes with the draft.
             submission = Submission(self, draft.signed, draft.operation, draft.holders, draft._files)
             return self._submitted(submission, before_sending)
-        return self._submitted(self._sign_operation(what, (), endorsers), before_sending)
+        return self._submitted(self._sign_operation(what, stated, endorsers=endorsers), before_sending)
 
     def _sign_operation(
         self,
         what: Mapping[str, Any],
-        attachments: Sequence[str | Path],
-        endorsers: Sequence[User],
+        stated: dict[str, Json],
+        *,
+        attachments: Sequence[str | Path] = (),
+        endorsers: Sequence[User] = (),
         lifetime: float | None = None,
     ) -> Submission:
         """Sign any operation. Edits that may be private or have moves go through the client core."""
         operation = self._schemas.operation(what)
         files, given = [Path(path) for path in attachments], operation.get("revise") or ()
         types = [text(one["type"], "type") for one in given]
-        if not (any("holders" in one for one in given) or (types and self._privacy.need_comparing(types))):
-            self._privacy.check_edits(given)
-            return self._sign_public(signed_form(operation), what, lifetime, files=files, endorsers=endorsers)
-        task, transaction = self._prepare(given, endorsers, files)
-        return task.sign(transaction, lifetime)
+        if any("holders" in one for one in given) or (types and self._privacy.need_comparing(types)):
+            task, transaction = self._prepare(given, stated, endorsers, files)
+            return task.sign(transaction, lifetime)
+
+        # The core adds nothing to these edits, but must allow them before another organisation's node sees them.
+        if any(map(self._privacy.is_mixed, types)):
+            self._prepare(given, stated, endorsers, files)
+        self._privacy.check_edits(given)
+        return self._sign_public(signed_form(operation), what, lifetime, files=files, endorsers=endorsers)
 
     def _prepare(
-        self, given: Json, endorsers: Sequence[User] = (), files: Sequence[Path] = (), **how: bool
+        self,
+        given: Json,
+        stated: dict[str, Json],
+        endorsers: Sequence[User] = (),
+        files: Sequence[Path] = (),
+        **how: bool,
     ) -> tuple[Task, Json]:
         edits = [{"holders": one.pop("holders", []), "edit": one} for one in self._schemas.rows(None, given)]
         first = edits[0]["edit"]
-        task = Task(self, {"type": first["type"], "holders": edits[0]["holders"] or None}, endorsers, files)
+        sheet = {"type": first["type"], "holders": edits[0]["holders"] or None, **stated}
+        task = Task(self, sheet, endorsers, files)
         what: Json = {"edit": {"edit": first, **how}} if len(edits) == 1 else {"apply": {"edits": edits, **how}}
         return task, task.run(what, [])
 
@@ -297,11 +329,13 @@ class Ledger:
         keep_for: timedelta | None = None,
         endorsers: Sequence[User] = (),
         lifetime: float | None = None,
+        force: bool = False,
     ) -> Draft:
         """Sign a record as `submit` does, and submit nothing. `propose` takes the result.
 
         `lifetime` is as for `propose`, but at most half of `keep_for`.
         """
+        self._check_untyped(record, record_type, private_to, force=force)
         terms, lifetime = (record_type, private_to, attachments, keep_for), self._proposals.lifetime(lifetime)
         submission = self._sign_record(record, *terms, endorsers=endorsers, lifetime=lifetime)
         return aside(Draft._of_signed, submission.signed.item, self.user.genesis, submission._files)
@@ -313,6 +347,10 @@ class Ledger:
         replaces: str | None = None,
         reason: str = "",
         lifetime: float | None = None,
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
+        force: bool = False,
     ) -> api.WholeProposal:
         """Have the nodes keep a draft, and pass it on to everybody whose signature it needs.
 
@@ -322,14 +360,18 @@ class Ledger:
         most 90 days, and by default `proposal_lifetime`. If the same edits already wait for the user's signature, that
         proposal is signed instead.
 
-        `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why.
+        `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why. The other
+        options are for edits, as in `revise`.
         """
-        if not isinstance(draft, Draft) and draft.keys() == {"revise"}:
+        stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
+        if isinstance(draft, Draft):
+            _require_nothing_stated(stated)
+        elif draft.keys() == {"revise"}:
             if replaces is None and draft["revise"]:
-                _, prepared = self._prepare(self._schemas.operation(draft["revise"]), propose=True)
+                _, prepared = self._prepare(self._schemas.operation(draft["revise"]), stated, propose=True)
                 if waiting := prepared.get("waiting"):
                     return self._proposals.sign(waiting)
-            draft, lifetime = self.draft_edits(draft["revise"], lifetime=lifetime), None
+            draft, lifetime = self._draft_edits(draft["revise"], stated, (), lifetime), None
         return self._proposals.propose(self._schemas.operation(draft), replaces, reason, lifetime)
 
     def payments(self, draft: Draft) -> list[dict[str, Any]]:
@@ -587,23 +629,56 @@ class Ledger:
         return Table(self, text(record_type, "record_type"), holders, public_only=public_only)
 
     def revise(
-        self, edits: Sequence[api.Edit], *, attachments: Sequence[str | Path] = (), endorsers: Sequence[User] = ()
+        self,
+        edits: Sequence[api.Edit],
+        *,
+        attachments: Sequence[str | Path] = (),
+        endorsers: Sequence[User] = (),
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
+        force: bool = False,
     ) -> Committed:
         """Commit what the functions of `minidlt.edits` return, also of several types: all of it, or none.
 
         A conflict, such as a record that has changed since it was read, raises a refusal such as `StaleRevision`, or
         `Failed`. A single edit can have `attachments`; those of a public record go to all members. Public and private
         records can be mixed, if the private ones have the same holders.
+
+        With `consent`, your organisation agrees to pay what the records say; with `no_consent`, it does not. Without
+        either, a step or a change of the payments agrees, a dispute does not, and a remark that would agree is refused.
+
+        A public edit with the key of a private record raises `HeldPrivately`, or `MayBePrivate` if no node can tell.
+        `public_only` says that it is meant to be public. To create it despite `HeldPrivately`, also give `force`.
         """
-        submission = self._sign_operation({"revise": edits}, attachments, endorsers)
+        stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
+        submission = self._sign_operation({"revise": edits}, stated, attachments=attachments, endorsers=endorsers)
         return (self._submitted(submission, None)).committed()
 
     def draft_edits(
-        self, edits: Sequence[api.Edit], *, attachments: Sequence[str | Path] = (), lifetime: float | None = None
+        self,
+        edits: Sequence[api.Edit],
+        *,
+        attachments: Sequence[str | Path] = (),
+        lifetime: float | None = None,
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
+        force: bool = False,
     ) -> Draft:
         """Sign edits as `revise` does, and submit nothing. `propose` takes the result."""
+        stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
+        return self._draft_edits(edits, stated, attachments, lifetime)
+
+    def _draft_edits(
+        self,
+        edits: Sequence[api.Edit],
+        stated: dict[str, Json],
+        attachments: Sequence[str | Path],
+        lifetime: float | None,
+    ) -> Draft:
         lifetime = self._proposals.lifetime(lifetime)
-        signed = self._sign_operation({"revise": edits}, attachments, (), lifetime)
+        signed = self._sign_operation({"revise": edits}, stated, attachments=attachments, lifetime=lifetime)
         return aside(Draft._of_signed, signed.signed.item, self.user.genesis, signed._files)
 
     # Documents
@@ -929,6 +1004,12 @@ def _events(frames: Iterator[api.ContractEvents]) -> Iterator[Event]:
     for frame in frames:
         for event in frame["events"]:
             yield Event(frame["height"], event["transaction"], event["name"], event["data"], event)
+
+
+def _require_nothing_stated(stated: dict[str, Json]) -> None:
+    """Refuse options that can no longer have an effect."""
+    if any(stated.values()):
+        raise ValueError("a draft is already signed: give consent, no_consent, public_only and force to draft_edits")
 
 
 def _parameter(value: object, name: str) -> str:

@@ -10,13 +10,14 @@ from contextlib import suppress
 from typing import Any
 
 from ..errors import LedgerError
-from ..listed_types import restore_moves
+from ..listed_types import mixed_types, restore_moves
 from ..refusals import RecordDoesNotFit
 from ..user import User
 from ..values import plain
 from ..verifier import ask
 from .connection import Connection, route
 from .io import aside, sleep
+from .lookalikes import Lookalikes
 from .node import Node
 
 TYPES_PATH = "/v1/record-types"
@@ -40,6 +41,8 @@ class Privacy:
         self.with_checks: set[str] = set()
         self._with_consent: set[str] = set()
         self._computed: dict[str, list[str]] = {}
+        self._mixed: set[str] = set()
+        self.lookalikes = Lookalikes(connection)
 
     def types(self, names: Collection[str] = (), *, retries: bool = True) -> Any:
         """Return the list of types, from the user's organisation if it answers. Fail if it denies a private name."""
@@ -60,6 +63,9 @@ class Privacy:
             if not (is_own or found.get(name)) and self._is_provably_private(name, name in found):
                 raise LedgerError(f"type {name} is private, but the node denies it: use another node")
         self._is_private, self._is_own_list = found, is_own
+        # A late answer, or a node that is behind, must not make a type look public again.
+        self._mixed |= mixed_types(listed)
+        self.lookalikes.remember(listed)
         self.with_checks = {one["name"] for one in listed["record_types"] if '"checks":' in json.dumps(one)}
         self._computed = {one["name"]: one["computed"] for one in listed["record_types"] if "computed" in one}
         self._with_consent = {
@@ -73,6 +79,10 @@ class Privacy:
         """Whether any of these types is private. It is not cached, because a type can become private."""
         self.types(types)
         return any(map(self._is_private.get, types))
+
+    def is_mixed(self, name: str) -> bool:
+        """After `has_any`, whether the user's organisation may have private records of a type that is not private."""
+        return name in self._mixed
 
     def nodes_for_book(self, name: str) -> list[str] | None:
         """Whose nodes to ask about a book. Only the user's organisation shows a private one."""

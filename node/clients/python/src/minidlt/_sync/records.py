@@ -15,15 +15,17 @@ from typing import Any, Literal, cast
 from .. import api
 from ..errors import LedgerError
 from ..gaps import GapHandler, GapReport
+from ..intent import intent, selection
 from ..mapping import MappedRows, read_documents
 from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
 from ..refusals import NotFound
+from ..reports import finish_run, warn_of_outsiders
 from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content, version_of
 from ..statements import Statement
 from ..user import User
-from ..values import Json, plain, text, with_decimals
+from ..values import Json, plain, text
 from .connection import route
 from .io import aside
 from .statements import fetch_history
@@ -63,7 +65,9 @@ class KeyedRecords:
         revision = next((one["revision"] for one in types["record_types"] if one["name"] == self.record_type), None)
         change = {"set_record_type": {**definition, "name": self.record_type, "revision": revision}}
         self._schemas.cache.clear()
-        return (ledger.send({"change": change}, endorsers=endorsers)).committed()
+        committed = (ledger.send({"change": change}, endorsers=endorsers)).committed()
+        ledger._privacy.lookalikes.expire()
+        return committed
 
     def accept(self, *, holders: Iterable[str] = (), readers: Iterable[str] = ()) -> Committed:
         """As an admin, accept for the organisation these holders and readers, which were added to a private type."""
@@ -107,13 +111,19 @@ class KeyedRecords:
         attachments: Sequence[str | Path] = (),
         endorsers: Sequence[User] = (),
         on_progress: Callable[[LoadReport], object] = lambda _: None,
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
     ) -> LoadReport:
         """Create the records that are not there, and wait until they are committed. It is always safe to repeat.
 
         All rows are compared before any is signed. Raise `BadRows` if one is refused, has the key of another, differs
-        from its record without `amend`, or without `force` has a suspicious key, would bring an earlier revision back
-        or would publish a private record. Rows may name each other in any order. Many rows take several transactions,
-        and `on_progress` gets the report after each. `accept_keys` allows suspicious keys, and nothing else.
+        from its record without `amend`, or without `force` has a suspicious key or would bring an earlier revision
+        back. Rows may name each other in any order. Many rows take several transactions, and `on_progress` gets the
+        report after each. `accept_keys` allows suspicious keys, and nothing else.
+
+        `consent`, `no_consent` and `public_only` are as for `Ledger.revise`. `consent` also accepts the other party's
+        terms that a matching row does not state. Only `public_only` with `force` publishes a private record.
 
         With `fields`, the columns of a table, a record keeps the fields that are neither among these nor in its row. A
         row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
@@ -133,9 +143,9 @@ class KeyedRecords:
         Rows of a private type share transactions; with `private_to` they do only with `batch`. If a holder is down, the
         other rows are sent, and the error has the rest in `unsent`.
         """
-        sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys) | {
-            "amend": "all" if amend else "none"
-        }
+        sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys, public_only=public_only)
+        sheet |= intent(consent=consent, no_consent=no_consent)
+        sheet["amend"] = "all" if amend else "none"
         sheet["version"] = type_version
         sheet["batch"] = bool(batch)
         sheet["repeat_declined"] = bool(repeat_declined)
@@ -158,6 +168,7 @@ class KeyedRecords:
             vars(report).update(vars(LoadReport()) | task.run({"load": how}, encoded, update))
         if report.declined:
             logging.getLogger("minidlt").warning(_DECLINED, self.record_type, report.declined)
+        warn_of_outsiders(self.record_type, report.outsiders)
         return report
 
     def compare(
@@ -169,9 +180,13 @@ class KeyedRecords:
         accept_keys: bool = False,
         type_version: int | None = None,
         fields: Iterable[str] | None = None,
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
-        task = Task(self._table.ledger, self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys))
+        sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys, public_only=public_only)
+        task = Task(self._table.ledger, sheet | intent(consent=consent, no_consent=no_consent))
         task.sheet["version"] = type_version
         verdicts: builtins.list[api.ComparedRow] = task.run({"compare": {}}, self._rows(rows, type_version))
         for verdict in verdicts:
@@ -187,19 +202,34 @@ class KeyedRecords:
         check: bool = False,
         consent: bool = False,
         endorsers: Sequence[User] = (),
+        no_consent: bool = False,
+        keys: Iterable[str] | None = None,
+        reviewed: Iterable[Mapping[str, Json]] | None = None,
+        private_to: Sequence[str] | None = None,
+        public_only: bool = False,
+        strict: bool = False,
     ) -> dict[str, Any]:
         """Take records to a state, the oldest first, as far as balances cover it. It is safe to repeat.
 
         `fields` are those of the step. With `check`, only report. Return the number `stepped`, the `transactions`, the
         `payments`, and in `errors` each skipped record's `name`, `detail` and `kind`, such as ``shortfall``.
 
+        Skipped records are logged as a warning, except in a check. With `strict`, they raise `RecordsSkipped`.
+
+        `keys` limits the run to these records, each ``KEY`` or ``KEY@OWNER``. `reviewed` limits it to revisions that
+        you have seen: the `records` of a check's report, or records that you have read. One that has changed since is
+        skipped. An empty list takes nothing. `private_to` and `public_only` are as for `Ledger.records`.
+
         Without `consent`, a record that you have not yet agreed to pay or issue is skipped as ``consent-required``.
+        With `no_consent`, the step agrees to nothing new, as for a confirmation.
         """
         how: Json = {"state": text(state, "state"), "where": [condition(*one) for one in where], "check": bool(check)}
         how |= {"set": (self._rows([fields or {}]))[0], "endorsers": bool(endorsers)}
-        sheet = {**self._table.sheet, "consent": bool(consent)}
+        sheet = self._table.narrowed(private_to, public_only).sheet | selection(keys, reviewed)
+        sheet |= intent(consent=consent, no_consent=no_consent)
+
         report = Task(self._table.ledger, sheet, endorsers).run({"step": how}, [])
-        return {**report, "payments": with_decimals(report["payments"])}
+        return finish_run(self.record_type, report, check=check, strict=strict)
 
     def upgrade(
         self,
@@ -208,17 +238,26 @@ class KeyedRecords:
         remove: Iterable[str] = (),
         check: bool = False,
         consent: bool = False,
+        no_consent: bool = False,
+        keys: Iterable[str] | None = None,
+        reviewed: Iterable[Mapping[str, Json]] | None = None,
+        private_to: Sequence[str] | None = None,
+        public_only: bool = False,
+        strict: bool = False,
     ) -> dict[str, Any]:
         """Take open records to the current version of their type. It is safe to repeat.
 
         What others must sign is proposed, and their equal proposals are signed. Top-level `fields` get new values, and
-        those in `remove` go. `check` and `consent` are as for `step`. Return the `version`, the numbers `upgraded`,
+        those in `remove` go. The other options are as for `step`. Return the `version`, the numbers `upgraded`,
         `proposed` and `signed`, the `transactions`, `proposals` and `payments`, and the skipped records in `errors`.
         """
-        how: Json = {"where": [condition(*one) for one in where], "check": bool(check), "consent": bool(consent)}
+        how: Json = {"where": [condition(*one) for one in where], "check": bool(check)}
         how |= {"set": (self._rows([fields or {}]))[0], "remove": field_names(remove, "remove")}
-        report = Task(self._table.ledger, self._table.sheet).run({"upgrade": how}, [])
-        return {**report, "payments": with_decimals(report["payments"])}
+        sheet = self._table.narrowed(private_to, public_only).sheet | selection(keys, reviewed)
+        sheet |= intent(consent=consent, no_consent=no_consent)
+
+        report = Task(self._table.ledger, sheet).run({"upgrade": how}, [])
+        return finish_run(self.record_type, report, check=check, strict=strict)
 
     def breaks(self) -> builtins.list[dict[str, Any]]:
         """Return the open breaks, each with its `proposal`, `author`, `changes` and the record's `name`.
@@ -228,17 +267,40 @@ class KeyedRecords:
         return [*(Task(self._table.ledger, self._table.sheet).run({"breaks": {}}, []))["breaks"]]
 
     def set(
-        self, record: str | api.KeyedRecord, fields: Mapping[str, Json], *, endorsers: Sequence[User] = ()
+        self,
+        record: str | api.KeyedRecord,
+        fields: Mapping[str, Json],
+        *,
+        endorsers: Sequence[User] = (),
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
     ) -> Committed:
-        """Change some fields of a record, and wait for the commit. One that was read must not have changed since."""
-        found = self._record(record)
+        """Change some fields of a record, and wait for the commit. One that was read must not have changed since.
+
+        `consent`, `no_consent` and `public_only` are as for `Ledger.revise`.
+        """
+        table = self._table.narrowed(None, public_only)
+        stated = intent(consent=consent, no_consent=no_consent, public_only=table.public_only)
+
+        found = self._record(table, record)
         before = stored_content(found)
         content = self._schemas.record(found["type"], {**before, **fields}, "content", before, version_of(found))
-        return self._commit(edit_of(found, content), endorsers)
+        return self._commit(edit_of(found, content), stated, endorsers)
 
-    def cancel(self, record: str | api.KeyedRecord, *, endorsers: Sequence[User] = ()) -> Committed:
-        """Cancel a record for ever, and wait for the commit. One that was read must not have changed since."""
-        return self._commit(edit_of(self._record(record), None), endorsers)
+    def cancel(
+        self,
+        record: str | api.KeyedRecord,
+        *,
+        endorsers: Sequence[User] = (),
+        consent: bool = False,
+        no_consent: bool = False,
+        public_only: bool = False,
+    ) -> Committed:
+        """Cancel a record for ever, and wait for the commit. The record and the options are as for `set`."""
+        table = self._table.narrowed(None, public_only)
+        stated = intent(consent=consent, no_consent=no_consent, public_only=table.public_only)
+        return self._commit(edit_of(self._record(table, record), None), stated, endorsers)
 
     def get(self, name: str, *, height: int | None = None, time: datetime | None = None) -> api.KeyedRecord:
         """Return a record, which may be `cancelled`. Raise `NotFound` if there is none."""
@@ -354,9 +416,12 @@ class KeyedRecords:
             record.update(content=shape.decode(record["content"]), json_content=record["content"])
         return record
 
-    def _sheet(self, fields: Iterable[str] | None, *, force: bool, insist: bool, accept_keys: bool) -> dict[str, Json]:
+    def _sheet(
+        self, fields: Iterable[str] | None, *, force: bool, insist: bool, accept_keys: bool, public_only: bool
+    ) -> dict[str, Json]:
         names = None if fields is None else field_names(fields, "fields")
-        sheet = self._table.sheet | {"fields": names, "force": bool(force or insist), "accept_keys": bool(accept_keys)}
+        sheet = self._table.narrowed(None, public_only).sheet
+        sheet |= {"fields": names, "force": bool(force or insist), "accept_keys": bool(accept_keys)}
         if insist and not force:
             sheet.setdefault("private_matches", "refuse")
         return sheet
@@ -367,18 +432,31 @@ class KeyedRecords:
             raise ValueError(f"{name!r} is not a key")
         return route("records", self.record_type, name, *rest)
 
-    def _record(self, record: str | api.KeyedRecord) -> api.KeyedRecord:
+    def _record(self, table: Table, record: str | api.KeyedRecord) -> api.KeyedRecord:
         if not isinstance(record, Mapping):
-            return self.get(record)
-        if self._table.public_only and "holders" in record:
+            return self._find_for_edit(table, record)
+        if table.public_only and "holders" in record:
             raise ValueError("the record is private, but public_only excludes it")
         # Whoever names holders does not mean to publish.
-        if record["type"] != self.record_type or (self._table.holders and "holders" not in record):
+        if record["type"] != self.record_type or (table.holders and "holders" not in record):
             raise ValueError("the record is of another type, or has other holders")
         return record
 
-    def _commit(self, edit: api.Edit, endorsers: Sequence[User]) -> Committed:
-        return (self._table.ledger.send({"revise": [edit]}, endorsers=endorsers)).committed()
+    def _find_for_edit(self, table: Table, name: str) -> api.KeyedRecord:
+        """Return the record that a name means. Unlike a read, an edit does not guess that it is another's."""
+        record: api.KeyedRecord = table.read(self._path(name), {})
+
+        is_named = record["name"] == name or record["owner"] == table.ledger.user.identity.organisation
+        if table.is_mixed() and not is_named and "holders" not in record:
+            record = table.read(self._path(name), {}, table.scope(True))
+
+        table.mark(record)
+        return record
+
+    def _commit(self, edit: api.Edit, stated: dict[str, Json], endorsers: Sequence[User]) -> Committed:
+        submission = self._table.ledger._sign_operation({"revise": [edit]}, stated, endorsers=endorsers)
+        submission.submit()
+        return submission.committed()
 
     def _items(
         self,

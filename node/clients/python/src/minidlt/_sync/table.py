@@ -3,7 +3,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, NamedTuple, TypeVar, cast
 
 from .. import api
@@ -23,6 +24,10 @@ class Scope(NamedTuple):
     retries: bool = True
 
 
+class _NoAnswer(Exception):
+    """The nodes of the user's organisation show no such record, or cannot be asked."""
+
+
 class Table:
     """One record type. `holders` select private records, and are in order."""
 
@@ -38,6 +43,13 @@ class Table:
         self.public_only = public_only
         if public_only:
             self.sheet["private_matches"] = "ignore"
+
+    def narrowed(self, private_to: Sequence[str] | None, public_only: bool) -> Table:
+        """Return the table for one call, which may name holders or exclude private records."""
+        holders = self.holders if private_to is None else self.ledger._holders(private_to)
+        if self.holders is not None and holders != self.holders:
+            raise ValueError("these records already have other holders: give private_to only once")
+        return Table(self.ledger, self.record_type, holders, public_only=self.public_only or public_only)
 
     def wanted(self, private: bool | None) -> bool | None:
         """Return whether a query includes private records, or `None` if the type decides."""
@@ -64,16 +76,24 @@ class Table:
         own = self.scope(True)
         if self.is_private(wanted):
             return ask(own)
+
+        # A bare key means the organisation's own private record before the public one of another.
+        if self.is_mixed():
+            with suppress(_NoAnswer):
+                return _ask_own(ask, own)
+            return ask(Scope({}))
+
         try:
             return ask(Scope({}))
         except NotFound as missing:
-            # Users of a public type need no node of their own organisation.
             try:
-                return ask(own._replace(retries=False))
-            except NotReady:
-                return ask(own)
-            except LedgerError as error:
-                raise (error if isinstance(error, AmbiguousKey) else missing) from None
+                return _ask_own(ask, own)
+            except _NoAnswer:
+                raise missing from None
+
+    def is_mixed(self) -> bool:
+        """After a read, whether a key may mean a public or a private record."""
+        return self.holders is None and not self.public_only and self.ledger._privacy.is_mixed(self.record_type)
 
     def ask(self, scope: Scope, query: Mapping[str, Any], ask: Callable[[Node, Any], T]) -> T:
         """Ask the nodes of a scope. `ask` gets the parameters, without those that are `None`."""
@@ -95,3 +115,15 @@ class Table:
         """Give a private record its `holders`, which nodes of release 0.3 leave out."""
         if self.holders:
             cast(dict[str, Any], record).setdefault("holders", self.holders)
+
+
+def _ask_own(ask: Callable[[Scope], T], own: Scope) -> T:
+    """Ask without waiting for a node that is down. Users of a public type need none of their own organisation."""
+    try:
+        return ask(own._replace(retries=False))
+    except NotReady:
+        return ask(own)
+    except AmbiguousKey:
+        raise
+    except LedgerError as error:
+        raise _NoAnswer from error

@@ -1,0 +1,256 @@
+"""minidlt's own Python client pays, agrees to pay and publishes only what a program states.
+
+usage: intent.py USERS    the directory with the users of a running network
+"""
+
+import asyncio
+import pickle
+import sys
+import time
+import unittest
+from dataclasses import replace
+from decimal import Decimal
+from pathlib import Path
+from unittest import mock
+
+from minidlt import AsyncLedger, BadRows, KeyedRecords, Ledger, LedgerError, RecordsSkipped, edits, refusals
+
+USERS = Path(sys.argv.pop())
+ORG01 = {"organisation": "Org01", "role": "submitter"}
+
+
+class Network(unittest.TestCase):
+    """The users `ours` of Org01, and `theirs` of Org03."""
+
+    def setUp(self) -> None:
+        self.ledgers = [Ledger.open(USERS / name) for name in ("trader", "admin", "admin-Org02", "admin-Org03")]
+        for ledger in self.ledgers:
+            self.addCleanup(ledger.close)
+        self.ours, self.admin, second, self.theirs = self.ledgers
+        self.admins = [second.user, self.theirs.user]
+
+    def catch_up(self) -> None:
+        height = max(ledger.status()["height"] for ledger in self.ledgers)
+        for ledger in self.ledgers:
+            next(ledger.blocks(height))
+
+    def define(self, keyed: dict, name: str = "", schema: dict | None = None) -> str:
+        name = name or f"type-{time.time_ns()}"
+        definition = {"schema": schema or {}, "keyed": {"key": ["id"], **keyed}}
+        self.admin.records(name).define(definition, endorsers=self.admins)
+        self.catch_up()
+        return name
+
+    def load(self, records: KeyedRecords, *rows: dict) -> None:
+        records.load(rows)
+        self.catch_up()
+
+    def without_own_node(self) -> Ledger:
+        ledger = Ledger(replace(self.ours.user, nodes=self.ours.user.nodes[1:]))
+        self.addCleanup(ledger.close)
+        return ledger
+
+
+class Publishing(Network):
+    """Org01 holds the deal D-1 privately, in a type that is not private."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.type = self.define({"amend": ORG01})
+        self.deals = self.ours.records(self.type)
+        self.public = self.ours.records(self.type, public_only=True)
+        self.deal = {"id": "D-1", "price": 27}
+
+        # The client has seen the type before it had private records.
+        self.ours.revise([edits.create(self.type, {"id": "D-0"})])
+        self.load(self.ours.records(self.type, private_to=["Org02"]), self.deal)
+
+    def test_private_key_is_published_only_with_both_options(self) -> None:
+        ours, create = self.ours, [edits.create(self.type, self.deal)]
+        calls = {
+            "revise": lambda **options: ours.revise(create, **options),
+            "several": lambda **options: ours.revise([edits.create(self.type, {"id": "D-2"}), *create], **options),
+            "draft_edits": lambda **options: ours.draft_edits(create, **options),
+            "send": lambda **options: ours.send({"revise": create}, **options),
+            "propose": lambda **options: ours.propose({"revise": create}, **options),
+        }
+        for name, call in calls.items():
+            for options in {}, {"force": True}, {"public_only": True}:
+                with self.subTest(name, **options):
+                    self.assertRaises(refusals.HeldPrivately, call, **options)
+        self.assertRaises(BadRows, self.deals.load, [self.deal], public_only=True)
+        self.assertRaises(refusals.NotFound, self.public.get, "D-1")
+
+        draft = calls["draft_edits"](public_only=True, force=True)
+        self.assertRaisesRegex(ValueError, "already signed", ours.send, draft, force=True)
+        calls["revise"](public_only=True, force=True)
+        self.assertEqual(self.public.get("D-1")["content"], self.deal)
+
+    def test_node_of_another_organisation_cannot_tell(self) -> None:
+        ledger, create = self.without_own_node(), [edits.create(self.type, {"id": "D-2"})]
+        self.assertRaises(refusals.MayBePrivate, ledger.revise, create)
+        self.assertRaises(refusals.MayBePrivate, ledger.records(self.type).load, [{"id": "D-3"}])
+
+        ledger.revise(create, public_only=True)
+        self.assertEqual(ledger.records(self.type).load([{"id": "D-3"}], public_only=True).new, 1)
+
+    def test_bare_key_means_the_own_private_record(self) -> None:
+        self.load(self.theirs.records(self.type), {"id": "D-1", "price": 4000})
+        self.assertEqual(self.deals.get("D-1")["content"], self.deal)
+        self.assertEqual([revision["owner"] for revision in self.deals.history("D-1")], ["Org01"])
+        self.assertEqual(self.deals.get("D-1@Org03")["content"]["price"], 4000)
+
+        self.deals.set("D-1", {"price": 28})
+        self.assertEqual(self.public.get("D-1")["content"]["price"], 4000)
+
+        # Without an own node, a read shows what is public, and an edit does not guess.
+        elsewhere = self.without_own_node().records(self.type)
+        self.assertEqual(elsewhere.get("D-1")["owner"], "Org03")
+        self.assertRaisesRegex(LedgerError, "only nodes of Org01", elsewhere.cancel, "D-1")
+
+        self.deals.set("D-1", {"price": 4001}, public_only=True)
+        self.assertEqual(self.public.get("D-1")["content"]["price"], 4001)
+
+
+class ForgottenType(Network):
+    def test_lookalike_of_a_private_type_needs_force(self) -> None:
+        ours, key = self.ours, f"invoice{time.time_ns()}"
+        name = self.define({"key": [key], "private": {"holders": ["Org01", "/buyer"]}})
+        invoice = {key: "I-1", "buyer": "Org03"}
+        other = {key: "I-1", "kg": 1}
+
+        ours.submit(other).committed()
+        self.assertRaisesRegex(ValueError, name, ours.submit, invoice)
+        self.assertRaisesRegex(ValueError, name, ours.draft, invoice)
+        with self.assertRaisesRegex(ValueError, r"records\[1\]"):
+            list(ours.submit_all([other, invoice]))
+
+        ours.submit(invoice, private_to=["Org03"]).committed()
+        ours.submit(invoice, force=True).committed()
+        self.assertEqual(len(list(ours.submit_all([invoice], force=True))), 1)
+
+        async def submit() -> None:
+            async with AsyncLedger.open(USERS / "trader") as ledger:
+                await ledger.submit(invoice)
+
+        self.assertRaisesRegex(ValueError, name, asyncio.run, submit())
+
+    def test_types_are_read_once(self) -> None:
+        node = self.ours.connection.nodes[0]
+        with mock.patch.object(node, "ask", wraps=node.ask) as ask:
+            for number in range(3):
+                self.ours.submit({"number": number, "kg": 1})
+        self.assertEqual([call.args[1] for call in ask.call_args_list].count("/v1/record-types"), 1)
+
+
+class Paying(Network):
+    """Org03 sends charges, which Org01 approves and then pays."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.book = f"cash-{time.time_ns()}"
+        self.admin.book(self.book).define({"decimals": 0, "issue": ORG01}, endorsers=self.admins)
+
+        self.type = self.define_charge("/amount")
+        self.charges = self.ours.records(self.type)
+        self.load(self.theirs.records(self.type), *({"id": f"C-{at}", "amount": 80} for at in (1, 2, 3)))
+
+    def define_charge(self, amount: str | int, name: str = "") -> str:
+        steps = [
+            {"from": "new", "to": "approved", "policy": ORG01},
+            {"from": "approved", "to": "paid", "policy": ORG01},
+        ]
+        states = {"field": "status", "first": ["new"], "posted": ["paid"], "steps": steps}
+        move = {"book": self.book, "asset": "EUR", "from": "Org01", "to": "Org03", "amount": amount}
+        schema = {"properties": {"amount": {"type": "number"}}}
+        return self.define({"states": states, "moves": [move], "amend": ORG01}, name, schema)
+
+    def has_agreed(self, key: str) -> bool:
+        return "Org01" in self.charges.get(key)["consent"]["parties"]
+
+    def approved(self) -> list[str]:
+        return sorted(record["key"] for record in self.charges.list(("status", "eq", "approved")))
+
+    def test_remark_agrees_only_if_told_to(self) -> None:
+        charges, signers = self.charges, {"endorsers": [self.theirs.user]}
+        self.assertRaises(refusals.ConsentRequired, charges.set, "C-1", {"note": "seen"}, **signers)
+        self.assertRaisesRegex(ValueError, "either", charges.set, "C-1", {}, consent=True, no_consent=True)
+
+        for option, agrees in ("no_consent", False), ("consent", True):
+            remark, options = {"note": option}, {option: True, **signers}
+            charges.set("C-1", remark, **options)
+            self.ours.revise([edits.set(charges.get("C-2"), remark)], **options)
+            charges.load([{"id": "C-3", "_owner": "Org03", **remark}], fields=["note"], amend=True, **options)
+            self.assertEqual([self.has_agreed(key) for key in ("C-1", "C-2", "C-3")], [agrees] * 3)
+
+    def test_step_takes_only_its_keys(self) -> None:
+        self.assertEqual(self.charges.step("approved", keys=[], consent=True)["stepped"], 0)
+        self.assertRaises(TypeError, self.charges.step, "approved", keys="C-1")
+
+        self.charges.step("approved", keys=["C-1"], consent=True)
+        self.charges.step("approved", keys=["C-2@Org03"], no_consent=True)
+        self.assertEqual(self.approved(), ["C-1", "C-2"])
+        self.assertEqual([self.has_agreed("C-1"), self.has_agreed("C-2")], [True, False])
+
+    def test_step_takes_only_what_was_reviewed(self) -> None:
+        plan = self.charges.step("approved", keys=["C-1", "C-2"], consent=True, check=True)
+        self.charges.set("C-2", {"note": "changed"}, no_consent=True, endorsers=[self.theirs.user])
+
+        with self.assertLogs("minidlt", "WARNING") as logged:
+            report = self.charges.step("approved", reviewed=plan["records"], consent=True)
+        self.assertEqual([error["name"] for error in report["errors"]], ["C-2@Org03"])
+        self.assertIn("1 (stale-revision)", logged.output[0])
+        self.assertEqual(self.approved(), ["C-1"])
+
+        seen = self.ours.records(self.type, typed=True).get("C-3")
+        self.assertIsInstance(seen["content"]["amount"], Decimal)
+        self.charges.step("approved", reviewed=[seen], consent=True, strict=True)
+        self.assertEqual(self.approved(), ["C-1", "C-3"])
+
+    def test_strict_run_raises_its_report(self) -> None:
+        with self.assertNoLogs("minidlt"):
+            self.assertEqual(len(self.charges.step("approved", check=True)["errors"]), 3)
+
+        with self.assertRaises(RecordsSkipped) as caught:
+            self.charges.step("approved", keys=["C-1", "C-9"], consent=True, strict=True)
+        report = pickle.loads(pickle.dumps(caught.exception)).report
+        self.assertEqual((report["stepped"], [error["name"] for error in report["errors"]]), (1, ["C-9"]))
+
+    def test_upgrade_takes_keys_and_reviews(self) -> None:
+        self.define_charge(90, self.type)
+        self.assertRaises(RecordsSkipped, self.charges.upgrade, keys=["C-9"], strict=True)
+
+        plan = self.charges.upgrade(keys=["C-1"], consent=True, check=True)
+        self.assertEqual([record["name"] for record in plan["records"]], ["C-1@Org03"])
+        report = self.charges.upgrade(reviewed=plan["records"], consent=True)
+        self.assertEqual(report["upgraded"] + report["proposed"], 1)
+
+        for key, option in ("C-2", "consent"), ("C-3", "no_consent"):
+            [proposal] = self.charges.upgrade(keys=[key], **{option: True})["proposals"]
+            [edit] = self.ours.proposal(proposal).operation["revise"]
+            self.assertEqual("Org01" in edit["consent"]["after"]["parties"], option == "consent")
+
+
+class Holders(Network):
+    def test_run_selects_by_holders_and_warns_of_outsiders(self) -> None:
+        steps = [
+            {"from": "new", "to": "sent", "policy": ORG01, "fields": ["inspector"]},
+            {"from": "sent", "to": "passed", "policy": {"organisation_in": "/inspector", "role": "submitter"}},
+        ]
+        name = self.define({"states": {"field": "status", "first": ["new"], "steps": steps}})
+        lots = self.ours.records(name)
+        self.load(self.ours.records(name, private_to=["Org02"]), {"id": "L-1"})
+        with self.assertLogs("minidlt", "WARNING"):
+            report = self.ours.records(name, private_to=["Org02"]).load([{"id": "L-2", "inspector": "Org04"}])
+        self.assertEqual(report.outsiders, ["Org04"])
+
+        [error] = lots.step("sent", keys=["L-1"], public_only=True, check=True)["errors"]
+        self.assertEqual(error["kind"], "not-found")
+
+        with self.assertLogs("minidlt", "WARNING") as logged:
+            report = lots.step("sent", ("id", "eq", "L-1"), fields={"inspector": "Org03"}, private_to=["Org02"])
+        self.assertEqual((report["stepped"], report["outsiders"]), (1, ["Org03"]))
+        self.assertIn("Org03 is named as a party", logged.output[0])
+
+
+unittest.main()

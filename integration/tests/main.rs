@@ -42,6 +42,7 @@ mod hostile_peers;
 mod hostile_requests;
 mod hosting;
 mod inbox;
+mod intent;
 mod interfaces;
 mod joining;
 mod keyed_commands;

@@ -229,10 +229,16 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             }
         }
 
-        let outcome = if self.request.asked.matching {
-            self.context.match_with(row, id, current, &open_formulas)?
-        } else {
-            self.context.compare_with(row, id, current, &open_formulas)?
+        let asked = &self.request.asked;
+        let outcome = match current {
+            current if asked.matching => {
+                self.context.match_with(row, id, current, &open_formulas)?
+            }
+            // Clients ask again about a table's row that they have completed, without `matching`.
+            Some(current) if asked.fields.is_some() => {
+                self.context.compare_keeping_state(row, id, current, &open_formulas)?
+            }
+            current => self.context.compare_with(row, id, current, &open_formulas)?,
         };
         Ok(Judgement { outcome, private })
     }
@@ -305,7 +311,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
 
         let is_public = matches!(private_fields, Ok(None));
         let disclosure = if is_public { self.publication.check(row, &comparison)? } else { None };
-        self.read_bytes += comparison.read + self.publication.read_bytes_per_row();
+        self.read_bytes += comparison.read + self.publication.take_read_bytes();
 
         if let Some(objection) = self.find_mistake(&comparison, disclosure.as_ref())? {
             private_fields = Err(objection);

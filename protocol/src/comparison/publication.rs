@@ -10,7 +10,7 @@
 //! | a private record has a key that looks the same | unknown |
 //! | none of these | yes |
 
-use std::collections::BTreeSet;
+use std::{cell::Cell, collections::BTreeSet};
 
 use super::{
     new_keys::similar_ids,
@@ -52,6 +52,9 @@ pub(super) struct PublicationGuard<'a, R: ?Sized> {
     proposed_tags: BTreeSet<Hash>,
     /// Why there may be further private records.
     doubt: Option<&'static str>,
+
+    /// The number of tags that were looked for, and not yet charged to the request.
+    searched_tags: Cell<usize>,
 }
 
 impl<'a, R: StateReader + ?Sized> PublicationGuard<'a, R> {
@@ -69,6 +72,7 @@ impl<'a, R: StateReader + ?Sized> PublicationGuard<'a, R> {
             scopes: Vec::new(),
             proposed_tags: BTreeSet::new(),
             doubt: None,
+            searched_tags: Cell::new(0),
         };
 
         let may_publish = !request.asked.cancel && readable.holders.is_empty();
@@ -136,10 +140,9 @@ impl<'a, R: StateReader + ?Sized> PublicationGuard<'a, R> {
         Ok(doubt.map(|detail| objection(MAY_BE_PRIVATE, &detail, Vec::new())))
     }
 
-    /// Returns how many bytes of reading each row is charged for [`Self::check`].
-    pub fn read_bytes_per_row(&self) -> usize {
-        let tags: usize = self.scopes.iter().map(|scope| scope.holders.len()).sum();
-        tags * TAG_BYTES
+    /// Returns how many bytes of reading the checks since the last call are charged.
+    pub fn take_read_bytes(&self) -> usize {
+        self.searched_tags.take() * TAG_BYTES
     }
 
     /// Returns the holders of a private record with this key. Unless the id `is_exact`, the record
@@ -150,6 +153,8 @@ impl<'a, R: StateReader + ?Sized> PublicationGuard<'a, R> {
         is_exact: bool,
     ) -> Result<Option<Vec<Name>>, HoldingsError> {
         for scope in &self.scopes {
+            self.searched_tags.update(|count| count + scope.holders.len());
+
             let view = RecordView { holders: &scope.holders, ..*self.readable };
             for record in view.namesakes(id)? {
                 if record.holders().contains(self.organisation) && (!is_exact || record.id == *id) {

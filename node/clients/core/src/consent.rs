@@ -4,7 +4,7 @@
 //! | command | may do without `consent` |
 //! |---|---|
 //! | a run of steps | pay or issue what was agreed before. Any member can write a record that a filter selects |
-//! | a run of upgrades | the same, under the new version |
+//! | a run of upgrades | the same, under the new version. It changes no posted amount, except by an issue to the user's organisation |
 //! | either run, for a record that the user has named | also return or change a posted amount |
 //! | a row or a single edit | anything, except agree to pay by a mere remark |
 //! | any command with `no_consent` | pay what was agreed before |
@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use minidlt_core::types::Name;
 use minidlt_rules::{
     api::rows::Record,
-    keyed::{Edit, step_of},
+    keyed::{Edit, EditRefusal, step_of},
     registry::{Phase, Policy, organisation_of},
 };
 use serde_json::Value;
@@ -24,7 +24,7 @@ use serde_json::Value;
 use crate::{
     authority::BookSigners,
     catalog::EditMoves,
-    effects::{Effect, EffectKind, effects},
+    effects::{Effect, EffectKind, Entry, effects},
     error::{Reason, Result},
     host::Host,
 };
@@ -157,15 +157,14 @@ impl ConsentGuard {
             return None;
         }
 
-        let is_signer = |owner: &Name| self.has_endorsers || *owner == self.organisation;
-        let effects = match effects(case.edit, case.moves, &is_signer) {
+        let unstated = match self.unstated_effects(case) {
             Ok(effects) => effects,
             Err(refusal) => return Some(Reason::refused(refusal.kind(), refusal)),
         };
 
         let mut clauses = Vec::new();
-        for effect in &effects {
-            if self.lacks_statement(effect, case) && !clauses.contains(&effect.clause()) {
+        for effect in &unstated {
+            if !clauses.contains(&effect.clause()) {
                 clauses.push(effect.clause());
             }
         }
@@ -174,6 +173,37 @@ impl ConsentGuard {
         }
 
         Some(Reason::refused(CONSENT_REQUIRED, self.explain(&clauses.join(", "), case)))
+    }
+
+    fn unstated_effects(&self, case: &Case<'_>) -> std::result::Result<Vec<Effect>, EditRefusal> {
+        let is_signer = |owner: &Name| self.has_endorsers || *owner == self.organisation;
+        let mut unstated = effects(case.edit, case.moves, &is_signer)?;
+        unstated.retain(|effect| self.lacks_statement(effect, case));
+
+        if self.command == Command::Upgrade && !self.is_named {
+            let of_all_accounts = effects(case.edit, case.moves, &|_| true)?;
+            unstated.extend(of_all_accounts.into_iter().filter(|effect| self.reprices(effect)));
+        }
+        Ok(unstated)
+    }
+
+    /// Returns whether an effect changes a posted amount at anybody's cost. What one account
+    /// receives, another pays or an issuer issues, and an issue to oneself costs nothing.
+    fn reprices(&self, effect: &Effect) -> bool {
+        let Entry { upon, kind, account, .. } = &effect.entry;
+        if upon.is_some() {
+            return false;
+        }
+
+        match kind {
+            EffectKind::Receive
+            | EffectKind::Reserve
+            | EffectKind::Release
+            | EffectKind::ForcedReserve
+            | EffectKind::ForcedRelease => false,
+            EffectKind::Issue => organisation_of(account).as_ref() != Some(&self.organisation),
+            _ => true,
+        }
     }
 
     fn explain(&self, clauses: &str, case: &Case<'_>) -> String {
@@ -198,10 +228,6 @@ impl ConsentGuard {
 
     fn lacks_statement(&self, effect: &Effect, case: &Case<'_>) -> bool {
         let kind = effect.entry.kind;
-        if self.command == Command::Upgrade && posts_now(effect) && !self.is_named {
-            return true;
-        }
-
         let book = &effect.entry.book;
         let as_issuer = matches!(kind, EffectKind::Issue | EffectKind::RaiseLimit)
             && self.issued_books.contains(book);
@@ -255,11 +281,15 @@ impl ConsentGuard {
 }
 
 impl Case<'_> {
-    /// Returns whether it is an amendment that takes no step, and changes no move.
+    /// Returns whether it is an amendment that changes no move, and takes no step towards payment.
+    /// Nodes before 0.6.0 add consent even to a dispute.
     fn is_remark(&self) -> bool {
+        let rules = self.moves.rules;
+        let is_dispute = |step| rules.states.iter().any(|states| states.is_dispute(step));
+
         self.edit.before.is_some()
             && self.keeps_moves()
-            && step_of(self.moves.rules, self.edit).is_none()
+            && step_of(rules, self.edit).is_none_or(is_dispute)
     }
 
     fn keeps_moves(&self) -> bool {
@@ -275,18 +305,6 @@ impl Case<'_> {
         let before = self.edit.consent.as_ref().and_then(|consent| consent.before.as_ref());
         before.is_some_and(|before| before.parties.contains(party))
     }
-}
-
-/// Returns whether an effect changes a posted amount at once.
-fn posts_now(effect: &Effect) -> bool {
-    let is_reservation = matches!(
-        effect.entry.kind,
-        EffectKind::Reserve
-            | EffectKind::Release
-            | EffectKind::ForcedReserve
-            | EffectKind::ForcedRelease
-    );
-    effect.entry.upon.is_none() && !is_reservation
 }
 
 /// Returns whether a policy may ask the organisation `signer` to sign a record with this content.

@@ -80,7 +80,15 @@ pub async fn prepare<H: Host, T>(
     let mut changes = Vec::new();
     for (row, held_edit) in edits.iter().enumerate() {
         if !held_edit.needs_comparison(types) {
-            changes.push(Change::new(row, held_edit.edit.clone(), ComparedRow::default()));
+            let mut change = Change::new(row, held_edit.edit.clone(), ComparedRow::default());
+
+            // A check also tells who must sign. The gateway judges everything else.
+            if options.check
+                && let Ok(compared) = checker.check(held_edit).await
+            {
+                change.waits_for = compared.waits_for;
+            }
+            changes.push(change);
             continue;
         }
 

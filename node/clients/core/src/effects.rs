@@ -140,7 +140,7 @@ fn of_transfer<'a>(
     let target_of = |control| if transfer.control() == control { to.as_deref() } else { None };
     let receiver = target_of(None).filter(is_own);
     let issued_to = if transfer.is_issue() { to.as_deref() } else { None };
-    let consumer = if to.is_none() { transfer.consenting_payer() } else { None };
+    let consumer = if to.is_none() { from.as_deref() } else { None };
     let released = if amount > Decimal::ZERO { Decimal::ZERO } else { -reserved };
 
     let candidates = [

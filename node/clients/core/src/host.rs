@@ -87,6 +87,10 @@ pub async fn compare_all<H: Host>(
     compare_all_under(host, record_type, None, asked).await
 }
 
+#[cfg(feature = "unstable-types")]
+const TOO_OLD_TO_DECLINE: &str =
+    "the node is older than 0.6.0, and cannot leave out your consent; use an upgraded one";
+
 /// Returns the verdict on each row, in as many requests as it takes. `version` is the type version
 /// that the rows are to get, if any.
 pub(crate) async fn compare_all_under<H: Host>(
@@ -114,6 +118,13 @@ pub(crate) async fn compare_all_under<H: Host>(
             #[cfg(feature = "unstable-types")]
             Err(error) if error.is("bad-request") && asked.consent == Some(true) => {
                 asked.consent = None;
+            }
+            #[cfg(feature = "unstable-types")]
+            Err(error) if error.is("bad-request") && asked.consent == Some(false) => {
+                // Any other fault of the request shows without the field.
+                let without_choice = Rows { consent: None, ..asked };
+                host.compare(record_type, &without_choice).await?;
+                return Err(Error::refused("bad-request", TOO_OLD_TO_DECLINE));
             }
             Err(error) => return Err(error),
         }

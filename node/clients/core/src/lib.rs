@@ -39,7 +39,7 @@ pub mod proposal_round;
 pub mod proposals;
 pub mod publication;
 pub mod review;
-mod selection;
+pub mod selection;
 pub mod sheet;
 mod sheet_payments;
 pub mod states;

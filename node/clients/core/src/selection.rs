@@ -4,8 +4,8 @@
 //! | the user gives | the run takes |
 //! |---|---|
 //! | conditions | every record that is due |
-//! | a key | the one record with that key that is due. Several are an error |
-//! | conditions that name a whole key | the same with `consent`; without, every one that is due |
+//! | a key | the one record with that key that is due. Several are an error; with `consent`, in any state |
+//! | conditions that name a whole key | the same with `consent`, or if it may be private; otherwise every one that is due |
 //! | a review | the revisions in it. Those that have changed are errors |
 
 mod keys;
@@ -38,9 +38,19 @@ const MAX_RECORDS: usize = 200_000;
 /// Limit: most records with one key that an error lists.
 const LISTED_NAMESAKES: usize = 10;
 
-pub const KEEPER_REFUSAL: &str = "the keeper of its books refused it: an account has too little, \
+pub(crate) const KEEPER_REFUSAL: &str = "the keeper of its books refused it: an account has too little, \
                                   is frozen or would exceed its credit limit; ask its parties to \
                                   check theirs";
+
+/// Returns whether a run has keys or a review that may mean private records.
+pub fn names_records(sheet: &Sheet, conditions: &[String]) -> bool {
+    let options = &sheet.options;
+    let has_whole_key = Filter::parse::<()>(conditions, &options.rules)
+        .is_ok_and(|filter| !filter.key_conditions.is_empty());
+    let has_private = options.reviewed.iter().flatten().any(|record| record.private_id.is_some());
+
+    !options.keys.is_empty() || has_whole_key || has_private
+}
 
 /// What a run does with a record.
 pub(crate) trait Criteria {
@@ -49,6 +59,10 @@ pub(crate) trait Criteria {
     fn standing(&self, record: &Record) -> Standing;
     /// Returns whether a record is for other organisations. A run over a filter leaves it out.
     fn is_for_others(&self, record: &Record) -> bool;
+    /// Returns whether a record's life is over. A run over a filter leaves it out, too.
+    fn has_ended(&self, _record: &Record) -> bool {
+        false
+    }
     /// Returns the content of the row for a record that is due.
     fn content(&self, record: &Record) -> Content;
 }
@@ -148,7 +162,7 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         selection: &mut Selection,
     ) -> Result<(), H::Error> {
         let add = |record: Record| {
-            if self.criteria.is_for_others(&record) {
+            if self.criteria.is_for_others(&record) || self.criteria.has_ended(&record) {
                 return Ok(());
             }
             self.add(record, Naming::Filter, rows)
@@ -217,8 +231,7 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         query: &KeyQuery,
         filter: &Filter,
     ) -> Result<(Vec<Record>, Gaps), H::Error> {
-        let with_private =
-            self.sheet.is_private() || (query.is_argument && self.sheet.may_mean_private());
+        let with_private = self.sheet.is_private() || self.sheet.may_mean_private();
 
         let mut namesakes = BTreeMap::new();
         let mut gaps = Gaps::default();
@@ -253,23 +266,25 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
 
         // A user who names another's record must learn why it cannot be taken.
         let mut candidates = namesakes;
-        candidates.retain(|record| is_due(record) || is_done(record));
         let is_ours = |record: &Record| !self.criteria.is_for_others(record);
         if candidates.iter().any(is_ours) {
             candidates.retain(is_ours);
         }
 
-        // One that is done counts, or repeating a command would take its namesake.
+        // One in another state counts, or repeating a command would take its namesake.
         let may_lack_namesake =
             (gaps.missing > 0 || gaps.hidden) && !query.names_owner(&candidates);
         let is_certain = candidates.len() == 1 && !may_lack_namesake;
-        let must_be_certain = self.sheet.options.consent || (query.is_argument && gaps.hidden);
+
+        // A step that is meant for a private record must not publish its fields in a namesake.
+        let means_one = query.is_argument || self.sheet.may_mean_private();
+        let must_be_certain = self.sheet.options.consent || (means_one && gaps.hidden);
 
         let due_count = candidates.iter().filter(|record| is_due(record)).count();
         let is_ambiguous = if must_be_certain {
             candidates.len() > 1 && due_count > 0
         } else {
-            query.is_argument && due_count > 1
+            means_one && due_count > 1
         };
         if is_ambiguous {
             return Err(ambiguity(&candidates));
@@ -405,7 +420,7 @@ fn check_count<E>(selected: usize) -> Result<(), E> {
 }
 
 /// What an authority does to an account makes its owner no party.
-pub fn is_party(rules: &KeyRules, record: &Record, own: &Name) -> bool {
+pub(crate) fn is_party(rules: &KeyRules, record: &Record, own: &Name) -> bool {
     let id = RecordId::new(&record.record_type, rules, record.key.clone(), &record.owner);
     let takes_part = |transfer: &Transfer| {
         let mut accounts = transfer.consenting_payer().into_iter().chain(transfer.to.as_deref());

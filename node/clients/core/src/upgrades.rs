@@ -302,11 +302,14 @@ impl Criteria for Selector<'_> {
         }
     }
 
-    /// A run over a filter also leaves out the records that have ended.
     fn is_for_others(&self, record: &Record) -> bool {
         let rules = self.sheet.rules_of(record);
         let content = record.content.to_json().unwrap_or_default();
-        is_final(rules, &content) || !has_part(rules, record, &content, self.organisation)
+        !has_part(rules, record, &content, self.organisation)
+    }
+
+    fn has_ended(&self, record: &Record) -> bool {
+        is_final(self.sheet.rules_of(record), &record.content.to_json().unwrap_or_default())
     }
 
     fn content(&self, record: &Record) -> Content {

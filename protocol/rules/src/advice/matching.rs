@@ -62,7 +62,7 @@ impl<T: Revisions> ComparisonContext<'_, T> {
     }
 
     /// Judges a row that is no report. Without a state, it keeps that of its record.
-    fn compare_keeping_state(
+    pub fn compare_keeping_state(
         &self,
         row: &mut RowToCompare,
         id: &RecordId,
@@ -124,8 +124,11 @@ impl<T: Revisions> ComparisonContext<'_, T> {
         let row_json = &matching_row(rules, Some(current_json), json(&row.content), takes_step);
         row.content = Content::from_json(row_json);
 
-        // A break may well have the terms that the other party reported at first.
-        let inherited = &if takes_step { Vec::new() } else { fields_without_terms(rules) };
+        // A party's first answer may well have the terms that the other party reported at first.
+        let has_consented =
+            current.consent.as_ref().is_some_and(|consent| consent.parties.contains(self.author));
+        let is_answer = takes_step && !has_consented && match_step(rules, current_json).is_some();
+        let inherited = &if is_answer { Vec::new() } else { fields_without_terms(rules) };
 
         let pair = RowAndRecord {
             row,

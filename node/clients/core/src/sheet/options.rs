@@ -108,14 +108,6 @@ impl Options {
         }
     }
 
-    /// Returns whether a run has keys or a review, either of which may mean private records.
-    pub fn names_records(&self) -> bool {
-        let has_private = |reviewed: &Vec<ReviewedRecord>| {
-            reviewed.iter().any(|record| record.private_id.is_some())
-        };
-        !self.keys.is_empty() || self.reviewed.as_ref().is_some_and(has_private)
-    }
-
     pub(crate) fn is_public_only(&self) -> bool {
         self.private_matches == PrivateMatches::Ignore
     }

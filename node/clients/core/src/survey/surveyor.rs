@@ -3,7 +3,7 @@
 
 use std::mem;
 
-use minidlt_rules::api::rows::{COMPARED_ROWS, ComparedRow, HELD_PRIVATELY};
+use minidlt_rules::api::rows::{COMPARED_ROWS, ComparedRow, HELD_PRIVATELY, RowStatus};
 
 use super::{breaks::BreakHistory, keys::KeyIndex};
 use crate::{
@@ -142,7 +142,7 @@ impl<'a, H: Host> Surveyor<'a, H> {
             return Ok(());
         }
 
-        if verdicts.iter().any(|verdict| verdict.current.is_some()) {
+        if verdicts.iter().any(|verdict| verdict.status == RowStatus::Changed) {
             self.breaks = Some(BreakHistory::read(self.host, sheet, organisation).await?);
         }
         Ok(())

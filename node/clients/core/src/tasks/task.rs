@@ -31,6 +31,7 @@ use crate::{
     merge::fields,
     private::{edits_of, holders},
     publication::without_own_node,
+    selection::names_records,
     sheet::{Change, InputRow, Options, Sheet},
     steps::StepRun,
     upgrades::UpgradeRun,
@@ -125,10 +126,11 @@ impl Task {
     }
 
     /// Returns whether the task takes keys that the user has given, which may mean private records.
-    fn resolves_keys(&self, options: &Options) -> bool {
+    fn resolves_keys(&self, sheet: &Sheet) -> bool {
         match self {
             Self::Load(_) | Self::Compare {} | Self::Preview {} => true,
-            Self::Step(_) | Self::Upgrade(_) => options.names_records(),
+            Self::Step(run) => names_records(sheet, &run.conditions),
+            Self::Upgrade(run) => names_records(sheet, &run.conditions),
             _ => false,
         }
     }
@@ -140,7 +142,7 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
     let types = TypeCatalog::fetch(&job).await?;
     job.sheet = Sheet::new(&job.sheet.record_type, &types, job.sheet.options);
     job.is_private = job.sheet.is_private();
-    if job.sheet.may_mean_private() && task.resolves_keys(&job.sheet.options) {
+    if job.sheet.may_mean_private() && task.resolves_keys(&job.sheet) {
         let record_type = job.sheet.record_type.clone();
         require_own_node(&mut job, &record_type).await?;
     }

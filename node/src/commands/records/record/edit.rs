@@ -110,8 +110,8 @@ pub struct Apply {
     /// Read the edits from this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Publish a record even if your organisation holds a private one with the same key; implies
-    /// --accept-keys
+    /// Publish a record even if your organisation holds a private one with the same key, or no node
+    /// can tell; implies --accept-keys and --public-only for new records
     #[arg(long = "force", alias = "insist")]
     insist: bool,
     /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
@@ -240,27 +240,47 @@ impl Apply {
         options.public_only = self.insist || self.public_only;
         options.force = self.insist;
 
-        revise(self.signing, (&Privacy::default(), &types), options, async |node, _| {
+        revise(self.signing, (&Privacy::default(), &types), options, async |node, session| {
             let all = Request::held_edits(&requests, node, Some(!self.public_only)).await?;
-            if !options.accept_keys
-                && let Some((record, why)) = first_suspicious(&all, node).await?
-            {
-                let what = format!("{record}: {why}; nothing was signed without --accept-keys");
-                return Err(invalid(what));
+            match objection(&all, session, node, options).await? {
+                Some(what) => Err(invalid(what)),
+                None => Ok(all),
             }
-            Ok(all)
         })
     }
 }
 
-/// Returns the first new record whose key looks damaged or like another, and the reason.
-async fn first_suspicious(
+/// Returns why a file's edits must not be signed, if a key is the cause.
+async fn objection(
     edits: &[HeldEdit],
+    session: &Session,
     node: &NodeClient,
-) -> Result<Option<(String, String)>, ClientError> {
+    options: EditOptions,
+) -> Result<Option<String>, ClientError> {
+    let types = node.type_catalog().await?;
+    let node = session.clone().node_for_edits(node.clone(), edits, &types, options).await?;
+
     let without_holders = edits.iter().filter(|one| one.holders.is_empty());
-    let edits: Vec<_> = without_holders.map(|one| one.edit.clone()).collect();
-    first_refused(&edits, ProblemKind::SuspiciousKey, node).await
+    let mut edits: Vec<_> = without_holders.map(|one| one.edit.clone()).collect();
+    if !options.accept_keys
+        && let Some((record, why)) =
+            first_refused(&edits, ProblemKind::SuspiciousKey, &node).await?
+    {
+        return Ok(Some(format!("{record}: {why}; nothing was signed without --accept-keys")));
+    }
+
+    // The client core judges the mixed types, but nodes before 0.6.0 do not say which those are.
+    edits.retain(|edit| {
+        let is_public = types.get(&edit.record_type).is_none_or(|rules| rules.private.is_none());
+        is_public && !types.is_mixed(&edit.record_type)
+    });
+    if !options.force
+        && let Some((record, _)) = first_refused(&edits, ProblemKind::HeldPrivately, &node).await?
+    {
+        let advice = "to keep that, use submit or record set; to publish permanently, add --force";
+        return Ok(Some(format!("{record} is held privately; {advice}")));
+    }
+    Ok(None)
 }
 
 /// Tells the edits, signs them as one transaction, and submits, proposes or writes that.

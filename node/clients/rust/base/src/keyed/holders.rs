@@ -2,6 +2,7 @@
 //! whose signatures they need.
 
 use minidlt_client_core::{
+    catalog::TypeCatalog,
     edits::{EditOptions, HeldEdit, prepare},
     error::Error,
     private::agree_on_secret,
@@ -101,6 +102,28 @@ pub(super) async fn commit_secret(
     Ok(())
 }
 
+impl Session {
+    /// Returns a node that may see these edits: `node`, or one of the user's organisation if they
+    /// may be private.
+    pub async fn node_for_edits(
+        &mut self,
+        node: NodeClient,
+        edits: &[HeldEdit],
+        types: &TypeCatalog,
+        options: EditOptions,
+    ) -> Result<NodeClient, ClientError> {
+        if edits.iter().any(|one| one.may_be_private(types)) {
+            return self.own_node().await;
+        }
+
+        let own = &self.user.identity.organisation;
+        match edits.iter().find(|one| one.needs_own_node(types, own, options)) {
+            Some(doubtful) => self.node_to_judge(&doubtful.edit.record_type).await,
+            None => Ok(node),
+        }
+    }
+}
+
 /// Calls [`changes_with`] with one of its options.
 pub async fn changes_of(
     edits: &[HeldEdit],
@@ -117,22 +140,18 @@ pub async fn changes_of(
 pub async fn changes_with(
     edits: &[HeldEdit],
     session: &mut Session,
-    mut node: NodeClient,
+    node: NodeClient,
     options: EditOptions,
 ) -> Result<(Vec<Change>, NodeClient), ClientError> {
     let types = node.type_catalog().await?;
-    let own = session.user.identity.organisation.clone();
-    if edits.iter().any(|one| one.may_be_private(&types)) {
-        node = session.own_node().await?;
-    } else if let Some(one) = edits.iter().find(|one| one.needs_own_node(&types, &own, options)) {
-        node = session.node_to_judge(&one.edit.record_type).await?;
-    }
+    let node = session.node_for_edits(node, edits, &types, options).await?;
+    let own = &session.user.identity.organisation;
 
     let commit = async |part: &[Change]| {
         let signer = Signer::new(&session.user, SECRET_LIFETIME_MILLIS);
         commit_secret(&session.nodes, signer, part).await
     };
-    match prepare((&node, &types, Some(&own)), edits, options, commit).await {
+    match prepare((&node, &types, Some(own)), edits, options, commit).await {
         Ok(changes) => Ok((changes, node)),
         Err(Error::Refused(refusal))
             if [HELD_PRIVATELY, MAY_BE_PRIVATE].contains(&&*refusal.kind) =>

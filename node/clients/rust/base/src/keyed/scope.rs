@@ -6,6 +6,7 @@ use minidlt_client_core::{
     private::holders,
     publication::PrivateMatches,
     review::ReviewedRecord,
+    selection::names_records,
     sheet::{Options, Sheet},
 };
 use minidlt_protocol::types::Name;
@@ -45,6 +46,7 @@ impl RunScope {
         self,
         session: &Session,
         record_type: &Name,
+        conditions: &[String],
     ) -> Result<RunContext, ClientError> {
         let (first_node, _) = session.first_to_sign_for().await?;
         let mut session = session.clone();
@@ -56,7 +58,7 @@ impl RunScope {
 
         if sheet.options.holders.is_some() {
             node = session.own_node().await?;
-        } else if sheet.may_mean_private() && sheet.options.names_records() {
+        } else if sheet.may_mean_private() && names_records(&sheet, conditions) {
             node = session.node_to_judge(record_type).await?;
         }
 

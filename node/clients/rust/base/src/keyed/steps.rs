@@ -82,7 +82,8 @@ pub async fn run_step(
 ) -> Result<StepOutcome, ClientError> {
     let StepOptions { consent, no_consent, scope, signer } = options;
 
-    let RunContext { session, node, mut sheet, .. } = scope.open(session, record_type).await?;
+    let RunContext { session, node, mut sheet, .. } =
+        scope.open(session, record_type, &run.conditions).await?;
     sheet.options.consent = consent;
     sheet.options.no_consent = no_consent;
 

@@ -51,7 +51,8 @@ pub async fn upgrade_within(
     scope: RunScope,
     progress: &dyn Progress,
 ) -> Result<UpgradeReport, ClientError> {
-    let RunContext { session, node, types, sheet } = scope.open(session, of).await?;
+    let RunContext { session, node, types, sheet } =
+        scope.open(session, of, &run.conditions).await?;
     for referrer in types.earlier_referrers(of) {
         node.notices.warn(format_args!(
             "the checks of earlier versions of type {referrer} refuse an upgraded {of}; settle \

@@ -1,0 +1,141 @@
+use minidlt_client::{Client, ClientError, block_on, keyed::Request};
+use serde_json::json;
+
+use super::Office;
+
+const OUTSIDER: &str = "admin";
+const OFFICER: &str = "officer";
+/// Its node does not let it read private records.
+const CLERK: &str = "clerk";
+
+const SECRET: &str = "271828";
+
+const NETWORK: &str = "
+organisations: [Outsider, Seller]
+nodes: [{organisation: Outsider}, {organisation: Seller, roles: [peer]}]
+users:
+  - {name: admin, organisation: Outsider, roles: [admin, nodeinvoker, policyinvoker, submitter]}
+  - {name: officer, organisation: Seller, roles: [admin, submitter], gateways: [node1, node0]}
+  - {name: clerk, organisation: Seller, roles: [submitter]}
+";
+
+/// The seller has the private deal 007, in a type that is not private.
+fn start() -> Office {
+    let text = json!({"type": "string"});
+    let deal = json!({"properties": {"id": text, "price": {"type": "integer"}}});
+    let invoice = json!({"properties": {
+        "number": {"type": "string", "title": "Invoice No"},
+        "buyer": text,
+        "amount": text,
+    }});
+    let policy = json!({"organisation": "Seller", "role": "submitter"});
+    let answer = json!({"from": "asked", "to": "quoted", "fields": ["price"], "policy": policy});
+    let states = json!({"field": "status", "first": ["asked"], "steps": [answer]});
+    let definitions = json!({
+        "books": {},
+        "record_types": {
+            "deal": {"schema": deal, "keyed": {"key": ["id"]}},
+            "request": {"schema": {}, "keyed": {"key": ["id"], "states": states}},
+            "invoice": {
+                "schema": invoice,
+                "keyed": {"key": ["number"], "private": {"holders": ["/buyer"]}},
+            },
+        },
+    });
+
+    let mut office = Office::init(NETWORK, 2, definitions);
+    office.0.configure(1, "private: {readers: [admin]}\n");
+    office.0.start_all();
+
+    office.write("deals.csv", format!("id,price\n007,{SECRET}\n"));
+    office.run(OFFICER, "submit deals.csv --type deal --private-to Seller", 0, &["1 new"]);
+    office
+}
+
+#[test]
+#[ignore = "ci"]
+fn rows_are_published_only_if_they_are_known_or_said_to_be_public() {
+    let mut office = start();
+    force_keeps_a_private_row_private(&office);
+    damaged_key_is_not_published(&office);
+    user_without_access_cannot_tell(&office);
+    step_does_not_go_to_a_public_namesake(&office);
+    forgotten_type_is_noticed_by_any_heading(&office);
+    library_has_the_same_guards(&office);
+    another_members_node_cannot_tell(&mut office);
+
+    let everything = office.run(OUTSIDER, "transactions", 0, &["D-2", "D-3", "D-4"]);
+    assert!(!everything.contains(SECRET), "{everything}");
+}
+
+fn force_keeps_a_private_row_private(office: &Office) {
+    office.write("more.csv", format!("id,price\n007,{SECRET}\nD-2,5\n"));
+    let load = "submit more.csv --type deal --force";
+    office.run(OFFICER, &format!("{load} --public-only --check"), 0, &["2 records public"]);
+    office.run(OFFICER, load, 0, &["1 new, 1 unchanged"]);
+}
+
+fn damaged_key_is_not_published(office: &Office) {
+    office.write("damaged.csv", format!("id,price\n7,{SECRET}\n"));
+    office.run(OFFICER, "submit damaged.csv --type deal", 2, &["line 2", "007"]);
+    office.run(OFFICER, "submit damaged.csv --type deal --accept-keys", 2, &["public-only"]);
+}
+
+fn user_without_access_cannot_tell(office: &Office) {
+    office.run(CLERK, "submit deals.csv --type deal --force", 2, &["line 2", "public-only"]);
+
+    office.write("public.csv", "id,price\nD-3,6\n");
+    office.run(CLERK, "submit public.csv --type deal --public-only", 0, &["1 new"]);
+    office.run(CLERK, "record set deal D-3 price=7", 0, &["amended"]);
+
+    // An organisation without private deals notices nothing.
+    office.run(OUTSIDER, "submit public.csv --type deal", 0, &["1 new"]);
+}
+
+fn step_does_not_go_to_a_public_namesake(office: &Office) {
+    office.write("request.json", json!({"id": "R-1"}));
+    office.run(OFFICER, "submit request.json --type request --private-to Seller", 0, &["1 new"]);
+    office.run(OUTSIDER, "submit request.json --type request", 0, &["1 new"]);
+
+    let quote = format!("record step request quoted price={SECRET}");
+    for choice in ["R-1", "--where id:eq:R-1"] {
+        let both = ["R-1@Outsider (public)", "R-1@Seller (private to Seller)"];
+        office.run(OFFICER, &format!("{quote} {choice}"), 1, &both);
+    }
+    office.run(OFFICER, &format!("{quote} R-1 --private-to Seller"), 0, &["1 record quoted"]);
+
+    let amend = "record set request R-1@Outsider note=late --check";
+    office.run(OFFICER, amend, 0, &["1 record public", "submitter of Outsider"]);
+}
+
+fn forgotten_type_is_noticed_by_any_heading(office: &Office) {
+    office.write("invoices.csv", format!("Invoice No,BUYER,Amount\nINV-1,Seller,{SECRET}\n"));
+    office.run(OFFICER, "submit invoices.csv --wait", 2, &["the private type invoice"]);
+}
+
+fn library_has_the_same_guards(office: &Office) {
+    let deal = json!({"type": "deal", "create": {"id": "007", "price": 271_828}});
+    let creation: Request = serde_json::from_value(deal).expect("a request");
+    let invoice = json!({"number": "INV-1", "buyer": "Seller", "amount": SECRET});
+
+    block_on(async {
+        let client = Client::connect(office.0.user(OFFICER)).await?;
+
+        let refusal = client.revise(&[creation]).await.expect_err("it is private").to_string();
+        assert!(refusal.contains("deal 007@Seller is held privately"), "{refusal}");
+
+        let refusal = client.submit(&invoice, None).await.expect_err("it is private").to_string();
+        assert!(refusal.contains("the private type invoice"), "{refusal}");
+        Ok::<(), ClientError>(())
+    })
+    .expect("it connects");
+}
+
+fn another_members_node_cannot_tell(office: &mut Office) {
+    office.0.kill_node(1);
+    office.run(OFFICER, "submit deals.csv --type deal", 2, &["none of its nodes answers"]);
+
+    office.write("edits.json", json!([{"type": "deal", "create": {"id": "D-4", "price": 8}}]));
+    office.run(OFFICER, "record apply edits.json", 2, &["none of its nodes answers"]);
+    office.run(OFFICER, "record apply edits.json --public-only", 0, &["creates deal D-4"]);
+}

@@ -16,7 +16,8 @@ use serde_json::{Value, json};
 
 use crate::{
     error::{Error, Result},
-    network::Network,
+    network::{Gateway, Network},
+    node::Node,
 };
 
 pub(super) struct Selection {
@@ -28,11 +29,17 @@ pub(super) struct Selection {
 
 pub(super) fn list(
     network: &Network,
+    gateway: &Gateway,
     member: &Name,
     name: &Name,
     selection: &Selection,
 ) -> Result<Value> {
     let Selection { with_private, with_cancelled, .. } = *selection;
+    if with_private {
+        gateway.require_own()?;
+    }
+
+    let node = network.node_at(gateway, member)?;
     let (record_type, _) = keyed_type(name, &network.chain.registry).map_err(Refusal::from)?;
     let parse = |text: &String| {
         text.parse::<Condition>().map_err(|error| Error::refusal("bad-request", error))
@@ -43,11 +50,9 @@ pub(super) fn list(
         standing == Standing::Active || (with_cancelled && standing == Standing::Cancelled)
     };
     let mut records = Vec::new();
-    let gaps = with_private
-        .then_some(network.node_of(member)?)
-        .map(|node| node.vault.view(member).gaps(name));
-    network.read_records(member, |view| {
-        for id in keys(network, member, name)? {
+    let gaps = with_private.then(|| node.vault.view(member).gaps(name));
+    network.read_records(gateway, member, |view| {
+        for id in keys(network, node, member, name)? {
             records.extend(
                 view.public()
                     .namesakes(&id)?
@@ -74,10 +79,10 @@ pub(super) fn list(
     Ok(json!({"records": records, "gaps": gaps.unwrap_or_default()}))
 }
 
-/// Returns the keys, without owners, of the type's committed contents that the member's node has.
-fn keys(network: &Network, member: &Name, name: &Name) -> Result<BTreeSet<RecordId>> {
+/// Returns the keys, without owners, of the type's committed contents that a node has.
+fn keys(network: &Network, node: &Node, member: &Name, name: &Name) -> Result<BTreeSet<RecordId>> {
     let (_, rules) = keyed_type(name, &network.chain.registry).map_err(Refusal::from)?;
-    let vault = &network.node_of(member)?.vault;
+    let vault = &node.vault;
     let mut ids = Vec::new();
     for transaction in network.chain.blocks.iter().flat_map(|block| &block.transactions) {
         if transaction

@@ -1,16 +1,14 @@
 //! The API routes that the client core requests. Answers have only the JSON members that it reads,
 //! and each list has a single page.
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
     advice::may_have_private,
     book_pages::{BalanceList, PageLimits},
     bookkeeping::BookView,
     books::OUTSTANDING,
     keyed::Moment,
-    rows::{Objection, TypeVersions},
+    rows::TypeVersions,
     state::StateReader,
-    transaction::{Endorsement, open},
     types::{Identity, Name},
     value_dates::DayEnd,
 };
@@ -18,10 +16,10 @@ use minidlt_wire::AccountBalance;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
-use super::records;
+use super::{proposals, records};
 use crate::{
     error::{Error, Result},
-    network::{Cover, InboxEntry, Network},
+    network::{Cover, Gateway, Network},
 };
 
 const MAX_BALANCES: usize = 100_000;
@@ -43,12 +41,13 @@ impl Query<'_> {
 /// Answers a user's request with JSON. `target` is the path with its query string.
 pub(super) fn answer(
     network: &mut Network,
+    gateway: &Gateway,
     user: &Identity,
     target: &str,
     body: Option<String>,
 ) -> Result<String> {
     let member = &user.organisation;
-    network.node_of(member)?;
+    network.node_at(gateway, member)?;
 
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let query = Query(query);
@@ -87,7 +86,7 @@ pub(super) fn answer(
             let rows = serde_json::from_str(&body.unwrap_or_default()).map_err(Error::fault)?;
             let version =
                 query.get("version").map(|text| text.parse()).transpose().map_err(Error::fault)?;
-            json!(network.compare(user, &named(name)?, rows, version, Cover::Previewed)?)
+            json!(network.compare(gateway, user, &named(name)?, rows, version, Cover::Previewed)?)
         }
         ["records", name] => {
             let selection = records::Selection {
@@ -95,7 +94,7 @@ pub(super) fn answer(
                 with_private: query.get("private").is_some(),
                 with_cancelled: query.get("cancelled").is_some(),
             };
-            records::list(network, member, &named(name)?, &selection)?
+            records::list(network, gateway, member, &named(name)?, &selection)?
         }
         ["books"] => {
             let books = registry.books.iter();
@@ -110,18 +109,12 @@ pub(super) fn answer(
             });
             json!({"books": Value::from_iter(books)})
         }
-        ["books", name, "balances"] => balances(network, member, &named(name)?, &query)?,
-        ["proposals"] => proposals(network, user, query.get("folder").as_deref())?,
+        ["books", name, "balances"] => balances(network, gateway, member, &named(name)?, &query)?,
+        ["proposals"] => proposals::list(network, gateway, user, query.get("folder").as_deref())?,
         ["proposals", id] => {
-            if query.get("ended").is_none() {
-                network.review_inbox()?;
-            }
-            let entry = id.parse().ok().and_then(|id| network.inbox.get(&id));
-            proposal(
-                network,
-                user,
-                entry.filter(|entry| entry.proposal.is_for(member)).ok_or_else(not_found)?,
-            )?
+            let id = id.parse().map_err(|_| not_found())?;
+            let may_have_ended = query.get("ended").is_some();
+            proposals::find(network, gateway, user, &id, may_have_ended)?.ok_or_else(not_found)?
         }
         _ => return Err(Error::fault(format!("the sandbox has no route {path}"))),
     };
@@ -129,7 +122,13 @@ pub(super) fn answer(
 }
 
 /// Lists the balances of a book that the organisation `member` may see.
-fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) -> Result<Value> {
+fn balances(
+    network: &Network,
+    gateway: &Gateway,
+    member: &Name,
+    book: &Name,
+    query: &Query<'_>,
+) -> Result<Value> {
     let account = query.get("outstanding").map(|_| OUTSTANDING.into()).or(query.get("account"));
     let definition = network.chain.registry.books.get(book);
     let definition = definition
@@ -156,45 +155,9 @@ fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) ->
     if definition.keeper.is_none() {
         return page(&*chain.state, BookView::Whole);
     }
+
+    gateway.require_own()?;
     network
         .node_of(member)?
         .bookkeeping(chain, |books| page(books.books, books.view_for(member, book)?))
-}
-
-fn proposals(network: &mut Network, user: &Identity, folder: Option<&str>) -> Result<Value> {
-    network.review_inbox()?;
-    let is_listed = |entry: &&InboxEntry| match folder {
-        None => entry.proposal.is_for(&user.organisation),
-        Some(folder) => folder == "yours" && entry.proposal.transaction().author == *user,
-    };
-    let listed =
-        network.inbox.values().filter(is_listed).map(|entry| proposal(network, user, entry));
-    Ok(json!({"proposals": listed.collect::<Result<Value>>()?}))
-}
-
-fn proposal(network: &Network, user: &Identity, entry: &InboxEntry) -> Result<Value> {
-    let transaction = entry.proposal.transaction();
-    let (signed, body) = open(transaction.bytes.as_slice())?;
-    let conflict =
-        transaction.conflict(&*network.chain.state, &network.chain.registry, network.now)?;
-    let refusal = network.check_effect(transaction).err().or(conflict);
-
-    let endorsements = signed.endorsements.iter().map(|Endorsement { endorser, signature }| {
-        json!({"endorser": endorser, "signature": STANDARD.encode(signature.as_bytes())})
-    });
-    Ok(json!({
-        "id": transaction.id,
-        "author": transaction.author,
-        "endorsers": entry.proposal.endorsers().collect::<Vec<_>>(),
-        "waits_for": transaction.waits_for(&transaction.explain(&network.chain.registry)),
-        "asks_you": entry.asks(user, network),
-        "refusal": refusal.as_ref().map(Objection::from),
-        "operation": body.operation,
-        "contents": *entry.contents,
-        "transaction": {
-            "body": STANDARD.encode(&signed.body),
-            "signature": STANDARD.encode(signed.signature.as_bytes()),
-            "endorsements": Value::from_iter(endorsements),
-        },
-    }))
 }

@@ -13,7 +13,7 @@ use minidlt_protocol::{
     private::PrivateContents,
     rows::Objection,
     transaction::Operation,
-    types::{Hash, Timestamp},
+    types::{Hash, Name, Timestamp},
 };
 use serde::{
     Deserialize, Deserializer,
@@ -31,10 +31,17 @@ use crate::{
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Call {
-    Http { path: String, body: Option<String> },
+    Http {
+        path: String,
+        body: Option<String>,
+        /// The organisations whose nodes may be asked. `None` permits all.
+        only: Option<Vec<Name>>,
+    },
     Submit(Draft),
     Propose(Draft),
-    Sign { proposal: Hash },
+    Sign {
+        proposal: Hash,
+    },
     Pause(u64),
 }
 

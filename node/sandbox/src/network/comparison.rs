@@ -17,7 +17,7 @@ use minidlt_protocol::{
     types::{Hash, Identity, Name},
 };
 
-use super::{InboxEntry, Network};
+use super::{Gateway, InboxEntry, Network};
 use crate::{
     chain::Chain,
     error::{Error, Result},
@@ -44,6 +44,7 @@ struct ServingNode<'a> {
 impl Network {
     pub(crate) fn compare(
         &self,
+        gateway: &Gateway,
         caller: &Identity,
         name: &Name,
         asked: Rows,
@@ -55,7 +56,7 @@ impl Network {
         let registry = &*self.chain.registry;
         let member = &caller.organisation;
         let mut node = ServingNode {
-            node: self.node_of(member)?,
+            node: self.node_at(gateway, member)?,
             chain: &self.chain,
             inbox: &self.inbox,
             member,
@@ -86,8 +87,12 @@ impl Network {
                 &holders,
             ));
         }
+        if request.has_private() {
+            gateway.require_own()?;
+        }
+
         let (definition, rules) = keyed_type(name, registry).map_err(Refusal::from)?;
-        self.read_records(member, |all| {
+        self.read_records(gateway, member, |all| {
             compare_keyed(
                 request,
                 definition,
@@ -98,22 +103,23 @@ impl Network {
         })
     }
 
-    /// Reads the public records, and the private ones of a member.
+    /// Reads the public records, and at a member's own node its private ones.
     pub(crate) fn read_records<T>(
         &self,
+        gateway: &Gateway,
         member: &Name,
         read: impl FnOnce(&RecordView<'_, MemoryState>) -> Result<T>,
     ) -> Result<T> {
         let reader = &*self.chain.state;
         let registry = &*self.chain.registry;
-        let node = self.node_of(member)?;
+        let node = self.node_at(gateway, member)?;
         let contents = node.vault.view(member);
         let holdings = Holdings::new(reader, &contents, member, registry).with_books(node.books());
         read(&RecordView {
             reader,
             registry,
             moment: Moment::LATEST,
-            private: Some(&holdings),
+            private: (*gateway == Gateway::Own).then_some(&holdings),
             holders: &[],
         })
     }

@@ -15,7 +15,7 @@ use minidlt_protocol::{
 };
 use serde_json::{Map, Value, json};
 
-use super::{Network, comparison::Cover, signing::Draft};
+use super::{Gateway, Network, comparison::Cover, signing::Draft};
 use crate::error::{Error, Result};
 
 /// Creates, amends or cancels one record.
@@ -32,16 +32,27 @@ pub struct RowEdit {
 impl Network {
     /// Commits the secrets that new private records need, and with them all that waits.
     pub fn prepare(&mut self, author: &Identity, rows: &[RowEdit]) -> Result<Draft> {
+        self.prepare_among(author, rows, &[])
+    }
+
+    /// Prepares edits of the private records that have these holders, whatever others have their
+    /// keys. Without holders, the keys decide.
+    pub fn prepare_among(
+        &mut self,
+        author: &Identity,
+        rows: &[RowEdit],
+        holders: &[Name],
+    ) -> Result<Draft> {
         let mut changes = Vec::new();
         for row in rows {
-            let mut change = self.change(author, row)?;
+            let mut change = self.change(author, row, holders)?;
             // What is committed with the first secret can change the holders.
             for _ in 0..2 {
                 if !change.is_private() || change.private.keyed.is_some() {
                     break;
                 }
                 self.commit_secret(author, &row.record_type, change.private.holders)?;
-                change = self.change(author, row)?;
+                change = self.change(author, row, holders)?;
             }
             changes.push(change);
         }
@@ -86,7 +97,7 @@ impl Network {
         }
     }
 
-    fn change(&self, author: &Identity, edit: &RowEdit) -> Result<Change> {
+    fn change(&self, author: &Identity, edit: &RowEdit, holders: &[Name]) -> Result<Change> {
         let fields: BTreeSet<_> = edit.fields.keys().cloned().collect();
         let given =
             Value::from_iter(edit.fields.clone().into_iter().filter(|(_, value)| !value.is_null()));
@@ -100,12 +111,20 @@ impl Network {
             fields: Some(fields.iter().cloned().collect()),
             insist: true,
             cancel: edit.cancels,
+            holders: holders.to_vec(),
             private: true,
             compute: Some(Compute::Empty),
             ..Rows::default()
         };
         let verdict = self
-            .compare(author, &edit.record_type, asked, edit.version, Cover::LeftToKeeper)?
+            .compare(
+                &Gateway::Own,
+                author,
+                &edit.record_type,
+                asked,
+                edit.version,
+                Cover::LeftToKeeper,
+            )?
             .rows
             .remove(0);
         let mut revised = match (&verdict.refusal, &verdict.current) {

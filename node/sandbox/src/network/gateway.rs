@@ -12,7 +12,7 @@ use minidlt_protocol::{
     types::Identity,
 };
 
-use super::{Network, signing::Submission};
+use super::{Gateway, Network, signing::Submission};
 use crate::{
     error::{Error, Result},
     meter::{self, Stage},
@@ -21,13 +21,17 @@ use crate::{
 impl Network {
     /// Submits a transaction at the node of its author, which collects the endorsements of peers.
     pub fn submit(&mut self, submission: &Submission) -> Result<()> {
+        self.submit_at(&Gateway::Own, submission)
+    }
+
+    pub(crate) fn submit_at(&mut self, gateway: &Gateway, submission: &Submission) -> Result<()> {
         let _stage = meter::enter(Stage::Gateway);
         self.submitted.insert(submission.id, (&submission.transaction).into());
         let registry = self.chain.registry.clone();
 
         let transaction = self.verify_on_arrival(submission)?;
         let transaction = without_withdrawn(transaction, &*self.chain.state, &registry)?;
-        let gateway = self.node_of(&transaction.author.organisation)?;
+        let gateway = self.node_at(gateway, &transaction.author.organisation)?;
         self.check_effect(&transaction)?;
 
         // Only the gateway looks for conflicts, so a dishonest one can skip that.

@@ -10,7 +10,7 @@ use minidlt_protocol::{
     types::{Hash, Identity},
 };
 
-use super::{Network, signing::Submission};
+use super::{Gateway, Network, signing::Submission};
 use crate::error::{Error, Result};
 
 #[derive(Clone)]
@@ -30,10 +30,14 @@ impl InboxEntry {
 impl Network {
     /// Has a transaction wait at the nodes, or adds its endorsements to the one that does.
     pub fn propose(&mut self, submission: &Submission) -> Result<()> {
+        self.propose_at(&Gateway::Own, submission)
+    }
+
+    pub(crate) fn propose_at(&mut self, gateway: &Gateway, submission: &Submission) -> Result<()> {
         let mut bare = submission.clone();
         let endorsements = std::mem::take(&mut bare.transaction.endorsements);
         let transaction = self.verify_on_arrival(&bare)?;
-        self.node_of(&transaction.author.organisation)?;
+        self.node_at(gateway, &transaction.author.organisation)?;
         if !self.inbox.contains_key(&bare.id) {
             self.check_effect(&transaction)?;
             let proposal = Proposal::new(transaction, &self.chain.registry).map_err(not_kept)?;
@@ -63,8 +67,10 @@ impl Network {
         )?;
         entry.proposal = self.reviewed(entry.proposal)?.endorsed(&standing, registry)?;
         if let Some(ending) = entry.proposal.ending() {
+            let refusal = not_kept(NotKept::Ended(ending.reason.clone()));
             self.inbox.remove(id);
-            return Err(not_kept(NotKept::Ended(ending.reason.clone())));
+            self.keep_ended(entry);
+            return Err(refusal);
         }
         self.inbox.insert(*id, entry.clone());
         if entry.proposal.is_complete() {
@@ -74,16 +80,25 @@ impl Network {
         Ok(())
     }
 
-    /// Brings the list up to date, and drops the proposals that have ended. Call this before
+    /// Brings the list up to date, and takes out the proposals that have ended. Call this before
     /// reading it.
     pub fn review_inbox(&mut self) -> Result<()> {
         for (id, entry) in std::mem::take(&mut self.inbox) {
-            let proposal = self.reviewed(entry.proposal)?;
-            if proposal.ending().is_none() {
-                self.inbox.insert(id, InboxEntry { proposal, ..entry });
+            let entry = InboxEntry { proposal: self.reviewed(entry.proposal)?, ..entry };
+            if entry.proposal.ending().is_none() {
+                self.inbox.insert(id, entry);
+            } else {
+                self.keep_ended(entry);
             }
         }
         Ok(())
+    }
+
+    /// Keeps an ended proposal if it was taken back. The others are forgotten at once.
+    fn keep_ended(&mut self, entry: InboxEntry) {
+        if matches!(entry.proposal.outcome(), Some(Outcome::Withdrawn | Outcome::Replaced)) {
+            self.ended.insert(entry.proposal.id(), entry);
+        }
     }
 
     /// What the ledger and the time make of a proposal.

@@ -1,5 +1,6 @@
 //! The nodes of a network, and what goes between them.
 
+mod access;
 mod blocks;
 mod comparison;
 mod edits;
@@ -21,7 +22,7 @@ use minidlt_protocol::{
     types::{Hash, Name, Timestamp},
 };
 
-pub(crate) use self::comparison::Cover;
+pub(crate) use self::{access::Gateway, comparison::Cover};
 pub use self::{
     edits::RowEdit,
     inbox::InboxEntry,
@@ -42,6 +43,8 @@ pub struct Network {
     pub nodes: BTreeMap<Name, Node>,
     pub mempool: Mempool,
     pub inbox: BTreeMap<Hash, InboxEntry>,
+    /// The proposals that were withdrawn or replaced.
+    pub(crate) ended: BTreeMap<Hash, InboxEntry>,
     pub now: Timestamp,
     /// Each private content that was ever sent, by its root. It is for observers: no node reads it.
     pub transcript: BTreeMap<Hash, Arc<PrivateContent>>,
@@ -64,6 +67,7 @@ impl Network {
             keyring,
             mempool: Mempool::default(),
             inbox: BTreeMap::new(),
+            ended: BTreeMap::new(),
             transcript: BTreeMap::new(),
             submitted: BTreeMap::new(),
             nonce: 0,

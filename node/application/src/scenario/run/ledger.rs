@@ -97,7 +97,7 @@ impl<'a> Ledger<'a> {
 
     /// `None` if it is not found.
     pub fn get<T: DeserializeOwned>(&mut self, user: &Identity, path: String) -> Result<Option<T>> {
-        match self.call(user, Call::Http { path, body: None }) {
+        match self.call(user, Call::Http { path, body: None, only: None }) {
             Ok(body) => Ok(serde_json::from_str(&body)?),
             Err(Error::Refusal(objection)) if objection.kind == "not-found" => Ok(None),
             Err(error) => Err(error.to_string().into()),

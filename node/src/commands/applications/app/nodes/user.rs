@@ -68,7 +68,7 @@ impl User {
 
     async fn send(&self, call: Call) -> Result<Reply, ClientError> {
         match call {
-            Call::Http { path, body } => {
+            Call::Http { path, body, .. } => {
                 Ok(Reply::Text(self.node.ask(&path, body.as_deref()).await?.to_string()))
             }
             Call::Submit(draft) => match self.sign(draft)? {

@@ -31,6 +31,8 @@ features! {
     /// Also public records without a key.
     Documents,
     Hosting,
+    /// Bills, deals, and commands that can be misunderstood.
+    Intent,
     /// Books and types that the genesis lacks.
     LateDefinitions,
     Lines,

@@ -15,6 +15,7 @@ pub enum Promise {
     Completeness,
     Repetition,
     Reproducibility,
+    Intent,
 }
 
 /// The faults of rules 4. Later rules have no expected failure. A checker names one only after it

@@ -2,11 +2,14 @@
 //! terms allow it.
 
 use crate::{
+    coverage::{give_up, judge},
     model::{
         Breach, Definitions, Fields, Member, Model, Org, Origin, Record, Revision, Role, Transition,
     },
     violation::{KnownFault, Promise::Consent, Violation},
 };
+
+const TERMS: &str = "consent: a type's terms";
 
 pub const UNSIGNED_ISSUE: &str = "an amount is issued without its issuer";
 
@@ -45,6 +48,9 @@ pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
         violations.extend(check_type(record, model));
         violations.extend(check_parties(record, model));
         violations.extend(check_amended_issue(record, model));
+        judge(TERMS);
+    } else {
+        give_up(TERMS, "no honest node has seen the revision");
     }
     violations
 }

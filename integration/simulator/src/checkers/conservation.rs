@@ -32,7 +32,7 @@ pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
         if is_asset && route.from.is_some() && route.asset == name.reference() {
             return Some(Conservation.violation("an asset is made of itself", name));
         }
-        if is_asset && record.previous().is_none() && model.record(name).is_none() {
+        if is_asset && record.previous().is_none() && model.is_ambiguous(name) {
             return Some(Conservation.violation("two records are the same asset", name));
         }
     }

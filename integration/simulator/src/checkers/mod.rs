@@ -9,6 +9,7 @@ mod consent;
 mod conservation;
 mod cover;
 mod custody;
+mod intent;
 mod no_veto;
 mod one_meaning;
 mod repetition;
@@ -23,8 +24,8 @@ use minidlt_protocol::{rows::Objection, state::ExecutionResult, transaction::Tra
 use minidlt_sandbox::{CommittedBlock, Result};
 
 use self::{
-    accountability::Accountability, custody::CustodyCheckers, one_meaning::OneMeaning,
-    repetition::Repetition, signatures::Signatures,
+    accountability::Accountability, custody::CustodyCheckers, intent::Intent,
+    one_meaning::OneMeaning, repetition::Repetition, signatures::Signatures,
 };
 use crate::{
     history::Action,
@@ -42,6 +43,7 @@ pub struct Checkers {
     closings: closings::Closings,
     cover: cover::Cover,
     custody: CustodyCheckers,
+    intent: Intent,
     one_meaning: OneMeaning,
     repetition: Repetition,
     signatures: Signatures,
@@ -70,6 +72,7 @@ impl Checkers {
             self.violations.extend(self.signatures.check_block(block)?);
         }
         self.violations.extend(self.signatures.check_marks(world)?);
+        self.violations.extend(self.intent.after_attempt(result, world, model)?);
         self.violations.extend(clients::check_offers(action, world, model)?);
         self.violations.extend(self.repetition.check(action, world, model));
         self.violations.extend(self.one_meaning.check(action, result, blocks, world, model)?);
@@ -79,6 +82,7 @@ impl Checkers {
     pub fn before_attempt(&mut self, action: &Action, world: &World, model: &Model) {
         self.custody.before_attempt(action, model);
         self.accountability.before_attempt(action, world, model);
+        self.intent.before_attempt(action, world, model);
     }
 
     /// Runs when the model has read a transaction, which has revised the records at these

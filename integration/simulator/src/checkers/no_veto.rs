@@ -8,6 +8,7 @@ use minidlt_protocol::{calendar::rfc3339, rows::Objection};
 use minidlt_sandbox::{Error, Result};
 
 use crate::{
+    coverage::{give_up, judge},
     history::{Row, RowChange, Transaction, listed},
     model::{Fields, Model, Movement, Org, Origin, Record, RecordName, Revision, Role},
     violation::{KnownFault, Promise::NoVeto, Violation},
@@ -18,15 +19,36 @@ use crate::{
 const REFUSALS_BY_TERMS: [&str; 5] =
     ["bad-step", "bad-reference", "policy-not-met", "record-does-not-fit", "type-not-private"];
 
+const CHECKER: &str = "no veto";
+
+/// Tries the step for each record with this name. It is refused if it is promised for none.
 pub fn check(
     name: &RecordName,
     state: Option<&str>,
     world: &World,
     model: &Model,
 ) -> Result<Option<Violation>> {
-    let record =
-        model.record(name).filter(|record| record.is_open() && !model.has_dishonest_keeper(record));
-    let record = record.ok_or_else(not_promised)?;
+    let mut verdict = Err(not_promised());
+    for record in model.namesakes(name) {
+        match check_record(record, state, world, model) {
+            Ok(None) => verdict = Ok(None),
+            Err(Error::Refusal(_)) => {}
+            failure => return failure,
+        }
+    }
+    verdict
+}
+
+fn check_record(
+    record: &Record,
+    state: Option<&str>,
+    world: &World,
+    model: &Model,
+) -> Result<Option<Violation>> {
+    if !record.is_open() || model.has_dishonest_keeper(record) {
+        return Err(not_promised());
+    }
+
     let stepped = after_step(record, state, world, model);
     let is_agreed =
         !record.current().consent.is_empty() && has_enough_people(&stepped, world, model);
@@ -62,8 +84,11 @@ fn try_step(
     let author = signers.first().ok_or_else(not_promised)?.member(Role::Admin);
     let change = state
         .map_or(RowChange::Cancel, |state| RowChange::Set(Fields::default().with("status", state)));
-    let mut transaction = Transaction::new(author, Row { record: name.clone(), change }.into());
+    let row = Row { record: name.clone(), change };
+    let mut transaction = Transaction::new(author, row.clone().into());
     transaction.refusing = &BTreeSet::from(Org::ALL) - &signers;
+    let holders = if model.is_ambiguous(name) { record.first_holders() } else { &[] };
+    let trial = Trial { transaction, row, holders };
 
     let mut together = world.clone();
     together.network.mempool = Default::default();
@@ -77,15 +102,26 @@ fn try_step(
     if model.rules >= 5 && record.is_legacy(record.revisions.len()) {
         needed.extend(record.holders());
     }
-    let Some(refusal) = attempt(together.clone(), &needed, &transaction, model)? else {
+    let Some(refusal) = trial.attempt(together.clone(), &needed, model)? else {
+        judge(CHECKER);
         return Ok(None);
     };
+    if refusal.kind == "ambiguous-key" && has_twin(record, model) {
+        give_up(CHECKER, "a namesake has the same holders");
+        return Err(not_promised());
+    }
+
     needed.extend(record.holders());
-    let (refusal, cause) = match attempt(together, &needed, &transaction, model)? {
+    let (refusal, cause) = match trial.attempt(together, &needed, model)? {
         None => (refusal.detail, Some(KnownFault::PartyVetoesSettlement)),
-        Some(_) if has_losses && record.tag.is_some() => return Err(not_promised()),
+        Some(_) if has_losses && record.tag.is_some() => {
+            give_up(CHECKER, "a node lacks private contents");
+            return Err(not_promised());
+        }
         Some(refusal) => (refusal.detail.clone(), changed_terms(record, &refusal, model)),
     };
+
+    judge(CHECKER);
     let violation = NoVeto.violation(
         "an agreed step is refused",
         format!("{} would sign, but {refusal}", listed(&signers)),
@@ -93,19 +129,40 @@ fn try_step(
     Ok(Some(violation.caused_by(cause, model.rules)))
 }
 
-/// Why it is refused, if it is, while only the nodes of these organisations run.
-fn attempt(
-    mut world: World,
-    running: &BTreeSet<Org>,
-    transaction: &Transaction,
-    model: &Model,
-) -> Result<Option<Objection>> {
-    let hosts: BTreeSet<_> =
-        running.iter().filter_map(|member| Some(model.hosts.get(member)?.name())).collect();
-    world.network.nodes.iter_mut().for_each(|(host, node)| node.is_running = hosts.contains(host));
-    match world.submit(transaction, model) {
-        Err(Error::Refusal(objection)) => Ok(Some(objection)),
-        other => other.map(|()| None),
+/// Whether a record's first holders are also the first or current holders of a namesake.
+fn has_twin(record: &Record, model: &Model) -> bool {
+    let holders = record.first_holders();
+    let mut others = model.namesakes(&record.name).filter(|other| other.tag != record.tag);
+    others.any(|other| other.first_holders() == holders || other.holders() == holders)
+}
+
+struct Trial<'a> {
+    transaction: Transaction,
+    /// The transaction's only row.
+    row: Row,
+    /// They tell its record from namesakes. Empty if there is no need.
+    holders: &'a [Org],
+}
+
+impl Trial<'_> {
+    /// Why it is refused, if it is, while only the nodes of these organisations run.
+    fn attempt(
+        &self,
+        mut world: World,
+        running: &BTreeSet<Org>,
+        model: &Model,
+    ) -> Result<Option<Objection>> {
+        let hosts: BTreeSet<_> =
+            running.iter().filter_map(|member| Some(model.hosts.get(member)?.name())).collect();
+        for (host, node) in &mut world.network.nodes {
+            node.is_running = hosts.contains(host);
+        }
+
+        let draft = world.draft_among(self.transaction.author, &self.row, self.holders);
+        match draft.and_then(|draft| world.submit_draft(&self.transaction, draft)) {
+            Err(Error::Refusal(objection)) => Ok(Some(objection)),
+            other => other.map(|()| None),
+        }
     }
 }
 

@@ -7,13 +7,15 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::clients;
 use crate::{
+    coverage::{give_up, judge},
     history::{Action, Load, Run},
     model::{Fields, Model, Org, Record, RecordName, Revision},
     violation::{KnownFault, Promise, Violation},
     world::World,
 };
+
+const CHECKER: &str = "repetition";
 
 #[derive(Clone, Default)]
 pub struct Repetition {
@@ -36,13 +38,13 @@ impl Repetition {
     pub fn check(&mut self, action: &Action, world: &World, model: &Model) -> Vec<Violation> {
         let began = std::mem::replace(&mut self.commits, model.commits);
         if let Action::Load(Load { author, .. }) | Action::Run(Run { author, .. }) = action {
-            let written_off = written_off(author.organisation, world);
+            let written_off = world.written_off(author.organisation);
             let command = Arc::new(Command { action: action.clone(), began, written_off });
             self.commands
                 .extend(world.last_client.sent.iter().map(|id| (id.to_string(), command.clone())));
         }
         let mut violations = Vec::new();
-        for record in model.records.iter().filter(|record| !model.has_dishonest_keeper(record)) {
+        for record in &model.records {
             let first_new =
                 record.revisions.partition_point(|revision| revision.origin.sequence < began);
             violations.extend(
@@ -59,6 +61,12 @@ impl Repetition {
     fn check_revision(&self, record: &Record, index: usize, model: &Model) -> Option<Violation> {
         let command_of = |revision: &Revision| self.commands.get(&revision.origin.id);
         let command = command_of(&record.revisions[index])?;
+        if model.has_dishonest_keeper(record) {
+            give_up(CHECKER, "the keeper is dishonest");
+            return None;
+        }
+        judge(CHECKER);
+
         let is_own = |revision: &Revision| {
             command_of(revision).is_some_and(|other| Arc::ptr_eq(other, command))
         };
@@ -71,18 +79,10 @@ impl Repetition {
             }
             Action::Load(load) => check_amendment(load, record, index)?,
             Action::Run(run) if !is_step_of(run, record, index) => "a run does more than its step",
-            Action::Run(run) => return clients::check_run(run, record, index),
             _ => return None,
         };
         Some(Promise::Repetition.violation(summary, &record.name))
     }
-}
-
-fn written_off(member: Org, world: &World) -> Vec<String> {
-    let member = member.name();
-    let Ok(node) = world.network.node_of(&member) else { return vec![] };
-    let lacking = node.vault.lacking().into_iter().map(|id| id.record);
-    lacking.filter(|id| node.vault.is_written_off(id, &member)).map(|id| id.to_string()).collect()
 }
 
 fn is_known_to(revision: &Revision, member: Org) -> bool {
@@ -96,6 +96,11 @@ fn check_creation(
     record: &Record,
     model: &Model,
 ) -> Option<Violation> {
+    // The user has asked for a record with this audience, whatever other ones have its key.
+    if load.flags.public_only || !load.flags.holders.is_empty() {
+        return None;
+    }
+
     let created = &record.revisions[0];
     let moves = record.moves(created);
     let had_row = |other: &Record, revision: &Revision| {
@@ -141,7 +146,7 @@ fn check_amendment(load: &Load, record: &Record, index: usize) -> Option<&'stati
     let mut known = record.revisions[..index]
         .iter()
         .filter(|earlier| is_known_to(earlier, load.author.organisation));
-    if known.any(|earlier| earlier.content == revision.content) {
+    if !load.flags.force && known.any(|earlier| earlier.content == revision.content) {
         Some("a load brings back an earlier revision")
     } else if row.0.get("_revision").is_some_and(|exported| *exported != index) {
         Some("an export overwrites a later revision")

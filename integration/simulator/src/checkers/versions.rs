@@ -5,11 +5,14 @@ use minidlt_protocol::rows::Objection;
 
 use super::one_meaning::edited;
 use crate::{
+    coverage::{give_up, judge},
     history::{Action, Request},
     model::{Commit, Model, Record},
     violation::{Promise, Violation},
     world::World,
 };
+
+const REFUSALS: &str = "refusals by version";
 
 /// A type gets a new version exactly when its terms change, or those of a type that its checks
 /// read.
@@ -72,14 +75,19 @@ pub fn check_refusal(
     let has_contents = world.network.node_of(&author.name()).ok()?.vault.lacking().is_empty();
     for row in rows {
         let record = edited(row, transaction, model)?;
-        record.last_transition().check_admission().ok()?;
+        if record.last_transition().check_admission().is_err() {
+            judge(REFUSALS);
+            return None;
+        }
+
         // An edit of a record that its author cannot find is taken for a new one.
         let is_found = |stored: &Record| {
             let has_key = stored.current().content.text("/id") == Some(&row.record.key);
             stored.tag.is_none() || (has_key && has_contents && stored.holders().contains(&author))
         };
-        let mut namesakes = model.records.iter().filter(|stored| stored.name == row.record);
-        if !namesakes.all(|stored| record.previous().is_some() && is_found(stored)) {
+        let stored = model.record_for(&row.record, author);
+        if model.namesakes(&row.record).next().is_some() && !stored.is_some_and(is_found) {
+            give_up(REFUSALS, "the author cannot find the record");
             return None;
         }
     }

@@ -165,6 +165,11 @@ impl Occasion<'_> {
                     ) && !self.is_race())
             }
             Feature::Hosting => involves(record, Org::Shop),
+            Feature::Intent => match action {
+                Action::SingleEdit(_) | Action::UpgradeRun(_) => !self.is_race(),
+                Action::Run(run) => run.selection.meant.is_some() && !self.is_race(),
+                _ => record.name.record_type == "bill",
+            },
             Feature::LateDefinitions => {
                 let name = &record.name.record_type;
                 world

@@ -4,6 +4,7 @@
 //! line in `meetings`.
 
 mod cases;
+mod judgements;
 mod meetings;
 mod options;
 
@@ -20,8 +21,11 @@ use minidlt_protocol::{
 use minidlt_sandbox::{Error, Network, Result};
 use serde_json::{Value, json};
 
-pub use self::meetings::{Marks, Occasion};
-use self::options::CATALOGUE;
+use self::{judgements::Judgements, options::CATALOGUE};
+pub use self::{
+    judgements::{give_up, judge},
+    meetings::{Marks, Occasion},
+};
 use crate::{
     feature::Feature,
     history::{Action, listed},
@@ -46,6 +50,7 @@ pub struct Coverage {
     cases: BTreeMap<&'static str, BTreeMap<&'static str, u64>>,
     /// The lesser one first.
     pairs: BTreeMap<[Feature; 2], u64>,
+    judgements: Judgements,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -96,6 +101,8 @@ fn name_of_operation(operation: &Value) -> String {
 
 impl Coverage {
     pub fn count_action(&mut self, action: &Action, result: &Result<()>) {
+        self.judgements.merge(Judgements::take_recent());
+
         let results = self.actions.entry(name_of_action(action)).or_default();
         match result {
             Err(Error::Refusal(objection)) => {
@@ -178,6 +185,7 @@ impl Coverage {
         }
         add(&mut self.options, other.options);
         add(&mut self.pairs, other.pairs);
+        self.judgements.merge(other.judgements);
     }
 
     /// A sentence for each operation, option or case that was never accepted, and for each
@@ -262,6 +270,7 @@ impl fmt::Display for Coverage {
                 listed(places.iter().map(|(place, count)| format!("{place} {count}")))
             )?;
         }
-        self.write_pairs(f)
+        self.write_pairs(f)?;
+        self.judgements.fmt(f)
     }
 }

@@ -1,7 +1,11 @@
 //! Random books and types. One type issues each book, `payment` and `trade` move amounts, and
 //! `order` moves nothing. An authority has `measure` for cash, and `recall` for goods.
+//! The types `bill` and `deal` are in [`intent`](super::intent).
 
-use super::Generator;
+use super::{
+    Generator,
+    intent::{BILL, DEAL},
+};
 use crate::{
     feature::Feature,
     model::{
@@ -61,6 +65,12 @@ impl Generator {
         for (name, moves) in types {
             let record_type = self.record_type(moves, &readers, &definitions);
             definitions.types.insert(name.into(), record_type);
+        }
+
+        if self.has(Feature::Intent) {
+            let bill = self.bill_type(&cash, &readers, &definitions);
+            definitions.types.insert(BILL.into(), bill);
+            definitions.types.insert(DEAL.into(), self.deal_type());
         }
         definitions
     }

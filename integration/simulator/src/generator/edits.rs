@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Generator, definitions::STATES};
+use super::{Generator, definitions::STATES, intent::DEAL};
 use crate::{
     feature::Feature,
     history::{Action, Request, Row, RowChange},
@@ -76,6 +76,7 @@ impl Generator {
                 .types
                 .keys()
                 .map(String::as_str)
+                .filter(|name| *name != DEAL)
                 .chain(["payment", "payment", "payment", "trade"]),
         )
     }

@@ -13,6 +13,7 @@ mod edits;
 mod forgeries;
 mod garbling;
 mod governance;
+mod intent;
 mod late_funds;
 mod lies;
 mod nodes;
@@ -94,6 +95,18 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::run, 7, &[Feature::Sheets]),
     (Generator::repeat, 10, &[Feature::Sheets]),
     //
+    (Generator::send_bill, 16, &[Feature::Intent]),
+    (Generator::step_by_key, 7, &[Feature::Intent]),
+    (Generator::step_by_filter, 7, &[Feature::Intent]),
+    (Generator::upgrade_records, 4, &[Feature::Intent, Feature::TypeChanges]),
+    (Generator::answer_bill, 8, &[Feature::Intent]),
+    (Generator::edit_with_library, 4, &[Feature::Intent]),
+    (Generator::load_some_columns, 7, &[Feature::Intent]),
+    (Generator::reload_after_correction, 3, &[Feature::Intent]),
+    (Generator::correct_break, 5, &[Feature::Intent, Feature::Matching]),
+    (Generator::name_new_holder, 2, &[Feature::Intent, Feature::Privacy]),
+    (Generator::repeat_deal, 7, &[Feature::Intent]),
+    //
     (Generator::change_type, 16, &[Feature::TypeChanges]),
     (Generator::apply_application, 12, &[Feature::TypeChanges]),
     (Generator::change_moves, 5, &[Feature::TypeChanges]),
@@ -168,6 +181,8 @@ impl Generator {
             | Feature::BookChanges
             | Feature::Authority
             | Feature::ValueDates => 67,
+            // Its plans take many actions from the others.
+            Feature::Intent => 35,
             _ => 50,
         };
         let mut features: BTreeSet<_> = Feature::ALL.iter().copied().collect();
@@ -303,7 +318,8 @@ impl Generator {
         })
     }
 
-    /// Prefers open and recent ones, so that much happens to the same record.
+    /// Prefers open and recent ones, so that much happens to the same record. Deals are left
+    /// to their own plans.
     fn record<'a>(
         &mut self,
         model: &'a Model,
@@ -315,6 +331,7 @@ impl Generator {
             .records
             .iter()
             .rev()
+            .filter(|record| record.name.record_type != intent::DEAL)
             .filter(|record| (may_have_ended || record.is_open()) && is_wanted(record));
         self.pick(records.take(recent))
     }

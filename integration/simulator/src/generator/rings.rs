@@ -79,12 +79,10 @@ impl Generator {
             let only = [("note".into(), content.text("/note")?.into())].into();
             let killed_after = self.kill();
             return Some(Action::Run(Run {
-                author,
-                record_type,
-                state: "done".into(),
                 only,
                 consent: true,
                 killed_after,
+                ..Run::new(author, &record_type, "done")
             }));
         }
         if keeper.is_none() {

@@ -59,14 +59,12 @@ impl Generator {
     }
 
     fn sheet(&mut self, author: Org, record_type: &str, rows: Vec<Fields>) -> Load {
+        let author = self.person(author);
         Load {
-            author: self.person(author),
-            record_type: record_type.into(),
-            rows,
             amend: self.chance(70),
             propose: self.chance(85),
             approved: self.chance(55),
-            killed_after: None,
+            ..Load::new(author, record_type, rows)
         }
     }
 
@@ -193,12 +191,9 @@ impl Generator {
             .filter_map(|field| Some((field[1..].into(), content.text(field)?.into())));
         let only: BTreeMap<_, _> = self.some_of(texts, 15);
         let run = Run {
-            author,
-            record_type: record.name.record_type.clone(),
-            state: step.to.clone(),
             only,
             consent: self.chance(30),
-            killed_after: None,
+            ..Run::new(author, &record.name.record_type, &step.to)
         };
         self.commands.push(Action::Run(run.clone()));
         Some(Action::Run(Run { killed_after: self.kill(), ..run }))
@@ -211,12 +206,12 @@ fn was_amended(record: &Record, number: usize) -> bool {
     record.is_open() && !changes.is_empty() && !changes.contains("status")
 }
 
-fn parties(record: &Record) -> impl Iterator<Item = Org> {
+pub(super) fn parties(record: &Record) -> impl Iterator<Item = Org> {
     ["/from", "/to"].into_iter().filter_map(|field| record.current().content.party(field))
 }
 
 /// A row must name the owner of another organisation's record.
-fn owned(row: Fields, record: &Record, author: Org) -> Fields {
+pub(super) fn owned(row: Fields, record: &Record, author: Org) -> Fields {
     match record.name.owner {
         Some(owner) if owner != author => row.with("_owner", owner.as_str()),
         _ => row,

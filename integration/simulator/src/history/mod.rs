@@ -6,6 +6,7 @@ mod commands;
 mod custody;
 mod garbling;
 mod keeping;
+mod options;
 mod proposals;
 mod recovery;
 mod story;
@@ -16,11 +17,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub use self::{
-    clients::{Load, Run},
+    clients::{Load, RecordChange, Run, SingleEdit, UpgradeRun},
     commands::{Command, Commands, Delivery},
     custody::{CustodyAction, CustodyRequest, ItemName},
     garbling::{Garbling, Patch},
     keeping::{BlockFlaw, BookLoss, Lie, Mistake, Restatement, Subject},
+    options::{Flags, Review, Selection},
     proposals::{BlockEntry, ProposalAction, Withdrawal},
     recovery::Recovery,
     story::{listed, plain},
@@ -58,6 +60,8 @@ pub enum Action {
     Proposal(ProposalAction),
     Load(Load),
     Run(Run),
+    UpgradeRun(UpgradeRun),
+    SingleEdit(SingleEdit),
     Wait {
         hours: u64,
     },

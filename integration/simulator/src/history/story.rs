@@ -64,6 +64,8 @@ impl Display for Action {
             Self::Proposal(action) => action.fmt(f),
             Self::Load(load) => load.fmt(f),
             Self::Run(run) => run.fmt(f),
+            Self::UpgradeRun(run) => run.fmt(f),
+            Self::SingleEdit(edit) => edit.fmt(f),
             Self::Wait { hours } => write!(f, "{hours} hours pass"),
 
             Self::Stop(organisation) => write!(f, "{organisation} stops its node"),

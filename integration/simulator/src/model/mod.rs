@@ -2,6 +2,7 @@
 //! private content. It predicts nothing, and shares no code with the ledger: it reads JSON, and
 //! knows the rules from the manual.
 
+mod address;
 mod agreements;
 mod authority;
 mod balances;
@@ -16,6 +17,7 @@ mod fields;
 mod inventory;
 mod links;
 mod members;
+mod obligations;
 mod observer;
 mod policy;
 mod record;
@@ -29,6 +31,7 @@ use std::{
 };
 
 pub use self::{
+    address::RecordAddress,
     balances::{Account, Balance, Balances, Flows, LIMIT, Route, is_circular},
     cover::Movement,
     dates::Turnover,
@@ -153,7 +156,7 @@ impl Model {
             .is_some_and(|keeper| self.dishonest.contains(&keeper))
     }
 
-    /// `None` unless exactly one record has this name.
+    /// `None` unless exactly one record has this name. Checkers use [`Self::namesakes`] instead.
     pub fn record(&self, name: &RecordName) -> Option<&Record> {
         let mut namesakes = self.records.iter().filter(|record| record.name == *name);
         namesakes.next().filter(|_| namesakes.next().is_none())

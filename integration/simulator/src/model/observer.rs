@@ -25,6 +25,12 @@ pub struct Commit {
 }
 
 impl Commit {
+    pub fn public_edits(&self) -> impl Iterator<Item = &Value> {
+        let operation = &self.operation;
+        let edits = operation["revise"].as_array().or(operation["batch"]["edits"].as_array());
+        edits.into_iter().flatten()
+    }
+
     /// The names in its parts of this kind.
     pub fn changed(&self, wanted: &str) -> impl Iterator<Item = &str> {
         let parts = changes::parts(&self.operation["change"]).into_iter();
@@ -70,12 +76,8 @@ impl Model {
                 .iter_mut()
                 .for_each(|record| record.is_purged |= record.revisions.iter().any(is_named));
         }
-        let edits = operation["revise"].as_array().or(operation["batch"]["edits"].as_array());
-        let mut revised: Vec<_> = edits
-            .into_iter()
-            .flatten()
-            .filter_map(|edit| self.observe_edit(edit, origin))
-            .collect();
+        let mut revised: Vec<_> =
+            commit.public_edits().filter_map(|edit| self.observe_edit(edit, origin)).collect();
         revised.extend(private.iter().filter_map(|record| self.observe_private(record, origin)));
         self.observe_custody(commit, &revised);
         revised

@@ -18,9 +18,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_protocol::{
     limits::PROPOSAL_LIFETIME_MILLIS,
+    transaction,
     types::{Hash, Identity},
 };
-use minidlt_sandbox::{Error, Network, Node, Result, Submission};
+use minidlt_sandbox::{Draft, Error, Network, Node, Result, Submission};
+use serde_json::Value;
 
 pub use self::clients::ClientLog;
 pub use self::names::convert;
@@ -37,8 +39,10 @@ pub struct World {
     pub last_commit: Option<Hash>,
     /// The same, even if it was refused.
     pub last_submission: Option<Submission>,
-    /// Of the last load or run.
+    /// Of the last action, if that was a client's command.
     pub last_client: ClientLog,
+    /// The records of each saved review, as its run has reported them.
+    reviews: BTreeMap<u32, Value>,
 }
 
 impl World {
@@ -49,11 +53,13 @@ impl World {
             last_commit: None,
             last_submission: None,
             last_client: ClientLog::default(),
+            reviews: BTreeMap::new(),
         })
     }
 
     /// `model` stands for what the actors know.
     pub fn perform(&mut self, action: &Action, model: &Model) -> Result<()> {
+        self.last_client = ClientLog::default();
         match action {
             Action::Submit(transaction) => self.submit(transaction, model),
             Action::Recover(recovery) => self.recover(recovery),
@@ -65,6 +71,8 @@ impl World {
             Action::Proposal(action) => self.handle_proposal(action),
             Action::Load(load) => self.load(load),
             Action::Run(run) => self.run(run),
+            Action::UpgradeRun(run) => self.upgrade(run),
+            Action::SingleEdit(edit) => self.edit(edit, model),
             Action::Wait { hours } => {
                 self.network.now = self.network.now.plus_millis(hours * 3_600_000);
                 self.network.catch_up()?;
@@ -95,7 +103,12 @@ impl World {
     }
 
     pub fn submit(&mut self, transaction: &Transaction, model: &Model) -> Result<()> {
-        let mut draft = self.draft(transaction.author, &transaction.request, model)?;
+        let draft = self.draft(transaction.author, &transaction.request, model)?;
+        self.submit_draft(transaction, draft)
+    }
+
+    /// Submits a transaction whose request has been turned into this draft.
+    pub fn submit_draft(&mut self, transaction: &Transaction, mut draft: Draft) -> Result<()> {
         if matches!(transaction.timing, Timing::Proposal(_)) && draft.contents.is_empty() {
             draft.lifetime_millis = PROPOSAL_LIFETIME_MILLIS;
         }
@@ -125,6 +138,26 @@ impl World {
 
     pub fn is_committed(&self, id: &Hash) -> bool {
         self.network.chain.transaction(id).is_some()
+    }
+
+    /// Returns a transaction that was submitted or that waits as a proposal.
+    pub fn sent_transaction(&self, id: &Hash) -> Option<transaction::Transaction> {
+        if let Some(entry) = self.network.inbox.get(id) {
+            return Some(entry.proposal.transaction().clone());
+        }
+
+        let bytes = self.network.submitted.get(id)?.clone();
+        transaction::Transaction::parse(bytes, &self.network.chain.network).ok()
+    }
+
+    /// Returns the private ids whose loss an organisation has accepted.
+    pub fn written_off(&self, member: Org) -> Vec<String> {
+        let member = member.name();
+        let Ok(node) = self.network.node_of(&member) else { return vec![] };
+
+        let lacking = node.vault.lacking().into_iter().map(|id| id.record);
+        let accepted = lacking.filter(|id| node.vault.is_written_off(id, &member));
+        accepted.map(|id| id.to_string()).collect()
     }
 
     fn operate(&mut self, organisation: Org, change: impl FnOnce(&mut Node)) -> Result<()> {

@@ -108,6 +108,12 @@ impl World {
         Ok(operation.into())
     }
 
+    /// Drafts the edit of a record that has these holders, whatever others have its name.
+    pub fn draft_among(&mut self, author: Member, row: &Row, holders: &[Org]) -> Result<Draft> {
+        let holders: Vec<_> = holders.iter().map(|holder| holder.name()).collect();
+        self.network.prepare_among(&author.identity(), &[row_edit(row)?], &holders)
+    }
+
     fn together(&mut self, author: Member, parts: &[Request], model: &Model) -> Result<Operation> {
         let singles =
             parts.iter().map(|part| Ok(json!(self.draft(author, part, model)?.operation)));

@@ -22,10 +22,12 @@ use crate::rehearsal::{Rehearsal, is_for_this_network, signers_of};
 const EDITS_FOR_ONE: u64 = 2;
 
 /// They need another clock, a dishonest program, or actions that follow each other within a block.
-const LEFT_OUT: [Feature; 5] = [
+/// Intent needs options and gateways that the commands here do not pass.
+const LEFT_OUT: [Feature; 6] = [
     Feature::Authority,
     Feature::Deadlines,
     Feature::Dishonesty,
+    Feature::Intent,
     Feature::Races,
     Feature::ValueDates,
 ];
@@ -118,6 +120,8 @@ fn is_possible(action: &Action, world: &World, model: &Model) -> bool {
             model.is_member(*founder)
         }
 
+        // These come only with a feature that is left out.
+        Action::UpgradeRun(_) | Action::SingleEdit(_) => false,
         // Proposals wait only as files.
         Action::Proposal(ProposalAction::Publish(_) | ProposalAction::Approve(_)) => false,
         // Disks are lost as a whole.

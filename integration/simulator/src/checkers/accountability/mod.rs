@@ -209,7 +209,8 @@ impl Accountability {
                 }
             }
             Action::Send(_) | Action::Wait { .. } | Action::Stop(_) | Action::Start(_) => {}
-            Action::Load(_) | Action::Run(_) | Action::Prove { .. } | Action::Archive(_) => {}
+            Action::Load(_) | Action::Run(_) | Action::UpgradeRun(_) | Action::SingleEdit(_) => {}
+            Action::Prove { .. } | Action::Archive(_) => {}
             // Anything else may have cost a node its books.
             _ => self.findings.clear(),
         }

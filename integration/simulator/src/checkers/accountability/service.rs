@@ -4,10 +4,13 @@ use minidlt_protocol::{netting::GroupLabel, transaction::Transaction};
 use minidlt_sandbox::{CommittedBlock, Result};
 
 use crate::{
+    coverage::{give_up, judge},
     model::{Entry, ItemKind, Model, Movement, Org, Record, is_circular},
     violation::{Promise::Accountability, Violation},
     world::World,
 };
+
+const REFUSALS: &str = "a keeper's refusals";
 
 /// What would be if a transaction of an honest keeper took effect.
 struct Forecast {
@@ -49,7 +52,7 @@ impl Forecast {
     fn breaks_rules(&self) -> bool {
         let model = &self.model;
         let repeats_asset = |entry: &Entry| {
-            entry.asset.is_some() && model.record(&model.records[entry.record].name).is_none()
+            entry.asset.is_some() && model.is_ambiguous(&model.records[entry.record].name)
         };
         is_circular(self.entries.iter().map(|entry| &entry.flows), &model.definitions)
             || !model.balances.cover(&self.movements(), &model.definitions)
@@ -90,10 +93,12 @@ impl Forecast {
                 .iter()
                 .flat_map(|custody| &custody.holders)
                 .any(|holder| !model.is_member(*holder));
+            // A keeper refuses a second record with a key, but must go on serving those that exist.
+            let repeats_key = record.previous().is_none() && model.is_ambiguous(&record.name);
             // Its `needs` and its holders must be exactly those of today.
             model.definitions_since(origin).next().is_some()
                 || has_removed_holder
-                || model.record(&record.name).is_none()
+                || repeats_key
                 || transition.check(model).is_err()
                 || transition.has_unreadable_link(author, model)
                 || transition.terms.keyed.references.keys().any(has_lost)
@@ -163,8 +168,10 @@ pub(super) fn check_refused(
 ) -> Result<Option<Violation>> {
     let Some(forecast) = Forecast::of(transaction, world, model)? else { return Ok(None) };
     if forecast.fails_recheck() {
+        give_up(REFUSALS, "it may fail the keeper's second check");
         return Ok(None);
     }
+    judge(REFUSALS);
     if !forecast.breaks_rules() {
         return Ok(forecast.violation("an honest keeper refuses a valid transaction"));
     }

@@ -22,21 +22,26 @@ pub(super) use self::private_edit::edited;
 use self::{private_edit::PrivateEdit, twin::Twin};
 use super::{consent::with_removed_peers, conservation::read_book};
 use crate::{
+    coverage::{give_up, judge},
     history::{Action, Request, Timing},
     model::{Model, Origin, Policy, Record, Revision},
     violation::{KnownFault, Promise, Violation},
     world::{World, convert},
 };
 
+const CHECKER: &str = "one meaning";
+
 #[derive(Clone, Default)]
 pub struct OneMeaning {
     /// Copies of a simulation share it until they differ.
     twin: Option<Arc<Twin>>,
+    /// Why the twin has ended, if it could not follow.
+    obstacle: Option<&'static str>,
 }
 
 /// Why the twin ends.
 enum Ending {
-    CannotFollow,
+    CannotFollow(&'static str),
     Violation(Violation),
 }
 
@@ -48,6 +53,7 @@ impl OneMeaning {
             !keepers.is_empty() && keepers.iter().all(|keeper| model.has_honest_node(*keeper));
         Ok(Self {
             twin: is_promised.then(|| Twin::new(world, model.rules)).transpose()?.map(Arc::new),
+            obstacle: None,
         })
     }
 
@@ -63,17 +69,22 @@ impl OneMeaning {
         // A book with a dishonest keeper may be added later.
         let mut keepers = model.definitions.books.values().filter_map(|book| book.keeper);
         self.twin.take_if(|_| keepers.any(|keeper| model.dishonest.contains(&keeper)));
+        if let Some(obstacle) = self.obstacle {
+            give_up(CHECKER, obstacle);
+        }
         let Some(twin) = self.twin.as_mut().map(Arc::make_mut) else { return Ok(None) };
+        judge(CHECKER);
+
         let registry = &world.network.chain.registry;
         let height = twin.world.network.chain.head.height;
         let has_same_registry = Arc::ptr_eq(&twin.source, registry);
         if let Some(ending) = follow(twin, blocks, world, model)? {
             self.twin = None;
-            return Ok(if let Ending::Violation(violation) = ending {
-                Some(violation)
-            } else {
-                None
-            });
+            match ending {
+                Ending::Violation(violation) => return Ok(Some(violation)),
+                Ending::CannotFollow(obstacle) => self.obstacle = Some(obstacle),
+            }
+            return Ok(None);
         }
         twin.adopt(registry, world);
         match result {
@@ -101,11 +112,15 @@ fn follow(
         let may_be_netted = block.header.rules.get() >= 5
             && accepted.iter().filter(|other| other.needs_decision()).count() > 1;
         while let Some(transaction) = rest.next() {
-            let revised = revised_by(&transaction.id.to_string(), model);
-            if transaction.restatement().is_some()
-                || revised.iter().any(|(record, _)| model.record(&record.name).is_none())
-            {
-                return Ok(Some(Ending::CannotFollow));
+            if transaction.restatement().is_some() {
+                return Ok(Some(Ending::CannotFollow("a book was restated")));
+            }
+
+            let mut revised = revised_by(&transaction.id.to_string(), model);
+            revised.retain(|(record, _)| concerns_books(record, model));
+            if revised.iter().any(|(record, _)| model.is_ambiguous(&record.name)) {
+                let obstacle = "a public book cannot have two records with one name";
+                return Ok(Some(Ending::CannotFollow(obstacle)));
             }
             let Some((first, _)) = revised.first() else { continue };
             if let Some(previous) =
@@ -123,7 +138,9 @@ fn follow(
             }
             match twin.repeat(&[transaction], &revised, block.header.created) {
                 Err(Error::Refusal(_)) if !transaction.needs_decision() => {
-                    return Ok(Some(Ending::CannotFollow));
+                    return Ok(Some(Ending::CannotFollow(
+                        "an edit without a keeper is judged when it is endorsed",
+                    )));
                 }
                 Err(Error::Refusal(refusal))
                     if may_be_netted
@@ -132,14 +149,18 @@ fn follow(
                     let ring = iter::once(transaction)
                         .chain(iter::from_fn(|| rest.next_if(|next| next.needs_decision())));
                     if !follow_netted(twin, &ring.into_iter().collect::<Vec<_>>(), block, model)? {
-                        return Ok(Some(Ending::CannotFollow));
+                        return Ok(Some(Ending::CannotFollow(
+                            "a ring cannot be one public transaction",
+                        )));
                     }
                 }
                 Err(Error::Refusal(refusal))
                     if refusal.detail.ends_with("it changes nothing")
                         && revised.iter().any(is_renewal) =>
                 {
-                    return Ok(Some(Ending::CannotFollow));
+                    return Ok(Some(Ending::CannotFollow(
+                        "a private record is signed again unchanged",
+                    )));
                 }
                 Err(Error::Refusal(refusal))
                     if refusal.detail.contains("link")
@@ -147,7 +168,7 @@ fn follow(
                             .iter()
                             .any(|(record, revision)| has_loose_link(record, revision, model)) =>
                 {
-                    return Ok(Some(Ending::CannotFollow));
+                    return Ok(Some(Ending::CannotFollow("a keeper could not check a link")));
                 }
                 Err(Error::Refusal(refusal)) => {
                     let detail = format!("{}: {}", first.name, refusal.detail);
@@ -194,6 +215,12 @@ fn is_renewal((record, revision): &(&Record, &Revision)) -> bool {
     let before = revision.replaces.checked_sub(1).map(|index| &record.revisions[index]);
     revision.origin.definitions.rules >= 5
         && before.is_some_and(|before| before.content == revision.content)
+}
+
+/// Whether the twin needs a record. Nothing depends on deals, which often have namesakes.
+fn concerns_books(record: &Record, model: &Model) -> bool {
+    let name = &record.name.record_type;
+    name != "deal" || !model.definitions.types[name].keyed.moves.is_empty()
 }
 
 fn revised_by<'a>(id: &str, model: &'a Model) -> Vec<(&'a Record, &'a Revision)> {

@@ -33,8 +33,9 @@ impl PrivateEdit {
         let before = named(&record.previous().unwrap_or(record.current()).content);
         let holders = &before | &after;
         // Otherwise the type has changed its holders since.
-        let has_named_holders =
-            model.record(&row.record).is_none_or(|stored| stored.holders().iter().eq(&before));
+        let has_named_holders = model
+            .record_for(&row.record, author)
+            .is_none_or(|stored| stored.holders().iter().eq(&before));
         let accounts = record
             .moves(record.current())
             .into_iter()
@@ -119,7 +120,7 @@ pub fn edited(row: &Row, transaction: &Transaction, model: &Model) -> Option<Rec
         revisions: vec![],
         is_purged: false,
     };
-    let mut record = model.record(&row.record).map_or_else(new, Record::clone);
+    let mut record = model.record_for(&row.record, author).map_or_else(new, Record::clone);
     let mut content =
         record.revisions.last().map(|current| current.content.clone()).unwrap_or_default();
     if let RowChange::Create(fields) | RowChange::Set(fields) = &row.change {

@@ -48,12 +48,18 @@ impl Reproducibility {
         world: &World,
         model: &Model,
     ) -> Result<Option<Violation>> {
-        let record = model
-            .record(name)
-            .ok_or_else(|| Error::refusal("not-found", "there is no such record"))?;
-        let mut inquiry = Inquiry::new(record, world, model);
-        let violation = inquiry.run().err();
-        self.proofs = inquiry.proofs;
-        Ok(violation)
+        if model.namesakes(name).next().is_none() {
+            return Err(Error::refusal("not-found", "there is no such record"));
+        }
+
+        for record in model.namesakes(name) {
+            let mut inquiry = Inquiry::new(record, world, model);
+            let result = inquiry.run();
+            self.proofs = inquiry.proofs;
+            if result.is_err() {
+                return Ok(result.err());
+            }
+        }
+        Ok(None)
     }
 }

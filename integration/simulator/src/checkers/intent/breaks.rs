@@ -1,0 +1,95 @@
+//! An old file does not propose again what its organisation has corrected.
+
+use std::sync::Arc;
+
+use minidlt_protocol::transaction::Transaction;
+use minidlt_sandbox::Result;
+use serde_json::{Value, json};
+
+use super::command::Command;
+use crate::{
+    history::Action,
+    model::{Commit, Model, Org},
+    violation::{Promise, Violation},
+    world::World,
+};
+
+/// The amendments that loads have proposed, the oldest first.
+#[derive(Clone, Default)]
+pub struct Breaks(Vec<Arc<Amendment>>);
+
+struct Amendment {
+    proposer: Org,
+    proposal: Arc<Transaction>,
+    /// Identifies the revision that it replaces.
+    subject: Value,
+    content: Value,
+}
+
+impl Breaks {
+    pub fn check(
+        &mut self,
+        command: &Command,
+        world: &World,
+        model: &Model,
+    ) -> Result<Option<Violation>> {
+        if !matches!(command.action, Action::Load(_)) {
+            return Ok(None);
+        }
+
+        for id in &world.last_client.sent {
+            let Some(entry) = world.network.inbox.get(id) else { continue };
+            let proposal = Arc::new(entry.proposal.transaction().clone());
+            let commit =
+                world.reveal(&proposal, world.network.now, &model.definitions, model.commits)?;
+
+            for new in amendments(command.own, &proposal, &commit) {
+                if !command.flags.force && self.was_corrected(&new, world)? {
+                    let summary = "an old file revives a corrected break";
+                    return Ok(Some(Promise::Intent.violation(summary, &new.content)));
+                }
+                self.0.push(new.into());
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether the same amendment was withdrawn, and another one proposed in its place.
+    fn was_corrected(&self, new: &Amendment, world: &World) -> Result<bool> {
+        let chain = &world.network.chain;
+        let rivals =
+            self.0.iter().filter(|old| old.proposer == new.proposer && old.subject == new.subject);
+        let rivals: Vec<_> = rivals.collect();
+
+        let Some((latest, earlier)) = rivals.split_last() else { return Ok(false) };
+        if latest.content == new.content {
+            return Ok(false);
+        }
+
+        for old in earlier.iter().filter(|old| old.content == new.content) {
+            if old.proposal.withdrawn(&*chain.state, &chain.registry)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+fn amendments(proposer: Org, proposal: &Arc<Transaction>, commit: &Commit) -> Vec<Amendment> {
+    let amendment = |subject, content: &Value| Amendment {
+        proposer,
+        proposal: proposal.clone(),
+        subject,
+        content: content.clone(),
+    };
+
+    let mut all = Vec::new();
+    for edit in commit.public_edits().filter(|edit| !edit["replaces"].is_null()) {
+        let subject = json!([edit["type"], edit["owner"], edit["before"]["id"], edit["replaces"]]);
+        all.push(amendment(subject, &edit["content"]));
+    }
+    for record in &commit.private {
+        all.push(amendment(json!([record["type"], record["keyed"]]), &record["content"]));
+    }
+    all
+}

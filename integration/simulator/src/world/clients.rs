@@ -55,10 +55,12 @@ impl World {
     }
 
     pub(super) fn run(&mut self, run: &Run) -> Result<()> {
-        let mut task = self.selecting_task(&run.only, &run.selection)?;
+        let mut task = run_task(&run.only, &run.selection);
         task["state"] = json!(run.state);
-        let sheet =
-            json!({"type": run.record_type, "consent": run.consent, "no_consent": run.no_consent});
+
+        let mut sheet = self.run_sheet(&run.record_type, &run.selection)?;
+        sheet["consent"] = json!(run.consent);
+        sheet["no_consent"] = json!(run.no_consent);
 
         self.command(run.author, |client| {
             client.killed_after = run.killed_after;
@@ -69,9 +71,9 @@ impl World {
     }
 
     pub(super) fn upgrade(&mut self, run: &UpgradeRun) -> Result<()> {
-        let mut task = self.selecting_task(&run.only, &run.selection)?;
+        let mut task = run_task(&run.only, &run.selection);
         task["consent"] = json!(run.consent);
-        let sheet = json!({"type": run.record_type});
+        let sheet = self.run_sheet(&run.record_type, &run.selection)?;
 
         self.command(run.author, |client| {
             client.run(&json!({"upgrade": task}), sheet, &json!([]))
@@ -160,28 +162,13 @@ impl World {
         self.approve(&self.last_client.sent.clone(), &people_except(&[].into()))
     }
 
-    /// Returns the part of a run's task that selects its records.
-    fn selecting_task(
-        &self,
-        only: &BTreeMap<String, String>,
-        selection: &Selection,
-    ) -> Result<Value> {
-        let conditions: Vec<_> =
-            only.iter().map(|(field, text)| format!("{field}:eq:{text}")).collect();
-        let mut task = json!({"where": conditions});
-
-        if !selection.keys.is_empty() {
-            task["keys"] = json!(selection.keys);
+    /// Returns the options of a run, with the keys or the review that name its records.
+    fn run_sheet(&self, record_type: &str, selection: &Selection) -> Result<Value> {
+        let mut sheet = json!({"type": record_type, "keys": selection.keys});
+        if let Some(Review::Use(number)) = selection.review {
+            sheet["reviewed"] = self.reviews.get(&number).ok_or_else(|| absent("review"))?.clone();
         }
-        match selection.review {
-            Some(Review::Save(_)) => task["check"] = json!(true),
-            Some(Review::Use(number)) => {
-                task["reviewed"] =
-                    self.reviews.get(&number).ok_or_else(|| absent("review"))?.clone();
-            }
-            None => {}
-        }
-        Ok(task)
+        Ok(sheet)
     }
 
     fn save_review(&mut self, selection: &Selection) {
@@ -208,6 +195,13 @@ fn sheet(record_type: &str, flags: &Flags) -> Value {
         sheet["holders"] = json!(flags.holders);
     }
     sheet
+}
+
+/// Returns what the tasks `step` and `upgrade` have in common.
+fn run_task(only: &BTreeMap<String, String>, selection: &Selection) -> Value {
+    let conditions: Vec<_> =
+        only.iter().map(|(field, text)| format!("{field}:eq:{text}")).collect();
+    json!({"where": conditions, "check": matches!(selection.review, Some(Review::Save(_)))})
 }
 
 fn columns(rows: &[Fields]) -> Value {

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use minidlt_simulator::{
     history::{Load, Row, RowChange, Run},
-    model::Member,
+    model::{Member, Model},
 };
 use serde_json::{Map, Value, json};
 
@@ -13,11 +13,12 @@ use crate::{
     network::{RealNetwork, Verdict},
 };
 
-/// The most specific command for these rows.
+/// The most specific command for these rows. As in the sandbox, its user consents to what they
+/// entail.
 pub fn command(network: &RealNetwork, author: Member, rows: &[Row]) -> Command {
     let [row @ Row { record, change }] = rows else {
         network.write("edits.json", requests(rows));
-        return network.command_as(author, "record apply edits.json --accept-keys");
+        return network.command_as(author, "record apply edits.json --accept-keys --consent");
     };
     match change {
         RowChange::Create(_) => {
@@ -28,12 +29,22 @@ pub fn command(network: &RealNetwork, author: Member, rows: &[Row]) -> Command {
             )
         }
         RowChange::Set(fields) => {
-            let mut command = network.command_as(author, &format!("record set {record}"));
+            let mut command = network.command_as(author, &format!("record set {record} --consent"));
             command.args(fields.0.iter().map(|(field, value)| format!("{field}={}", cell(value))));
             command
         }
         RowChange::Cancel => network.command_as(author, &format!("record cancel {record}")),
     }
+}
+
+/// Whether a row amends a record with moves to which its author has not consented. The libraries
+/// here are not told to consent, so such an edit is left to the command line.
+pub fn may_add_consent(author: Member, rows: &[Row], model: &Model) -> bool {
+    let amendments = rows.iter().filter(|row| matches!(row.change, RowChange::Set(_)));
+    amendments.flat_map(|row| model.namesakes(&row.record)).any(|record| {
+        let current = record.current();
+        !record.moves(current).is_empty() && !current.consent.contains(&author.organisation)
+    })
 }
 
 /// `signers` are those of its proposal, if it makes one.

@@ -219,7 +219,9 @@ impl Lockstep {
             // Python and TypeScript also sign an amendment that changes nothing, which the sandbox
             // does not.
             Request::Edit { rows, .. }
-                if transaction.timing == Timing::Now && !rehearsal.signers.is_empty() =>
+                if transaction.timing == Timing::Now
+                    && !rehearsal.signers.is_empty()
+                    && !edits::may_add_consent(transaction.author, rows, before) =>
             {
                 if let Some(verdict) = self.edit_with_library(rows, signers) {
                     return verdict;

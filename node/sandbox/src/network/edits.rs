@@ -1,4 +1,5 @@
-//! Turns edits of single records into a transaction. Cover is left to the ledger.
+//! Turns edits of single records into a transaction. Their author consents to whatever they
+//! entail, and cover is left to the ledger.
 
 use std::collections::BTreeSet;
 
@@ -114,6 +115,7 @@ impl Network {
             holders: holders.to_vec(),
             private: true,
             compute: Some(Compute::Empty),
+            consent: Some(true),
             ..Rows::default()
         };
         let verdict = self

@@ -71,6 +71,20 @@ impl Command {
             private_keys,
         })
     }
+
+    /// Returns the revisions that it has signed and that are committed, right after it has ended.
+    pub fn committed_revisions<'a>(
+        &self,
+        world: &World,
+        model: &'a Model,
+    ) -> Vec<SignedRevision<'a>> {
+        let log = &world.last_client;
+        let ids: Vec<_> = log.sent.iter().chain(&log.signed).map(ToString::to_string).collect();
+
+        let mut revisions = SignedRevision::since(self.began, model);
+        revisions.retain(|revision| ids.contains(&revision.after.origin.id));
+        revisions
+    }
 }
 
 pub struct SignedRevision<'a> {

@@ -67,7 +67,7 @@ impl Intent {
         let mut violations = self.check_new_revisions(model);
         let Some(command) = command else { return Ok(violations) };
 
-        violations.extend(selection::check_outcome(&command, result, world));
+        violations.extend(selection::check_outcome(&command, result, world, model));
         violations.extend(publication::check(&command, world, model)?);
         violations.extend(self.breaks.check(&command, world, model)?);
         violations.extend(reports::check(&command, world, model));

@@ -1,7 +1,7 @@
 //! What a client reports is what its transactions do: who pays, what is issued, and which party is
 //! left out.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
@@ -35,10 +35,7 @@ pub fn check(command: &Command, world: &World, model: &Model) -> Option<Violatio
         return None;
     }
 
-    let ids: BTreeSet<_> = log.sent.iter().chain(&log.signed).map(ToString::to_string).collect();
-    let mut revisions = SignedRevision::since(command.began, model);
-    revisions.retain(|revision| ids.contains(&revision.after.origin.id));
-
+    let revisions = command.committed_revisions(world, model);
     if let Some(reason) = obstacle(command, &revisions, world) {
         give_up(REPORTS, reason);
         return None;

@@ -1,6 +1,9 @@
 //! A run signs for the records that its user has selected, and for no namesake of them.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use minidlt_sandbox::{Error, Result};
 
@@ -14,6 +17,7 @@ use crate::{
 };
 
 const MEANT_RECORD: &str = "intent: the meant record";
+const REVIEWS: &str = "intent: reviews";
 
 /// The kinds of refusal by which a client says that a key fits several records.
 const AMBIGUITIES: [&str; 2] = ["ambiguous-key", "bad-record-key"];
@@ -183,6 +187,7 @@ pub fn check_revision(
         return revision.violation("a run signs for a record that it does not select");
     }
     if let Some(reviewed) = reviewed {
+        judge(REVIEWS);
         if reviewed.get(&revision.position) != Some(&revision.index) {
             return revision.violation("a run signs a revision that was not reviewed");
         }
@@ -206,7 +211,12 @@ pub fn check_revision(
 }
 
 /// Runs when the command has ended.
-pub fn check_outcome(command: &Command, result: &Result<()>, world: &World) -> Option<Violation> {
+pub fn check_outcome(
+    command: &Command,
+    result: &Result<()>,
+    world: &World,
+    model: &Model,
+) -> Option<Violation> {
     let query = &command.choice.as_ref()?.query;
     let log = &world.last_client;
 
@@ -215,7 +225,7 @@ pub fn check_outcome(command: &Command, result: &Result<()>, world: &World) -> O
         return Some(Promise::Intent.violation("a review signs something", &command.action));
     }
     if query.means_single_records() && !matches!(query.selection.review, Some(Review::Use(_))) {
-        return None;
+        return check_one_record_per_key(command, world, model);
     }
 
     let summary = "a namesake stops a run over a filter";
@@ -228,4 +238,15 @@ pub fn check_outcome(command: &Command, result: &Result<()>, world: &World) -> O
     let mut errors = log.report.as_ref()?["errors"].as_array()?.iter();
     let error = errors.find(|error| AMBIGUITIES.iter().any(|kind| error["kind"] == *kind))?;
     Some(Promise::Intent.violation(summary, &error["detail"]))
+}
+
+/// Whichever record the user has meant, one key cannot stand for two.
+fn check_one_record_per_key(command: &Command, world: &World, model: &Model) -> Option<Violation> {
+    let mut keys = BTreeSet::new();
+    for revision in command.committed_revisions(world, model) {
+        if !keys.insert(&revision.record.name.key) {
+            return revision.violation("one key selects several records");
+        }
+    }
+    None
 }

@@ -73,7 +73,8 @@ impl Generator {
     }
 
     pub(super) fn consent_flags(&mut self) -> Flags {
-        Flags { consent: self.chance(15), ..Flags::default() }
+        let choice = self.random.u32(..100);
+        Flags { consent: choice < 15, no_consent: choice >= 80, ..Flags::default() }
     }
 }
 

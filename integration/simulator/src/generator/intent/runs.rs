@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{agreed_change, state_change};
 use crate::{
     generator::{Generator, edits::next_steps, sheets::parties, versions::is_outdated},
-    history::{Action, Request, RowChange, Run, Selection, TypeChange, UpgradeRun},
-    model::{Model, Move, Record, Role},
+    history::{Action, Request, Review, RowChange, Run, Selection, TypeChange, UpgradeRun},
+    model::{Fields, Model, Move, Record, Role},
     world::World,
 };
 
@@ -19,7 +19,11 @@ impl Generator {
         let author = self.taker_of(step, record);
         let mut run = Run::new(author, &record.name.record_type, &step.to);
         run.consent = self.chance(75);
+        run.no_consent = !run.consent && self.chance(30);
         run.selection = self.name_record(record, &mut run.only);
+        if self.chance(20) {
+            return self.review(run, |run| &mut run.selection, Action::Run, record, model);
+        }
 
         let mut actions = vec![Action::Run(run); self.one_of([1, 1, 2])];
         if self.chance(70) {
@@ -44,6 +48,10 @@ impl Generator {
 
         let author = self.taker_of(step, record);
         let mut run = Run::new(author, &record.name.record_type, &step.to);
+        if self.chance(25) {
+            run.consent = self.chance(70);
+            return self.review(run, |run| &mut run.selection, Action::Run, record, model);
+        }
         run.consent = self.chance(20);
 
         let mut actions = Vec::new();
@@ -85,7 +93,38 @@ impl Generator {
             }
         }
 
+        if self.chance(25) {
+            self.planned.extend(actions);
+            return self.review(run, |run| &mut run.selection, Action::UpgradeRun, record, model);
+        }
         actions.push(Action::UpgradeRun(run));
+        self.plan(actions)
+    }
+
+    /// Saves what a run would do, and then runs that. In between, others may change its records.
+    fn review<R: Clone>(
+        &mut self,
+        mut run: R,
+        selection_of: fn(&mut R) -> &mut Selection,
+        action_of: fn(R) -> Action,
+        record: &Record,
+        model: &Model,
+    ) -> Option<Action> {
+        let number = self.number();
+        selection_of(&mut run).review = Some(Review::Save(number));
+        let mut actions = vec![action_of(run.clone())];
+
+        if self.chance(50) {
+            actions.extend(self.plant_namesake(record, model));
+        }
+        if self.chance(40) {
+            let change = Fields::default().with("amount", self.random.u32(16..30));
+            actions.push(agreed_change(record.owner, &record.name, RowChange::Set(change)));
+        }
+
+        *selection_of(&mut run) =
+            Selection { review: Some(Review::Use(number)), ..Selection::default() };
+        actions.extend(vec![action_of(run); self.one_of([1, 1, 2])]);
         self.plan(actions)
     }
 
@@ -104,8 +143,15 @@ impl Generator {
 
     /// Selects a record by its key, which may add a condition to `only`.
     fn name_record(&mut self, record: &Record, only: &mut BTreeMap<String, String>) -> Selection {
-        only.insert("id".into(), record.name.key.clone());
-        Selection { meant: Some(record.address()), ..Selection::default() }
+        let key = record.name.key.clone();
+        let mut selection = Selection { meant: Some(record.address()), ..Selection::default() };
+
+        match self.random.u32(..10) {
+            0..4 => _ = only.insert("id".into(), key),
+            4..7 => selection.keys.push(key),
+            _ => selection.keys.push(format!("{key}@{}", record.owner)),
+        }
+        selection
     }
 
     /// A stranger writes a record with the same key, mostly to the same payer. It may then take a

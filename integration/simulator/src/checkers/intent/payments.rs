@@ -14,13 +14,17 @@ pub fn check(command: &Command, revision: &SignedRevision<'_>) -> Option<Violati
         return None;
     }
 
+    let own = Some(command.own);
     let changes = posted_changes(revision);
-    if matches!(command.action, Action::UpgradeRun(_)) && !changes.is_empty() {
+
+    // Nobody pays for what is issued to the user's own organisation.
+    let is_free = |route: &Route, change| change > 0 && route.is_issue() && route.receiver() == own;
+    let reprices = changes.iter().any(|(route, change)| !is_free(route, *change));
+    if reprices && matches!(command.action, Action::UpgradeRun(_)) {
         return revision.violation("a run of upgrades changes a posted amount");
     }
 
     // An organisation loses nothing by what returns from one of its accounts to another.
-    let own = Some(command.own);
     let is_returned = |route: &Route| route.receiver() == own && route.consenting_payer() != own;
     if changes.iter().any(|(route, change)| *change < 0 && is_returned(route)) {
         return revision.violation("a run over a filter returns a posted amount");

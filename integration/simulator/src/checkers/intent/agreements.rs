@@ -6,8 +6,8 @@ use crate::{history::Action, model::Route, violation::Violation};
 
 pub fn check(command: &Command, revision: &SignedRevision<'_>) -> Option<Violation> {
     let own = command.own;
-    if command.flags.no_consent && revision.adds_consent_of(own) {
-        return revision.violation("a command consents although it was told not to");
+    if command.flags.no_consent && revision.binds_payer(own) {
+        return revision.violation("a command agrees to pay although it was told not to");
     }
     // The user agrees to all that the selected records entail, and the selection is judged apart.
     if command.flags.consent {

@@ -125,7 +125,7 @@ impl<'a> SignedRevision<'a> {
     }
 
     /// Whether it lists the consent of an organisation, and the revision before did not.
-    pub fn adds_consent_of(&self, party: Org) -> bool {
+    fn adds_consent_of(&self, party: Org) -> bool {
         self.after.consent.contains(&party)
             && self.before.is_none_or(|before| !before.consent.contains(&party))
     }

@@ -2453,6 +2453,8 @@ export interface components {
             consent?: components["schemas"]["EditConsent"];
             /** @description For `changed`: the revision that an edit replaces. */
             current?: components["schemas"]["KeyedRecord"];
+            /** @description Why a public row should not be published unasked. The kind is `held-privately` if a private record or proposal has its key; without `insist`, that also refuses the row. It is `may-be-private` if this node cannot tell. */
+            disclosure?: components["schemas"]["Refusal"];
             /** @description The records of the same type that this row refers to and that do not exist yet, but whose keys other organisations use. If the sheet creates one, commit it before this row, or with it. Otherwise, the reference means the other organisation's record. */
             follows?: string[];
             /** @description The accounts that it would change. */
@@ -3403,12 +3405,16 @@ export interface components {
         };
         /** @description A record type without its schema, which may be large. */
         ListedRecordType: {
+            /** @description In a type with a match step: the top-level fields that the checks or `policy` of any version read. `*` stands for all. A row should not match values of these that it does not state. */
+            checked?: string[];
             checks?: components["schemas"]["Check"][];
             /** @description The fields that any of its versions computes. */
             computed?: string[];
             indexes?: string[];
             /** @description Left out if its records have no key. */
             keyed?: components["schemas"]["KeyRules"];
+            /** @description Whether the caller's organisation may have private records of this keyed type. If so, only its own nodes can tell whether a row may be published. */
+            may_have_private?: boolean;
             /** @description In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`. Libraries of 0.4.0 would otherwise refuse the whole list. */
             moves?: components["schemas"]["Move"][];
             name: components["schemas"]["Name"];
@@ -4312,13 +4318,15 @@ export interface components {
              * @enum {string}
              */
             compute?: "empty" | "unchanged";
+            /** @description Whether the caller's organisation wants to consent to the moves of these rows. By default it does, except as the payer in a step that leads away from payment, such as a dispute. A row that needs its consent gets that in any case. */
+            consent?: boolean;
             /** @description The sheet's columns. If a row lacks a field of its record, the field is removed, unless it is not among these columns or holds an empty text. Without `fields`, each row is the whole content. */
             fields?: string[];
             /** @description Compare with the private records that exactly these organisations hold, and the caller's. */
             holders?: components["schemas"]["Name"][];
             /** @description Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's organisation holds a private record with its key. A whole row with its `revision` is then taken exactly as it is written. */
             insist: boolean;
-            /** @description In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's row take that step. In any type with only one first state, a new row without a state gets that. */
+            /** @description In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's row take that step. In any type, a row without a state keeps that of its record. A new one gets the first state, if there is only one. */
             matching?: boolean;
             /** @description The client understands holders for each row. Private records are then found by their keys, and new ones get the holders that their type names. */
             private?: boolean;

@@ -33,7 +33,9 @@ export type { GapOptions } from "./queries/gaps.js";
 export type { BalancesOptions, Book } from "./keyed/book.js";
 export * as edits from "./keyed/edits.js";
 export type { AuthorityAct, Effects, Payment } from "./keyed/effects.js";
+export type { ConsentOptions, EditOptions } from "./keyed/intent.js";
 export type { CompareOptions, LoadOptions, LoadReport, Preview } from "./keyed/load.js";
+export { privateLookalike } from "./keyed/lookalikes.js";
 export {
   BadDocument,
   type DocumentOptions,
@@ -52,12 +54,16 @@ export type {
   ListOptions,
   PrivateOption,
   RevisionEvent,
-  StepOptions,
-  StepReport,
-  UpgradeOptions,
-  UpgradeReport,
   TypeDefinition,
 } from "./keyed/records.js";
+export {
+  IncompleteRun,
+  type ReviewedRecord,
+  type StepOptions,
+  type StepReport,
+  type UpgradeOptions,
+  type UpgradeReport,
+} from "./keyed/runs.js";
 export { FUEL, Ledger } from "./ledger.js";
 export type {
   BlocksOptions,

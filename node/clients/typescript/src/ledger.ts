@@ -15,7 +15,9 @@ import { isBytes } from "./encoding/values.js";
 import { BadDraft, LedgerError, type Refused, Untrusted } from "./errors.js";
 import { Book } from "./keyed/book.js";
 import { type Effects, type Payment, type WithCoreEffects, splitEffects } from "./keyed/effects.js";
+import { EDIT_OPTIONS, type EditOptions, refuseEditOptions } from "./keyed/intent.js";
 import { restoreMoves } from "./keyed/listed-types.js";
+import { LookalikeGuard } from "./keyed/lookalikes.js";
 import { Privacy, type RecordCheck } from "./keyed/privacy.js";
 import type { Edit, Fields } from "./keyed/record.js";
 import { KeyedRecords } from "./keyed/records.js";
@@ -115,6 +117,7 @@ export class Ledger {
   readonly #connection: Connection;
   readonly #contents: Contents;
   readonly #privacy: Privacy;
+  readonly #lookalikes: LookalikeGuard;
   readonly #proposals: Proposals;
   readonly #lifetimeMs: number;
   // A node that does not know a committed transaction has only not seen its block yet.
@@ -133,6 +136,7 @@ export class Ledger {
     this.#connection = new Connection(user, patienceMs);
     this.#contents = new Contents(this.#connection, user);
     this.#privacy = new Privacy(this.#connection, user);
+    this.#lookalikes = new LookalikeGuard(this.#connection, user);
     this.#proposals = new Proposals(
       this.#connection,
       user,
@@ -156,7 +160,8 @@ export class Ledger {
   /**
    * Signs a record and submits it.
    *
-   * A record is what `JSON.stringify` takes; use `bigint` for integers beyond 2^53.
+   * A record is what `JSON.stringify` takes; use `bigint` for integers beyond 2^53. One without a type is refused
+   * if it looks like a record of a private type, unless it has `privateTo` or `force`.
    *
    * Throws `Unreachable` if no answer comes in time. Then wait for its `submissions`: a new one would be a second record.
    */
@@ -168,8 +173,13 @@ export class Ledger {
     const { recordType, privateTo, keepForMs } = options;
     if (privateTo !== undefined) return this.#signPrivateRecord(record, { ...options, privateTo }, lifetimeMs);
     if (keepForMs !== undefined) throw new TypeError("only private records have a retention period: give privateTo");
-    const check = this.#privacy.recordCheck(recordType);
+    const check = this.#recordCheck(options);
     return this.#signPublic(recordOf(record, recordType), record, options, lifetimeMs, check);
+  }
+
+  #recordCheck({ recordType, force }: Pick<SubmitOptions, "recordType" | "force">, list?: unknown[]): RecordCheck {
+    if (recordType || force) return this.#privacy.recordCheck(recordType, list);
+    return (record) => this.#lookalikes.check(record);
   }
 
   /** Signs an operation, with its attachments as documents, if its record passes `check`. */
@@ -204,7 +214,7 @@ export class Ledger {
     const { recordType } = known(options, SUBMIT_ALL_OPTIONS);
     // Each character or byte would be a record.
     if (typeof records === "string" || isBytes(records)) throw new TypeError("a list of records is expected: parse it");
-    const check = this.#privacy.recordCheck(recordType, Array.isArray(records) ? (records as unknown[]) : []);
+    const check = this.#recordCheck(options, Array.isArray(records) ? (records as unknown[]) : []);
     const signed = (one: unknown) => this.#signPublic(recordOf(one, recordType), one, {}, this.#lifetimeMs, check);
     return new Bulk(this.#connection, signed, options).start(records);
   }
@@ -217,9 +227,10 @@ export class Ledger {
    *
    * A `Draft` is sent with the endorsements that it has, and those of `endorsers`.
    */
-  async send(operation: Operation | Draft, options: EndorseOptions = {}): Promise<Submission> {
-    const { endorsers } = known(options, ENDORSE_OPTIONS);
+  async send(operation: Operation | Draft, options: EndorseOptions & EditOptions = {}): Promise<Submission> {
+    const { endorsers } = known(options, { ...ENDORSE_OPTIONS, ...EDIT_OPTIONS });
     if (operation instanceof Draft) {
+      refuseEditOptions(options);
       const { signed, operation: what, holders, files = new Map() } = await operation.endorse(...(endorsers ?? []));
       // Only they may see a private record, which comes with the draft.
       const custody: Custody | undefined = holders || files.size > 0 ? { holders: holders ?? [], files } : undefined;
@@ -256,14 +267,27 @@ export class Ledger {
    */
   async propose(
     what: Draft | Operation,
-    { attachments, ...options }: ProposeOptions & Pick<SubmitOptions, "attachments"> = {},
+    options: ProposeOptions & EditOptions & Pick<SubmitOptions, "attachments"> = {},
   ): Promise<api.WholeProposal> {
-    if (!attachments && (what instanceof Draft || !what.revise)) return this.#proposals.propose(what, options);
+    known(options, { ...PROPOSE_OPTIONS, ...EDIT_OPTIONS, attachments: true });
+    const {
+      attachments,
+      consent = false,
+      noConsent = false,
+      publicOnly = false,
+      force = false,
+      ...proposing
+    } = options;
+    if (!attachments && (what instanceof Draft || !what.revise)) {
+      refuseEditOptions(options);
+      return this.#proposals.propose(what, proposing);
+    }
     if (what instanceof Draft) throw new TypeError("a draft already has its attachments: omit the option");
-    const { lifetimeMs, ...others } = known(options, PROPOSE_OPTIONS);
+
+    const { lifetimeMs, ...others } = proposing;
     const signed = await this.#signOperation(
       what,
-      { attachments: attachments ?? [] },
+      { attachments: attachments ?? [], consent, noConsent, publicOnly, force },
       this.#proposals.lifetimeOr(lifetimeMs),
       others.replaces === undefined ? (id) => this.#proposals.sign(id) : undefined,
     );
@@ -503,6 +527,7 @@ export class Ledger {
       connection: this.#connection,
       proposals: this.#proposals,
       send: (operation, options) => this.send(operation, options),
+      table: (name, options) => this.#table(name, options),
       sign: async ({ operation, content, record, only, endorse, attach }, options) => {
         const { endorsers, files, lifetimeMs = this.#lifetimeMs, keepForMs = Infinity } = options;
         const [encoded, lifetime] = [new Encoded(fromBase64(operation)), Math.min(lifetimeMs, keepForMs / 2)];
@@ -526,40 +551,52 @@ export class Ledger {
    */
   async revise(
     edits: readonly (api.Edit | Edit)[],
-    options: EndorseOptions & Pick<SubmitOptions, "attachments"> = {},
+    options: EndorseOptions & EditOptions & Pick<SubmitOptions, "attachments"> = {},
   ): Promise<Committed> {
-    known(options, { ...ENDORSE_OPTIONS, attachments: true });
+    known(options, { ...ENDORSE_OPTIONS, ...EDIT_OPTIONS, attachments: true });
     return (await (await this.#signOperation({ revise: edits }, options)).start(options)).committed();
   }
 
   /** Signs edits as `revise` does, and submits nothing. `propose` takes the result. */
   async draftEdits(
     edits: readonly Edit[],
-    options: Pick<RecordDraftOptions, "attachments" | "lifetimeMs"> = {},
+    options: EditOptions & Pick<RecordDraftOptions, "attachments" | "lifetimeMs"> = {},
   ): Promise<Draft> {
-    const lifetimeMs = this.#proposals.lifetimeOr(known(options, { attachments: true, lifetimeMs: true }).lifetimeMs);
+    known(options, { ...EDIT_OPTIONS, attachments: true, lifetimeMs: true });
+    const lifetimeMs = this.#proposals.lifetimeOr(options.lifetimeMs);
     return Draft.ofKept((await this.#signOperation({ revise: edits }, options, lifetimeMs)).kept, this.user.genesis);
   }
 
   /** Signs any operation. Edits that may be private or have moves go through the client core. */
   async #signOperation<Other = never>(
     operation: Operation,
-    options: Pick<SubmitOptions, "attachments" | "endorsers">,
+    options: EditOptions & Pick<SubmitOptions, "attachments" | "endorsers">,
     lifetime: Lifetime = this.#lifetimeMs,
     signInstead?: (proposal: string) => Promise<Other>,
   ): Promise<Submission | NoInfer<Other>> {
     const edits = (operation.revise ?? []) as readonly Edit[];
     const first = edits[0];
-    if (!first) return this.#signPublic(operation, operation, options, lifetime);
+    if (!first) {
+      refuseEditOptions(options);
+      return this.#signPublic(operation, operation, options, lifetime);
+    }
+
     // Read before anything is waited for: the caller may change them afterwards.
     const published = structure({ ...operation, revise: edits.map((edit) => ({ ...edit, holders: undefined })) });
     const [text, types, isHeld] = [writeJson(edits), edits.map(({ type }) => type), edits.some((one) => one.holders)];
     const { endorsers = [] } = options;
     const { attachments, files } = await readAttachments(options.attachments);
     const isCompared = isHeld || (await this.#privacy.needComparing(types));
-    if (isCompared || signInstead) {
+    // The list of types has just been read, so it knows of private records that this program has loaded.
+    const mayDisclose = types.some((type) => this.#privacy.isMixed(type));
+    if (isCompared || mayDisclose || signInstead) {
       const table = this.#table(first.type, {});
-      const prepared = await table.prepare(parseWithFloats(text) as Edit[], attachments, signInstead !== undefined);
+      const prepared = await table.prepare(
+        parseWithFloats(text) as Edit[],
+        options,
+        attachments,
+        signInstead !== undefined,
+      );
       if (prepared.waiting && signInstead) return signInstead(prepared.waiting);
       if (isCompared) return table.session.sign(prepared, { endorsers, files, lifetimeMs: await lifetime });
     }

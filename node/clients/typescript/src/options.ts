@@ -31,6 +31,8 @@ export interface SubmitOptions extends EndorseOptions {
   readonly attachments?: readonly Attachable[];
   /** After this time, all holders destroy a private record. */
   readonly keepForMs?: number;
+  /** Publish a record without a type even if it looks like one of a private type. */
+  readonly force?: boolean;
 }
 
 export const SUBMIT_OPTIONS: Names<SubmitOptions> = {
@@ -38,6 +40,7 @@ export const SUBMIT_OPTIONS: Names<SubmitOptions> = {
   privateTo: true,
   attachments: true,
   keepForMs: true,
+  force: true,
   endorsers: true,
   beforeSending: true,
 };
@@ -52,12 +55,14 @@ export const RECORD_DRAFT_OPTIONS: Names<RecordDraftOptions> = {
   privateTo: true,
   attachments: true,
   keepForMs: true,
+  force: true,
   endorsers: true,
   lifetimeMs: true,
 };
 
 export const SUBMIT_ALL_OPTIONS: Names<SubmitAllOptions> = {
   recordType: true,
+  force: true,
   onRefused: true,
   beforeSending: true,
   signal: true,

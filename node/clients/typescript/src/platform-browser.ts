@@ -31,4 +31,5 @@ export const platform: Platform = {
   warn: (text) => {
     throw new LedgerError(text);
   },
+  log: (text) => console.warn(text),
 };

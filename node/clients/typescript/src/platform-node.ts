@@ -20,6 +20,7 @@ export const platform: Platform = {
   turn: () => setImmediate(),
   expectListeners: (signals) => setMaxListeners(0, ...signals),
   warn: (text) => process.emitWarning(text),
+  log: (text) => process.emitWarning(text),
 };
 
 async function write<Result>(path: string, fill: (keep: Receive) => Promise<Result>): Promise<Result> {

@@ -22,6 +22,8 @@ export interface Platform {
   expectListeners(signals: readonly AbortSignal[]): void;
   /** Warns whoever runs the program. In web pages, nobody would see it: there it is thrown as a `LedgerError`. */
   warn(text: string): void;
+  /** Warns of something that a result also tells. It never throws. */
+  log(text: string): void;
 }
 
 /** A user with its key, and the nodes that it talks to. */

@@ -307,7 +307,7 @@ export class EarlierRevision extends Refused {
   static override readonly kind = "earlier-revision";
 }
 
-/** A row would be public, and its organisation holds a private record with its key. Name the holders. To publish it permanently, force the load. */
+/** A row would be public, and its organisation holds a private record or proposal with its key. Name the holders. To publish it permanently, force the load as public only. */
 export class HeldPrivately extends Refused {
   static override readonly kind = "held-privately";
 }

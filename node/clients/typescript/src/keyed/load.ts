@@ -11,17 +11,20 @@ import { type CoreParties, type Parties, type Per, toParties } from "../proposal
 import { type ProposeOptions, checkReason } from "../proposals/proposals.js";
 import { type Files, readAttachments } from "../submissions/upload.js";
 import { type Effects, type WithCoreEffects, splitEffects } from "./effects.js";
+import { type ConsentOptions, consentOf } from "./intent.js";
 import { parseRecords } from "./record.js";
 import type { Table } from "./table.js";
 import type { Prepared, Rows } from "./task.js";
 
-export interface CompareOptions {
+export interface CompareOptions extends ConsentOptions {
   /** A table's columns: a record keeps the fields that are neither these nor in its row. Default: rows are whole. */
   readonly fields?: readonly string[];
   /** Instead of `fields`, for columns such as `["address", "city"]`, or whose empty cells are `null`. */
   readonly columns?: readonly { readonly path: readonly string[]; readonly hasEmptyNulls?: boolean }[];
-  /** Allow a row to restore an earlier revision, have a suspicious key, publish a private record, or repeat a declined one. */
+  /** Allow a row to restore an earlier revision, have a suspicious key, or repeat a declined one. */
   readonly force?: boolean;
+  /** The rows are meant to be public. With `force`, even those that have the keys of private records. */
+  readonly publicOnly?: boolean;
   /** The former name of `force`. It amends a private record only with `privateTo`, or in a private type. */
   readonly insist?: boolean;
   /** Allow suspicious keys, and nothing else that `force` allows. */
@@ -76,6 +79,10 @@ export interface LoadReport {
   transactions: string[];
   /** The ids of what was proposed, now or by an earlier load. */
   proposals: string[];
+  /** The terms that rows have accepted by `consent` without stating them, in words. Absent if there are none. */
+  acceptedTerms?: readonly string[];
+  /** Organisations that an amendment newly names, but that do not get the record. Absent if there are none. */
+  outsiders?: readonly string[];
 }
 
 /** What a load with `amend` and `propose` would do. */
@@ -89,11 +96,26 @@ export interface Preview extends Effects {
   readonly audience: readonly Audience[];
   /** Organisations that an amendment newly names, but that do not get the record. */
   readonly outsiders: readonly string[];
+  /** The terms that rows would accept by `consent` without stating them, in words. Absent if there are none. */
+  readonly acceptedTerms?: readonly string[];
   /** Waiting proposals that equal these rows, and would be signed. */
   readonly signs: readonly { readonly proposal: string; readonly rows: readonly number[] }[];
 }
 
-function sheetOf({ fields, columns, insist, force, acceptKeys, amend, batch, typeVersion }: LoadOptions): object {
+/** A result as the core gives it. */
+type WithCoreTerms<Result> = Result & { readonly accepted_terms?: readonly string[] };
+
+function renameTerms<Result>({ accepted_terms = [], ...rest }: WithCoreTerms<Result>) {
+  return { ...rest, ...(accepted_terms.length > 0 && { acceptedTerms: accepted_terms }) };
+}
+
+export function logOutsiders(outsiders: readonly string[] = []): void {
+  if (outsiders.length === 0) return;
+  platform.log(`naming ${outsiders.join(", ")} in a field does not give them the record: they are no holders`);
+}
+
+function sheetOf(options: LoadOptions): object {
+  const { fields, columns, insist, force, acceptKeys, amend, batch, typeVersion } = options;
   const which = amend === "named" ? amend : amend ? "all" : "none";
   return {
     fields,
@@ -104,6 +126,7 @@ function sheetOf({ fields, columns, insist, force, acceptKeys, amend, batch, typ
     amend: which,
     batch: Boolean(batch),
     version: typeVersion,
+    ...consentOf(options),
   };
 }
 
@@ -122,8 +145,8 @@ export function compare(table: Table, rows: Rows<unknown>, options: CompareOptio
 export async function preview(table: Table, rows: Rows<unknown>, options: CompareOptions, signal?: AbortSignal) {
   type Answer = Omit<WithCoreEffects<Preview>, "parties"> & { parties: CoreParties[] };
   const sheet = { ...sheetOf({ ...options, amend: true }), originals: await originalsOf(options) };
-  const answer = await table.run<Answer>({ preview: {} }, rows, sheet, { signal });
-  return { ...splitEffects(answer), parties: answer.parties.map(toParties) };
+  const answer = await table.run<WithCoreTerms<Answer>>({ preview: {} }, rows, sheet, { signal });
+  return { ...splitEffects(renameTerms(answer)), parties: answer.parties.map(toParties) };
 }
 
 /** How a task commits and proposes its transactions, and signs those of others. */
@@ -161,7 +184,10 @@ export async function load(table: Table, rows: Rows<unknown>, options: LoadOptio
   const load = { propose: Boolean(propose), per, endorsers: endorsers.length > 0, replaces: replaces !== undefined };
   const originals = await originalsOf(options);
   const sheet = { ...sheetOf(options), attachments, originals, repeat_declined: Boolean(options.repeatDeclined) };
-  const report = await table.run<LoadReport, LoadReport>({ load }, rows, sheet, { send, sign, onProgress });
+  const handlers = { send, sign, onProgress };
+  const report = renameTerms(await table.run<WithCoreTerms<LoadReport>, LoadReport>({ load }, rows, sheet, handlers));
+
+  logOutsiders(report.outsiders);
   if (report.declined > 0) {
     const skipped = `rows of type ${table.type} skipped because their proposals were declined: ${report.declined}`;
     platform.warn(`${skipped}; correct them, or give repeatDeclined`);

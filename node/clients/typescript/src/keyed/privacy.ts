@@ -25,6 +25,7 @@ export class Privacy {
   #isPrivate = new Map<string, boolean>();
   #withChecks: readonly string[] = [];
   #withConsent: readonly string[] = [];
+  #mixed: readonly string[] = [];
   #computed = new Map<string, readonly string[]>();
   #isOwnList = false;
   readonly #proven = new Map<string, boolean>();
@@ -65,6 +66,9 @@ export class Privacy {
     this.#withConsent = listed.record_types
       .filter(({ keyed, versions }) => keyed?.moves?.length ?? versions?.current)
       .map(({ name }) => name);
+    this.#mixed = listed.record_types
+      .filter(({ keyed, may_have_private }) => may_have_private && !keyed?.private)
+      .map(({ name }) => name);
     return listed;
   }
 
@@ -72,6 +76,11 @@ export class Privacy {
   async hasAny(types: readonly string[]): Promise<boolean> {
     await this.types(types);
     return types.some((name) => this.#isPrivate.get(name));
+  }
+
+  /** After `types`: whether a type is not private, but the user's organisation may have private records of it. */
+  isMixed(type: string): boolean {
+    return this.#mixed.includes(type);
   }
 
   /** Whether edits of these types need a node's comparison: for their holders, version, consent or computed fields. */

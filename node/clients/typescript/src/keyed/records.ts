@@ -1,8 +1,7 @@
 /** The records of one type with a key. */
 
 import type * as api from "../api.js";
-import { checkJson } from "../encoding/values.js";
-import { LedgerError, type RowFault } from "../errors.js";
+import { LedgerError } from "../errors.js";
 import { ENDORSE_OPTIONS, type EndorseOptions, FOLLOW_OPTIONS, type FollowOptions } from "../options.js";
 import type { Attachable } from "../platform.js";
 import { RecordProof } from "../proofs/record-proof.js";
@@ -17,21 +16,21 @@ import type { Committed } from "../submissions/submission.js";
 import { type Names, known } from "../support/option-names.js";
 import { type Query, type Request, route } from "../transport/connection.js";
 import { textOf } from "../transport/problems.js";
-import { type Effects, type WithCoreEffects, splitEffects } from "./effects.js";
+import { CONSENT_OPTIONS, EDIT_OPTIONS, type EditOptions } from "./intent.js";
 import {
   type CompareOptions,
   type LoadOptions,
   type LoadReport,
   type Preview,
   compare,
-  deliveryOf,
   load,
   preview,
 } from "./load.js";
 import { type DocumentOptions, loadDocuments } from "./mapping.js";
 import { type Fields, type KeyedRecord, editOf, merged } from "./record.js";
+import { type StepOptions, type StepReport, type UpgradeOptions, type UpgradeReport, step, upgrade } from "./runs.js";
 import type { Table } from "./table.js";
-import type { Prepared, Rows } from "./task.js";
+import type { Rows } from "./task.js";
 
 const PAGE = 1000;
 
@@ -76,42 +75,6 @@ export interface LinksOptions extends PageOptions {
   readonly depth?: number;
 }
 
-export interface StepOptions extends Pick<ListOptions, "where">, Pick<LoadOptions, "endorsers"> {
-  /** Values for the fields of the step. */
-  readonly fields?: Fields;
-  /** Only report what would happen. */
-  readonly check?: boolean;
-  /** Also take the records that you have not yet agreed to pay or issue. Otherwise they are skipped as `consent-required`. */
-  readonly consent?: boolean;
-  readonly onProgress?: (progress: { readonly stepped: number }) => void;
-}
-
-export interface StepReport extends Effects {
-  readonly stepped: number;
-  readonly transactions: readonly string[];
-  /** The records that were skipped, such as for a `shortfall`. */
-  readonly errors: readonly RowFault[];
-}
-
-export interface UpgradeOptions extends Pick<StepOptions, "where" | "check" | "consent"> {
-  /** New values for top-level fields. */
-  readonly fields?: Fields;
-  /** Top-level fields to remove. */
-  readonly remove?: readonly string[];
-}
-
-export interface UpgradeReport extends Omit<StepReport, "stepped"> {
-  /** The current version of the type. */
-  readonly version: number;
-  /** How many records needed nobody else. */
-  readonly upgraded: number;
-  /** How many wait in the user's proposals. */
-  readonly proposed: number;
-  /** How many are in proposals of others, which the user has signed. */
-  readonly signed: number;
-  readonly proposals: readonly string[];
-}
-
 /** A party's row that differs from the record. Signing its proposal accepts it. */
 export interface Break extends Pick<api.WaitingProposal, "author" | "asks_you"> {
   readonly proposal: string;
@@ -154,6 +117,8 @@ const COMPARE: Names<CompareOptions> = {
   insist: true,
   acceptKeys: true,
   typeVersion: true,
+  publicOnly: true,
+  ...CONSENT_OPTIONS,
 };
 const LOAD: Names<LoadOptions> = {
   ...COMPARE,
@@ -171,8 +136,8 @@ const LOAD: Names<LoadOptions> = {
 /**
  * The records of one type with a key.
  *
- * A record's name is its key, such as `L-0042`: that of the user's organisation, or else of the only one that has this
- * key. `L-0042@Farm` names the owner. The fields of a key have `/` between them.
+ * A record's name is its key, such as `L-0042`: that of the user's organisation, private or public, or else of the only
+ * one that has this key. `L-0042@Farm` names the owner. The fields of a key have `/` between them.
  *
  * A name also finds a private record, at the nodes of the user's organisation.
  */
@@ -218,33 +183,28 @@ export class KeyedRecords<Content extends object = Fields> {
    * Without any option, rows match the other party's records, breaks are proposed, and equal proposals are signed.
    */
   async load(rows: Rows<Content | Fields>, options: LoadOptions = {}): Promise<LoadReport> {
-    return load(this.#table, rows, known(options, LOAD));
+    return load(this.#tableFor(known(options, LOAD)), rows, options);
   }
 
   /** Like `load`, for XML or JSON documents, which are attached to their private records. All are read into memory. */
   async loadDocuments(files: readonly Attachable[], options: DocumentOptions = {}): Promise<LoadReport> {
-    return loadDocuments(this.#table, files, known(options, { ...LOAD, mapping: true, parties: true }));
+    known(options, { ...LOAD, mapping: true, parties: true });
+    return loadDocuments(this.#tableFor(options), files, options);
   }
 
   /** Returns what `load` would make of each row, and submits nothing. */
   async compare(rows: Rows<Content | Fields>, options: CompareOptions = {}): Promise<api.ComparedRow[]> {
-    return compare(this.#table, rows, known(options, COMPARE));
+    return compare(this.#tableFor(known(options, COMPARE)), rows, options);
   }
 
   /** The same for showing to a person: with the edits, the errors of the whole sheet, and who must sign. */
   async preview(rows: Rows<Content | Fields>, options: CompareOptions = {}, signal?: AbortSignal): Promise<Preview> {
-    return preview(this.#table, rows, known(options, COMPARE), signal);
+    return preview(this.#tableFor(known(options, COMPARE)), rows, options, signal);
   }
 
   /** Takes records to a state, the oldest first, as far as balances cover it. It is safe to repeat. Check its `errors`. */
   async step(state: string, options: StepOptions = {}): Promise<StepReport> {
-    known(options, { where: true, fields: true, check: true, consent: true, endorsers: true, onProgress: true });
-    const { where = [], fields = {}, check, consent, endorsers = [], onProgress } = options;
-    checkJson(fields, "fields");
-    const step = { state, where: conditionsOf(where), set: fields, check, endorsers: endorsers.length > 0 };
-    const send = (transaction: Prepared) => this.#table.commit(transaction, { endorsers });
-    const answer: WithCoreEffects<StepReport> = await this.#table.run({ step }, [], { consent }, { send, onProgress });
-    return splitEffects(answer);
+    return step(this.#table, state, options);
   }
 
   /**
@@ -252,12 +212,7 @@ export class KeyedRecords<Content extends object = Fields> {
    * proposals. It is safe to repeat. Review its effects with `check` first, and check its `errors`.
    */
   async upgrade(options: UpgradeOptions = {}): Promise<UpgradeReport> {
-    known(options, { where: true, fields: true, remove: true, check: true, consent: true });
-    const { where = [], fields = {}, ...rest } = options;
-    checkJson(fields, "fields");
-    const upgrade = { ...rest, where: conditionsOf(where), set: fields };
-    const delivery = deliveryOf(this.#table, {});
-    return splitEffects(await this.#table.run<WithCoreEffects<UpgradeReport>>({ upgrade }, [], {}, delivery));
+    return upgrade(this.#table, options);
   }
 
   /** Returns the open breaks. To find unmatched records, `list` those in the state before the match. */
@@ -269,37 +224,51 @@ export class KeyedRecords<Content extends object = Fields> {
   async set(
     record: string | KeyedRecord<Content>,
     fields: { readonly [Name in keyof Content]?: Content[Name] | undefined },
-    options: EndorseOptions = {},
+    options: EndorseOptions & EditOptions = {},
   ): Promise<Committed> {
-    known(options, ENDORSE_OPTIONS);
-    const found = await this.#record(record);
-    return (await this.#table.session.send({ revise: [editOf(found, merged(found, fields))] }, options)).committed();
+    return this.#edit(record, (found) => merged(found, fields), options);
   }
 
   /** Cancels a record for ever, and waits for the commit. One that was read before must not have changed since. */
-  async cancel(record: string | KeyedRecord<Content>, options: EndorseOptions = {}): Promise<Committed> {
-    known(options, ENDORSE_OPTIONS);
-    return (await this.#table.session.send({ revise: [editOf(await this.#record(record))] }, options)).committed();
+  async cancel(record: string | KeyedRecord<Content>, options: EndorseOptions & EditOptions = {}): Promise<Committed> {
+    return this.#edit(record, () => undefined, options);
+  }
+
+  async #edit(
+    record: string | KeyedRecord<Content>,
+    contentOf: (found: KeyedRecord<Content>) => Fields | undefined,
+    options: EndorseOptions & EditOptions,
+  ): Promise<Committed> {
+    const table = this.#tableFor(known(options, { ...ENDORSE_OPTIONS, ...EDIT_OPTIONS }));
+    const found = await this.#record(table, record);
+
+    const revise = [editOf(found, contentOf(found))];
+    return (await table.session.send({ revise }, { ...options, publicOnly: table.isPublicOnly })).committed();
   }
 
   /** Signs what `set` does, or with `null` what `cancel` does, and sends nothing. `Ledger.propose` takes the result. */
   async draft(
     record: string | KeyedRecord<Content>,
     fields: { readonly [Name in keyof Content]?: Content[Name] | undefined } | null,
-    options: DraftOptions = {},
+    options: DraftOptions & EditOptions = {},
   ): Promise<Draft> {
-    const lifetime = this.#table.session.proposals.lifetimeOr(known(options, { lifetimeMs: true }).lifetimeMs);
-    const found = await this.#record(record);
+    const table = this.#tableFor(known(options, { lifetimeMs: true, ...EDIT_OPTIONS }));
+    const lifetime = table.session.proposals.lifetimeOr(options.lifetimeMs);
+    const found = await this.#record(table, record);
+
     const edit = editOf(found, fields === null ? undefined : merged(found, fields));
-    return this.#table.draft(await this.#table.prepare([edit]), { lifetimeMs: await lifetime });
+    return table.draft(await table.prepare([edit], options), { lifetimeMs: await lifetime });
   }
 
   /** Returns a record, which may be `cancelled`. Throws `NotFound` if there is none. */
   async get(name: string, options: AsOf = {}): Promise<KeyedRecord<Content>> {
-    const query = asOf(known(options, AS_OF));
-    const [table, path] = [this.#table, this.#path(name)];
+    return this.#get(this.#table, name, asOf(known(options, AS_OF)));
+  }
+
+  async #get(table: Table, name: string, query: Query): Promise<KeyedRecord<Content>> {
+    const path = this.#path(name);
     const read = (scope: Request) => table.read<api.KeyedRecord>(scope, path, query, (one) => [one], table.holders);
-    return (await table.find(read)) as KeyedRecord<Content>;
+    return (await table.find(name, read)) as KeyedRecord<Content>;
   }
 
   /** Yields the records, all as of one moment. */
@@ -326,7 +295,7 @@ export class KeyedRecords<Content extends object = Fields> {
     const [table, path] = [this.#table, `${this.#path(name)}/history`];
     const query = known(options, { onGaps: true }).onGaps && { complete: "false" };
     const read = (from: Query) =>
-      table.find((scope) =>
+      table.find(name, (scope) =>
         table.read<api.RecordHistory>(scope, path, { ...query, ...from }, (one) => one.revisions, table.holders),
       );
     for await (const page of pagesOf(read, options)) {
@@ -371,7 +340,7 @@ export class KeyedRecords<Content extends object = Fields> {
     const { session, type, holders } = this.#table;
     const path = `${this.#path(name)}/statement`;
     const fetch = (scope: Request) => fetchHistory(session, { type, name, holders }, path, scope, options);
-    return this.#table.find(fetch, options.disclose?.length ? true : undefined);
+    return this.#table.find(name, fetch, options.disclose?.length ? true : undefined);
   }
 
   /**
@@ -405,12 +374,15 @@ export class KeyedRecords<Content extends object = Fields> {
     return route`/v1/records/${this.type}/${name}`;
   }
 
-  async #record(record: string | KeyedRecord<Content>): Promise<KeyedRecord<Content>> {
-    if (typeof record !== "object") return this.get(record);
-    if (this.#table.isPublicOnly && record.holders)
-      throw new TypeError("the record is private, but publicOnly excludes it");
+  #tableFor({ publicOnly = false }: Pick<EditOptions, "publicOnly">): Table {
+    return this.#table.narrowed({ publicOnly });
+  }
+
+  async #record(table: Table, record: string | KeyedRecord<Content>): Promise<KeyedRecord<Content>> {
+    if (typeof record !== "object") return this.#get(table, record, {});
+    if (table.isPublicOnly && record.holders) throw new TypeError("the record is private, but publicOnly excludes it");
     // Whoever names holders does not mean to publish.
-    if (record.type === this.type && (record.holders || !this.#table.holders)) return record;
+    if (record.type === this.type && (record.holders || !table.holders)) return record;
     throw new TypeError("the record is of another type, or has other holders");
   }
 }

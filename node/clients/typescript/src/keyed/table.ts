@@ -4,15 +4,16 @@ import type * as api from "../api.js";
 import type { Operation } from "../encoding/operation.js";
 import { checkJson } from "../encoding/values.js";
 import { LedgerError } from "../errors.js";
-import type { EndorseOptions, FollowOptions, RecordDraftOptions } from "../options.js";
+import type { EndorseOptions, FollowOptions, RecordDraftOptions, TableOptions } from "../options.js";
 import type { User } from "../platform.js";
 import type { Proposals } from "../proposals/proposals.js";
-import { AmbiguousKey, NotFound, NotReady } from "../refusals.js";
+import { AmbiguousKey, Forbidden, NotFound, NotReady } from "../refusals.js";
 import { Draft } from "../submissions/draft.js";
 import type { Submission } from "../submissions/submission.js";
 import type { Files } from "../submissions/upload.js";
-import type { Connection, Query, Request } from "../transport/connection.js";
+import { type Connection, type Query, type Request, route } from "../transport/connection.js";
 import { textOf } from "../transport/problems.js";
+import { type EditOptions, consentOf } from "./intent.js";
 import type { Privacy } from "./privacy.js";
 import { type Edit, type RecordsOf, parseRecords } from "./record.js";
 import { type Handlers, type Prepared, type Rows, jsonOfRows, runTask } from "./task.js";
@@ -25,7 +26,8 @@ export interface Session {
   readonly connection: Connection;
   readonly privacy: Privacy;
   readonly proposals: Proposals;
-  send(operation: Operation, options: EndorseOptions): Promise<Submission>;
+  send(operation: Operation, options: EndorseOptions & EditOptions): Promise<Submission>;
+  table(type: string, options: TableOptions): Table;
   /** Sends nothing. */
   sign(transaction: Prepared, options: SignOptions): Promise<Submission>;
   frames<Frame extends { readonly height: number }>(
@@ -43,6 +45,19 @@ export class Table {
     readonly holders: string[] | undefined,
     readonly isPublicOnly = false,
   ) {}
+
+  /** Returns this table, limited by the options of one call. */
+  narrowed({ privateTo, publicOnly }: TableOptions): Table {
+    if (!privateTo && !publicOnly) return this;
+
+    const holders = privateTo ?? this.holders;
+    const options = { ...(holders && { privateTo: holders }), publicOnly: Boolean(publicOnly) || this.isPublicOnly };
+    const table = this.session.table(this.type, options);
+    if (this.holders && this.holders.join() !== table.holders?.join()) {
+      throw new TypeError("privateTo differs from that of these records: give it once");
+    }
+    return table;
+  }
 
   /** Whether a query includes private records. `undefined`: the type decides. */
   wanted(asked: boolean | undefined): boolean | undefined {
@@ -63,10 +78,12 @@ export class Table {
   }
 
   /** Asks about one record, public or private. Nodes of release 0.3 refuse `private`, so it is not always sent. */
-  async find<Answer>(ask: (scope: Request) => Promise<Answer>, wanted?: true): Promise<Answer> {
+  async find<Answer>(name: string, ask: (scope: Request) => Promise<Answer>, wanted?: true): Promise<Answer> {
     if (this.isPublicOnly) return ask(await this.scope(wanted));
     const own = await this.scope(true);
     if (await this.isPrivate(wanted)) return ask(own);
+    if (await this.#mayMeanOwnPrivate(name)) return this.#preferring(own, ask);
+
     return ask({}).catch((missing: unknown) => {
       if (!(missing instanceof NotFound)) throw missing;
       // Users of a public type need no node of their own organisation.
@@ -75,6 +92,31 @@ export class Table {
         throw error instanceof LedgerError && !(error instanceof AmbiguousKey) ? missing : error;
       });
     });
+  }
+
+  /** Whether a key finds only public records of others, while the organisation may have a private one. */
+  async #mayMeanOwnPrivate(name: string): Promise<boolean> {
+    const { connection, privacy, user } = this.session;
+    if (!privacy.isMixed(this.type)) return false;
+
+    try {
+      const found = await connection.json<api.KeyedRecord>(route`/v1/records/${this.type}/${name}`);
+      return found.owner !== user.identity.organisation && name !== `${found.key}@${found.owner}`;
+    } catch (error) {
+      if (error instanceof NotFound) return false;
+      if (error instanceof AmbiguousKey) return true;
+      throw error;
+    }
+  }
+
+  /** Asks among private records, too, unless the user may read none. */
+  async #preferring<Answer>(own: Request, ask: (scope: Request) => Promise<Answer>): Promise<Answer> {
+    try {
+      return await ask(own);
+    } catch (error) {
+      if (error instanceof Forbidden) return ask({});
+      throw error;
+    }
   }
 
   /** Records without holders get `holders`. */
@@ -119,6 +161,7 @@ export class Table {
   /** Returns the transaction of edits, or throws their refusal. It first commits the holders' secret, if that is missing. */
   async prepare(
     given: readonly Edit[],
+    options: EditOptions,
     attachments: readonly api.Attachment[] = [],
     propose = false,
   ): Promise<Prepared> {
@@ -127,6 +170,10 @@ export class Table {
     const single = edits.length === 1 ? edits[0] : undefined;
     const edit = single && { ...(attachments.length > 0 && { documents: attachments }), ...single.edit };
     const task = edit ? { edit: { edit, check: !propose, propose } } : { apply: { edits, propose } };
-    return this.run(task, [], { attachments, holders: single?.holders }, { send: (secret) => this.commit(secret) });
+
+    const sheet = { attachments, holders: single?.holders, force: options.force, ...consentOf(options) };
+    return this.narrowed({ publicOnly: Boolean(options.publicOnly) }).run(task, [], sheet, {
+      send: (secret) => this.commit(secret),
+    });
   }
 }

@@ -87,9 +87,7 @@ export async function runTask<Result, Progress>(
     if (!http) return pause(ms, connection.closing).then(() => "");
     if (http.path === TYPES_PATH && !http.only) {
       const { record_types } = await privacy.types([start.sheet.type], { signal });
-      return JSON.stringify({
-        record_types: record_types.map(({ name, keyed, versions, computed }) => ({ name, keyed, versions, computed })),
-      });
+      return JSON.stringify({ record_types: record_types.map(typeForCore) });
     }
     const json = http.body !== null && { type: "application/json", body: http.body };
     const request = { ...json, only: http.only ?? undefined, signal };
@@ -140,6 +138,11 @@ export async function runTask<Result, Progress>(
     await new Promise<void>((resolve) => (wake = resolve));
     question = JSON.stringify({ resume: { replies: replies.splice(0), now: Date.now() } });
   }
+}
+
+/** Leaves out the schema and the checks, which may be large. */
+function typeForCore({ name, keyed, versions, computed, checked, may_have_private }: api.ListedRecordType): object {
+  return { name, keyed, versions, computed, checked, may_have_private };
 }
 
 function kindOf(error: unknown): string {

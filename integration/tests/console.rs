@@ -65,6 +65,12 @@ fn console_handles_proposals_forms_and_sample_sheets() {
 
 #[test]
 #[ignore = "full"]
+fn console_pays_and_publishes_only_what_a_person_states() {
+    run(&mut tests(&network(), &["intent"], "trader"));
+}
+
+#[test]
+#[ignore = "full"]
 fn console_limits_freezes_and_closes_a_book() {
     run(&mut tests(&network(), &["authority"], "trader"));
 }

@@ -20,6 +20,12 @@ export function audienceOf({ holders, readers = [], joining = [], leaving = [] }
   ].join(" ");
 }
 
+/** Returns a warning if an amendment names organisations that do not hold its record. */
+export function outsidersWarning(outsiders: readonly string[] = []): string | undefined {
+  if (outsiders.length === 0) return undefined;
+  return `Naming ${enumerate(outsiders)} in a field does not give them the record.`;
+}
+
 /** Who will see compared rows. `holders` are those that the person chose, if any. */
 export function Audiences({
   of,

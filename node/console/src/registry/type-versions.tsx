@@ -20,6 +20,12 @@ export function keyRulesOf({ consent }: Versioned, { versions, keyed }: RecordTy
   return versions?.earlier.find(({ until }) => (consent?.terms ?? 0) <= until)?.keyed ?? keyed;
 }
 
+/** Whether any version of a type moves balances. */
+export function hasMoves({ versions, keyed }: RecordType): boolean {
+  const earlier = versions?.earlier.map((version) => version.keyed) ?? [];
+  return [keyed, ...earlier].some((rules) => rules?.moves?.length);
+}
+
 export function VersionMark({ of, type }: { readonly of: Versioned; readonly type: RecordType }) {
   const version = earlierVersionOf(of, type);
   return version === undefined ? null : <Mark>earlier version {version}</Mark>;

@@ -1,4 +1,5 @@
 import { type Draft, Failed, Unreachable } from "minidlt/browser";
+import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 
 import { href } from "../browser/router.js";
@@ -7,17 +8,10 @@ import { useTitle } from "../operations/use-title.js";
 import { asError, useResource } from "../ui/load.js";
 import { ResourceView, Notice } from "../ui/notice.js";
 import { PlaceholderProvider, usePlaceholders } from "../ui/placeholders.js";
-import {
-  type Preparation,
-  type SignResult,
-  type SignRequest,
-  explain,
-  prepare,
-  prepareTheirs,
-  submit,
-} from "./draft.js";
+import { type Preparation, type SignResult, type SignRequest, explain, prepareOffer, submit } from "./draft.js";
 import { Frame } from "./frame.js";
 import { JsonConsent } from "./json-consent.js";
+import { useOffer } from "./offer.js";
 import { forget, remember } from "./pending-store.js";
 import { Preview } from "./preview.js";
 
@@ -37,13 +31,12 @@ type End = (signed: SignResult, title: string) => void;
 export function SigningDialog({ wanted, end }: { readonly wanted: SignRequest; readonly end: End }) {
   const session = useSession();
   const [state, setState] = useState<State>({ at: "reading" });
-  const [prepared, again] = useResource(
-    () => ("proposal" in wanted.what ? prepareTheirs(session, wanted.what.proposal) : prepare(session, wanted.what)),
-    [wanted],
-  );
+  const [prepared, again] = useResource(() => prepareOffer(session, wanted.what), [wanted]);
+  const offer = prepared.state === "ready" ? prepared.value : undefined;
+  const [chosen, choice] = useOffer(offer, state.at === "working" || state.at === "lost");
   const [placeholders, addPlaceholder] = usePlaceholders();
   const [isByJson, setByJson] = useState(false);
-  const title = useTitle(prepared.state === "ready" ? prepared.value.draft.operation : undefined) ?? "Sign";
+  const title = useTitle((chosen ?? offer?.answers.values().next().value)?.draft.operation) ?? "Sign";
   const attempt = async (id: string, work: () => Promise<SignResult>) => {
     setState({ at: "working" });
     const { owner } = session.keys;
@@ -68,29 +61,29 @@ export function SigningDialog({ wanted, end }: { readonly wanted: SignRequest; r
     <Frame
       title={title}
       action={state.at === "lost" ? "Keep waiting" : "Sign"}
-      isReady={prepared.state === "ready" && (placeholders.length === 0 || isByJson)}
+      isReady={chosen !== undefined && (placeholders.length === 0 || isByJson)}
       working={state.at === "working" ? "Waiting for the commit …" : undefined}
       error={problemOf(state)}
       sign={() => {
         if (state.at === "lost") void attempt(state.id, state.work);
-        else if (prepared.state === "ready") void sign(prepared.value);
+        else if (chosen) void sign(chosen);
       }}
       decline={() => end(state.at === "lost" ? { state: "unknown", id: state.id } : { state: "declined" }, title)}
     >
       {wanted.warning !== undefined && <Notice tone="warn">{wanted.warning}</Notice>}
       <PlaceholderProvider value={addPlaceholder}>
-        <ResourceView of={prepared} again={again}>
-          {({ draft, isTheirs }) => (
-            <>
-              <p class="quiet">You are signing:</p>
-              <Preview draft={draft} />
-              {placeholders.length > 0 && (
-                <JsonConsent isFailed={placeholders.includes("failed")} isAccepted={isByJson} accept={setByJson} />
-              )}
-              <p class="quiet small">{isTheirs ? WHEN_ALL_HAVE_SIGNED : afterwards(draft.operation)}</p>
-            </>
-          )}
-        </ResourceView>
+        <ResourceView of={prepared} again={again} />
+        {choice}
+        {chosen && (
+          <Fragment key={chosen.draft.id}>
+            <p class="quiet">You are signing:</p>
+            <Preview draft={chosen.draft} />
+            {placeholders.length > 0 && (
+              <JsonConsent isFailed={placeholders.includes("failed")} isAccepted={isByJson} accept={setByJson} />
+            )}
+            <p class="quiet small">{chosen.isTheirs ? WHEN_ALL_HAVE_SIGNED : afterwards(chosen.draft.operation)}</p>
+          </Fragment>
+        )}
       </PlaceholderProvider>
     </Frame>
   );

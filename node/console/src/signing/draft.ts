@@ -2,6 +2,7 @@
 
 import {
   type Committed,
+  type ConsentOptions,
   Draft,
   type DraftOptions,
   type Failed,
@@ -16,6 +17,7 @@ import type { ComponentChildren } from "preact";
 
 import { BadKey } from "../keys/keyring.js";
 import type { Session } from "../ledger/session.js";
+import { type Offer, offerOf, withoutChoice } from "./offer.js";
 
 /** What became of something that a person was asked to sign. */
 export type SignResult =
@@ -30,7 +32,9 @@ export type SignResult =
 
 /** Makes a transaction that is more than an operation, such as one with a private record. Its ledger has no real key. */
 interface Drafter {
-  readonly draft: (ledger: Ledger, options: DraftOptions) => Promise<Draft>;
+  readonly draft: (ledger: Ledger, options: DraftOptions & ConsentOptions) => Promise<Draft>;
+  /** Whether it edits records with moves, so that a payer may have a choice. */
+  readonly hasMoves?: boolean;
 }
 
 /** What a person is asked to sign: an operation of their own, or the proposal of somebody else by its id. */
@@ -49,17 +53,30 @@ export interface Preparation {
   readonly isTheirs: boolean;
 }
 
+/** Makes the transactions among which the person chooses, all but their signatures. */
+export async function prepareOffer(session: Session, what: SignRequest["what"]): Promise<Offer<Preparation>> {
+  if ("proposal" in what) return withoutChoice(await prepareTheirs(session, what.proposal));
+
+  const hasMoves = "draft" in what && what.hasMoves === true;
+  const make = (consent: ConsentOptions) => prepare(session, what, consent);
+  return offerOf(hasMoves, make, ({ draft }) => session.ledger.effects(draft));
+}
+
 /** Makes the transaction of an operation, all but the signature. */
-export async function prepare({ ledger, genesis }: Session, what: Operation | Drafter): Promise<Preparation> {
+export async function prepare(
+  { ledger, genesis }: Session,
+  what: Operation | Drafter,
+  consent: ConsentOptions = {},
+): Promise<Preparation> {
   const nobody = { identity: ledger.user.identity, key: { sign: () => new Uint8Array(64) }, genesis };
   // The same bytes are proposed if it turns out that others must sign them.
-  const options = { lifetimeMs: await ledger.proposalLifetimeMs() };
+  const options = { lifetimeMs: await ledger.proposalLifetimeMs(), ...consent };
   const draft = await ("draft" in what ? what.draft(new Ledger(nobody), options) : Draft.sign(nobody, what, options));
   return { draft, sign: (key) => draft.signedBy(key), isTheirs: false };
 }
 
 /** Fetches the proposal of somebody else. */
-export async function prepareTheirs({ ledger }: Session, proposal: string): Promise<Preparation> {
+async function prepareTheirs({ ledger }: Session, proposal: string): Promise<Preparation> {
   const draft = await ledger.proposal(proposal);
   return { draft, sign: (key) => draft.endorse({ identity: ledger.user.identity, key }), isTheirs: true };
 }

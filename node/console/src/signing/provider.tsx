@@ -6,9 +6,10 @@
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useMemo, useRef, useState } from "preact/hooks";
 
-import { Consent, type ConsentRequest } from "./consent.js";
+import { Consent, type ConsentRequest, OfferPreview } from "./consent.js";
 import { SigningDialog } from "./dialog.js";
 import type { SignResult, SignRequest } from "./draft.js";
+import type { Offer } from "./offer.js";
 import { type Report, Outcome } from "./outcome.js";
 import { PendingNotices } from "./pending.js";
 
@@ -33,6 +34,21 @@ export function useSigning(): (wanted: SignRequest) => Promise<SignResult> {
  */
 export function useConsent(): (asked: ConsentRequest) => Promise<boolean> {
   return useContext(SigningContext).consent;
+}
+
+interface OfferRequest<Value> extends Omit<ConsentRequest, "preview"> {
+  readonly offer: Offer<Value>;
+  readonly show: (value: Value) => ComponentChildren;
+}
+
+/** Like `useConsent`, for edits that may agree to pay. The function returns what the person has chosen to sign. */
+export function useOfferConsent() {
+  const consent = useConsent();
+  return async <Value,>({ offer, show, ...asked }: OfferRequest<Value>): Promise<Value | undefined> => {
+    let shown: Value | undefined;
+    const preview = <OfferPreview of={offer} show={show} report={(value) => (shown = value)} />;
+    return (await consent({ ...asked, preview })) ? shown : undefined;
+  };
 }
 
 type Request =

@@ -1,6 +1,14 @@
 /** The author corrects the records and files of a proposal, and so replaces it. */
 
-import { type Draft, type Fields, type Ledger, type api, privateRecordsIn, visible } from "minidlt/browser";
+import {
+  type ConsentOptions,
+  type Draft,
+  type Fields,
+  type Ledger,
+  type api,
+  privateRecordsIn,
+  visible,
+} from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
@@ -11,19 +19,20 @@ import { contentsOf, holdersBefore, recordTypesIn } from "../../formats/operatio
 import { counted } from "../../formats/words.js";
 import { NOT_BINDING, useHasWithdrawalRules } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
-import { Audiences } from "../../operations/audience.js";
+import { Audiences, outsidersWarning } from "../../operations/audience.js";
 import { Holders } from "../../operations/draft-view.js";
 import { Payments } from "../../operations/payments.js";
 import { Records } from "../../operations/records.js";
 import { checksOf } from "../../registry/record-type.js";
 import { type RecordType, useRecordType } from "../../registry/record-types.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
-import { WithVersion } from "../../registry/type-versions.js";
+import { WithVersion, hasMoves } from "../../registry/type-versions.js";
 import { useKeyring } from "../../signing/key-choice.js";
-import { useConsent } from "../../signing/provider.js";
+import { offerOf, withoutDefault } from "../../signing/offer.js";
+import { useOfferConsent } from "../../signing/provider.js";
 import { Checkbox } from "../../ui/inputs.js";
 import { useResource } from "../../ui/load.js";
-import { ResourceView } from "../../ui/notice.js";
+import { Notice, ResourceView } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import { RemoveButton } from "../../ui/remove-button.js";
 import { badFieldsOf, recordIn } from "../submit/form/check.js";
@@ -105,7 +114,7 @@ interface EditorProps extends CorrectionProps {
 
 function Editor({ of: draft, before, close }: EditorProps) {
   const { ledger } = useSession();
-  const consent = useConsent();
+  const consent = useOfferConsent();
   const { isAtHome } = useKeyring();
   const organisations = activeOrganisations(useRegistry());
   const [at, show] = useState(0);
@@ -152,16 +161,27 @@ function Editor({ of: draft, before, close }: EditorProps) {
     }
     sheet = sheetOf(ledger, draft, contents, before.definition);
     const signed = isByType && compared.filter(({ status }) => status === "new" || status === "changed");
-    const moved = before.definition.keyed?.moves && (await sheet.table.preview(sheet.rows, sheet.options));
-    if (moved?.errors[0]) throw new Error(moved.errors[0].detail);
-    const preview = (
-      <Preview contents={contents}>
-        {signed ? <Audiences of={signed} /> : <Holders of={terms} />}
-        {moved && <Payments of={moved} />}
-      </Preview>
-    );
-    if (!(await consent({ title: "Replace the proposal", action: "Sign", preview }))) return;
-    go("inbox", await propose(ledger, draft, contents, sheet, reason));
+    const isMoving = hasMoves(before.definition);
+    const review = async (choice: ConsentOptions) => {
+      if (!isMoving) return { choice, moved: { payments: [], outsiders: [] } };
+
+      const moved = await sheet.table.preview(sheet.rows, { ...sheet.options, ...choice });
+      if (moved.errors[0]) throw new Error(moved.errors[0].detail);
+      return { choice, moved };
+    };
+    const shown = await consent({
+      title: "Replace the proposal",
+      action: "Sign",
+      offer: withoutDefault(await offerOf(isMoving, review, ({ moved }) => moved)),
+      show: ({ moved }) => (
+        <Preview contents={contents}>
+          {signed ? <Audiences of={signed} /> : <Holders of={terms} />}
+          {moved.outsiders.length > 0 && <Notice tone="warn">{outsidersWarning(moved.outsiders)}</Notice>}
+          <Payments of={moved} />
+        </Preview>
+      ),
+    });
+    if (shown) go("inbox", await propose(ledger, draft, contents, sheet, { reason, ...shown.choice }));
   };
   const shape = shapeAt(at);
   return (
@@ -271,10 +291,10 @@ async function propose(
   draft: Draft,
   { type, records, files }: Contents,
   { table, rows, options }: ReturnType<typeof sheetOf>,
-  reason: string,
+  stated: ConsentOptions & { readonly reason: string },
 ) {
   const { revise, batch, private: terms } = draft.operation;
-  const replacing = { replaces: draft.id, reason };
+  const replacing = { replaces: draft.id, ...stated };
   const [only] = records;
   const privately = terms && { privateTo: terms.holders };
   const attached = files.length > 0 && { attachments: files };

@@ -15,7 +15,7 @@ import { usePage } from "../../ui/pager.js";
 import { stateOf } from "../../ui/record-item.js";
 import { StepForm } from "../record/step-form.js";
 import { InboxLimits, StepItem } from "./step-item.js";
-import { useStep } from "./use-step.js";
+import { type StepOutcome, useStep } from "./use-step.js";
 
 /** Limit: how many records of a type are shown at once. */
 const PAGE = 20;
@@ -23,10 +23,11 @@ const PAGE = 20;
 export function Steps() {
   const all = useWaitingSteps();
   const types = useKnownTypes();
-  const [outcome, report] = useState<string>();
+  const [outcome, report] = useState<StepOutcome>();
   return (
     <>
-      {outcome && <Notice tone="good">{visible(outcome)}</Notice>}
+      {outcome?.done && <Notice tone="good">{visible(outcome.done)}</Notice>}
+      {outcome?.skipped && <Notice tone="warn">{visible(outcome.skipped)}</Notice>}
       {types.map((type) => {
         const steps = all.filter(({ record }) => record.type === type.name);
         return steps.length > 0 && <StepsOfType key={type.name} {...{ type, steps, report }} />;
@@ -39,7 +40,7 @@ export function Steps() {
 interface StepsProps {
   readonly type: RecordType;
   readonly steps: readonly api.WaitingStep[];
-  readonly report: (outcome: string) => void;
+  readonly report: (outcome: StepOutcome) => void;
 }
 
 function StepsOfType({ type, steps, report }: StepsProps) {

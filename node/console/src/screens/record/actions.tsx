@@ -1,13 +1,15 @@
 /** What this person can do with a record: the steps from its state, amend, cancel, destroy and prove. */
 
-import { type Fields, type KeyedRecord, type api, visible } from "minidlt/browser";
+import { type Fields, type KeyedRecord, type Ledger, type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
 import { send } from "../../ledger/requests.js";
 import { hasRole, useSession } from "../../ledger/session.js";
+import { outsidersWarning } from "../../operations/audience.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { WithRegistry, isActive } from "../../registry/registry.js";
+import { hasMoves } from "../../registry/type-versions.js";
 import { useKeyring } from "../../signing/key-choice.js";
 import { useSigning } from "../../signing/provider.js";
 import { useResource } from "../../ui/load.js";
@@ -53,10 +55,17 @@ export function Actions({ record, type, title, again }: ActionsProps) {
   const { choices = [], cancellation } =
     (advice.state === "ready" && advice.value?.revision === revision && advice.value) || {};
   const [opened, open] = useState<string>();
-  const edit = async (change: Fields | null, { waits_for }: api.ComparedRow) => {
+  const edit = async (change: Fields | null, { waits_for }: api.ComparedRow, outsiders?: readonly string[]) => {
+    const needs = waits_for && `It also needs ${waits_for}, so it becomes a proposal.`;
+    const warning = [needs, outsidersWarning(outsiders)].filter(Boolean).join(" ");
+    // The edit names the revision that is shown, and a public record is meant even if it has a private namesake.
     await sign({
-      what: { draft: (ledger, options) => recordsOf(ledger, record).draft(record, change, options) },
-      ...(waits_for && { warning: `It also needs ${waits_for}, so it becomes a proposal.` }),
+      what: {
+        draft: (ledger, options) =>
+          recordsOf(ledger, record).draft(record, change, { ...options, publicOnly: !holders }),
+        hasMoves: hasMoves(type),
+      },
+      ...(warning && { warning }),
     });
     again();
   };
@@ -64,7 +73,8 @@ export function Actions({ record, type, title, again }: ActionsProps) {
   const takeStep = async (change: Fields, earlier: api.ComparedRow) => {
     const [verdict] = isAtHome ? await compare(record, [{ ...record.content, ...change }]) : [];
     if (verdict?.refusal) throw badFieldsOf(verdict.refusal);
-    await edit(change, verdict ?? earlier);
+    const outsiders = isAtHome && holders ? await outsidersOf(session.ledger, record, change) : [];
+    await edit(change, verdict ?? earlier, outsiders);
   };
   return (
     <div class="stack" role="group" aria-label="Actions">
@@ -153,6 +163,12 @@ async function compare({ type, revision, owner, holders }: KeyedRecord, contents
   return all.map((row): api.ComparedRow =>
     row.shortfall ? { ...row, status: "refused", refusal: row.shortfall } : row,
   );
+}
+
+/** Returns the organisations that a change newly names, and that do not get the record. Nothing is signed. */
+async function outsidersOf(ledger: Ledger, record: AddressedRecord, change: Fields): Promise<readonly string[]> {
+  const row = { ...record.content, ...change, _revision: record.revision, _owner: record.owner };
+  return (await recordsOf(ledger, record).preview([row], { force: true, consent: true })).outsiders;
 }
 
 /** Asks the node whom each step and a cancellation would need. */

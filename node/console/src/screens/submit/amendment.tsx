@@ -1,6 +1,14 @@
 /** Amends one record in the form of its type. */
 
-import { type Fields, type KeyedRecord, type Ledger, edits, refusals, visible } from "minidlt/browser";
+import {
+  type ConsentOptions,
+  type Fields,
+  type KeyedRecord,
+  type Ledger,
+  edits,
+  refusals,
+  visible,
+} from "minidlt/browser";
 import { useEffect, useState } from "preact/hooks";
 
 import { go, href } from "../../browser/router.js";
@@ -9,13 +17,15 @@ import { changesOf } from "../../formats/keys.js";
 import { nameOf } from "../../formats/words.js";
 import type { Terms } from "../../journal/store.js";
 import { useSession } from "../../ledger/session.js";
+import { audienceOf } from "../../operations/audience.js";
 import { Payments } from "../../operations/payments.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
-import { WithVersion } from "../../registry/type-versions.js";
+import { WithVersion, hasMoves } from "../../registry/type-versions.js";
 import { prepare } from "../../signing/draft.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
-import { useConsent } from "../../signing/provider.js";
+import { offerOf, withoutDefault } from "../../signing/offer.js";
+import { useOfferConsent } from "../../signing/provider.js";
 import { useResource } from "../../ui/load.js";
 import { More } from "../../ui/more.js";
 import { Notice, ResourceView } from "../../ui/notice.js";
@@ -24,9 +34,10 @@ import { BadFields, recordIn } from "./form/check.js";
 import { RecordForm } from "./form/form.js";
 import { shapeOf, withFieldsOf } from "./form/shape.js";
 import { type Members, isSame, jsonOf, membersOf, writtenOf } from "./form/value.js";
-import { useKeyedSubmission } from "./keyed-submission.js";
+import { useKeyedConsent } from "./keyed-submission.js";
+import { Load } from "./load.js";
 import { DaysChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
-import { compare } from "./sheet.js";
+import { compare, sheetOfShown } from "./sheet.js";
 import { AttachmentChoice, attachedInWords, chosen, rulesOf } from "./terms.js";
 
 interface AmendmentProps {
@@ -90,7 +101,8 @@ interface EditorProps {
 function Editor({ type, first, read, page }: EditorProps) {
   const session = useSession();
   const { ledger } = session;
-  const [consent, send] = [useConsent(), useKeyedSubmission()];
+  const consent = useOfferConsent();
+  const ask = useKeyedConsent();
   const organisations = activeOrganisations(useRegistry());
   const [record, setRecord] = useState(first);
   /** Only what the person has changed, so that it can lie on top of a later revision. */
@@ -122,30 +134,44 @@ function Editor({ type, first, read, page }: EditorProps) {
     const text = `This adds a revision without changing any field.${attachedInWords(terms)} If others must sign, they are asked.`;
     const title = `Add documents to ${type.name} ${visible(record.key)}`;
     const [revise, { attachments = [] }] = [[edits.set(record, {})], terms];
-    // Any revision by a party is its consent to the record's moves.
-    const draft = (unsigned: Ledger) => unsigned.draftEdits(revise, { attachments });
-    const payments = type.keyed?.moves && (
-      <Payments of={await ledger.effects((await prepare(session, { draft })).draft)} />
-    );
-    if (!(await consent({ title, action: "Sign and submit", preview: [<p>{text}</p>, payments] }))) return;
+    const review = async (choice: ConsentOptions) => {
+      const options = { ...choice, attachments, publicOnly: !record.holders };
+      if (!hasMoves(type)) return { options, effects: { payments: [] } };
+
+      const draft = (unsigned: Ledger) => unsigned.draftEdits(revise, options);
+      return { options, effects: await ledger.effects((await prepare(session, { draft })).draft) };
+    };
+    const shown = await consent({
+      title,
+      action: "Sign and submit",
+      offer: await offerOf(hasMoves(type), review, ({ effects }) => effects),
+      show: ({ effects }) => [<p>{audienceOf(record)}</p>, <p>{text}</p>, <Payments of={effects} />],
+    });
+    if (!shown) return;
+
     try {
-      await ledger.revise(revise, { attachments });
+      await ledger.revise(revise, shown.options);
       setEnd({});
     } catch (error) {
       if (!(error instanceof refusals.PolicyNotMet)) throw error;
       const { lifetimeMs } = planOf([]).options;
-      setEnd({ proposal: (await ledger.propose({ revise }, { attachments, lifetimeMs })).id });
+      setEnd({ proposal: (await ledger.propose({ revise }, { ...shown.options, lifetimeMs })).id });
     }
   };
   const amend = async (value: Fields) => {
-    // To write an earlier value again is meant here. The revision is named, so nothing unseen is undone.
-    const sheet = { type, terms, options: { force: true } };
+    const usual = sheetOfShown(type, terms);
     const row = { place: "", value, _revision: revision, _owner: owner };
-    const { verdicts, parties, outsiders, effects } = await compare(ledger, sheet, [row]);
-    if (verdicts[0]?.refusal) throw new BadFields(new Map(verdicts[0].errors));
-    if (verdicts[0]?.status !== "changed") throw new Error("This changes nothing.");
-    const load = await send({ sheet, agreed: verdicts, plan: planOf(parties), outsiders, effects });
-    if (!load) return;
+    const review = async (choice: ConsentOptions) => {
+      const sheet = { ...usual, options: { ...usual.options, ...choice } };
+      const { verdicts, parties, outsiders, effects } = await compare(ledger, sheet, [row]);
+      if (verdicts[0]?.refusal) throw new BadFields(new Map(verdicts[0].errors));
+      if (verdicts[0]?.status !== "changed") throw new Error("This changes nothing.");
+      return { sheet, agreed: verdicts, plan: planOf(parties), outsiders, effects };
+    };
+    const shown = await ask(withoutDefault(await offerOf(hasMoves(type), review, ({ effects }) => effects)));
+    if (!shown) return;
+
+    const load = new Load(ledger, shown.sheet, shown.agreed, 0, shown.plan.options);
     await load.done;
     if (load.error) throw load.error;
     // The client skips a row that a later revision has overtaken.

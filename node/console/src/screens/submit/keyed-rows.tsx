@@ -1,12 +1,13 @@
 /** Rows of a type with a key, beside what the ledger has: which are new, which differ, and what is to be signed. */
 
-import { useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
 import type { Terms } from "../../journal/store.js";
 import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
+import { type Answer, AnswerChoice, optionsOf } from "../../signing/offer.js";
 import { Action } from "../../ui/action.js";
 import { Checkbox } from "../../ui/inputs.js";
 import { Mark, Notice, ResourceView } from "../../ui/notice.js";
@@ -14,9 +15,15 @@ import type { Batch } from "./batch.js";
 import { NO_SET_TIME, useKeyedSubmission } from "./keyed-submission.js";
 import type { Load } from "./load.js";
 import { PlanChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
+import { FORCEABLE, PublicationChoice, publicationProblem, usePublication } from "./publication.js";
 import { Rows } from "./rows.js";
-import { compare, statusOf } from "./sheet.js";
+import { type Verdict, compare, statusOf } from "./sheet.js";
 import { useAnswer } from "./use-answer.js";
+
+const ANSWERS = {
+  agree: "Consent: accept the terms that the records have, and agree to pay what they say",
+  decline: "No consent: only change the records, without agreeing to pay",
+};
 
 interface KeyedRowsProps {
   readonly batch: Batch;
@@ -34,10 +41,17 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const send = useKeyedSubmission();
   const [amend, setAmend] = useState(false);
   const [force, setForce] = useState(false);
-  const { ledger } = useSession();
+  const [consent, setConsent] = useState<Answer>();
+  // Other rows may have terms that the person has not seen.
+  useEffect(() => setConsent(undefined), [batch.ready]);
+  const { publication, state, options: publishing } = usePublication({ type, terms }, batch.ready);
+  const { ledger, me } = useSession();
   const { privateTo } = terms;
-  const sheet = { type, terms, options: { force, ...(batch.columns.length > 0 && { columns: batch.columns }) } };
-  const inputs = [privateTo?.join(), force];
+
+  const columns = batch.columns.length > 0 && { columns: batch.columns };
+  const options = { ...publishing, force: force || publication.includesHeld, ...optionsOf(consent), ...columns };
+  const sheet = { type, terms, options };
+  const inputs = [privateTo?.join(), force, consent, publication];
   const { answer, isCurrent, loaded, again } = useAnswer(batch, (...rest) => compare(ledger, sheet, ...rest), inputs);
   const { verdicts: all = [], parties = [] } = answer ?? {};
   const verdicts = useMemo(() => new Map(all.map((verdict) => [verdict.row, verdict])), [answer]);
@@ -48,6 +62,8 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const plan = usePlanner(terms, chosen)(parties);
   const bad = batch.bad + refused.length;
   const isAny = (kind: string) => refused.some(({ refusal }) => refusal?.kind === kind);
+  const pays = answer?.effects.payments.some(({ kind, upon }) => upon !== null && ["pay", "reserve"].includes(kind));
+  const agreesToPay = pays === true && changed.some((verdict) => addsConsent(verdict, me.identity.organisation));
   const isAllThere = isCurrent && all.length > 0 && agreed.length + bad === 0;
   const submit = async () => {
     const load = await send({ ...answer!, sheet, agreed, plan }, all.length - agreed.length);
@@ -58,6 +74,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
     terms.attachments?.[0] && all.length > 1 && "Attachments belong to a single record.",
     plan.problem,
     bad > 0 && "Correct or skip the refused rows.",
+    publicationProblem(sheet, all, publication),
     changed.length > 0 && !amend && "Tick Amend, or skip the changed rows.",
     agreed.length === 0 && "There is nothing to submit.",
   ].find((text) => typeof text === "string");
@@ -73,6 +90,10 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
         <Notice tone="good">All of these rows are already on the ledger. There is nothing to sign.</Notice>
       )}
       <Rows batch={batch} fields={type.fields} verdicts={verdicts} />
+      <PublicationChoice sheet={sheet} verdicts={all} publication={publication} state={state} />
+      {(consent !== undefined || agreesToPay || isAny("consent-required")) && (
+        <AnswerChoice answers={["agree", "decline"]} labels={ANSWERS} answer={consent} choose={setConsent} />
+      )}
       <PlanChoice plan={plan} isPrivate={privateTo !== undefined} chosen={chosen} choose={choose} />
       {loaded.state === "failed" && <ResourceView of={loaded} again={again} />}
       {!isAllThere && (
@@ -85,12 +106,12 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
           {changed.length > 0 && (
             <Checkbox label={`Amend ${counted(changed.length, "record")}`} checked={amend} set={setAmend} />
           )}
-          {(force || ["earlier-revision", "held-privately", "suspicious-key"].some(isAny)) && (
-            <label class="check">
-              <input type="checkbox" checked={force} onChange={() => setForce(!force)} />
-              Allow rows to restore earlier revisions{!privateTo && ", be public although some keys are private,"} or
-              have suspicious keys
-            </label>
+          {(force || FORCEABLE.some(isAny)) && (
+            <Checkbox
+              label="Allow rows to restore earlier revisions or have suspicious keys"
+              checked={force}
+              set={setForce}
+            />
           )}
           {isCurrent && problem && <span class="quiet small">{problem}</span>}
           <Action class="main" disabled={!isCurrent || problem !== undefined} run={submit}>
@@ -100,4 +121,9 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
       )}
     </>
   );
+}
+
+function addsConsent({ edit }: Verdict, organisation: string): boolean {
+  const { before, after } = edit?.consent ?? {};
+  return after?.parties.includes(organisation) === true && !before?.parties.includes(organisation);
 }

@@ -9,9 +9,11 @@ import { type Sheet, type Verdict, originalsOf, recordsOf } from "./sheet.js";
 import { UnloadGuard } from "./unload-guard.js";
 
 const OVERTAKEN = "Some records changed after you reviewed them, and were not amended";
+/** The refusals that have another cause. */
+const EXPLAINED = ["shortfall", "record-does-not-fit", "held-privately", "may-be-private"];
 
 function errorOf({ faults }: BadRows): Error {
-  const fault = faults.find(({ kind }) => kind === "shortfall" || kind === "record-does-not-fit");
+  const fault = faults.find(({ kind }) => EXPLAINED.includes(kind));
   return new Error(fault ? `${fault.name}: ${fault.detail}` : OVERTAKEN);
 }
 

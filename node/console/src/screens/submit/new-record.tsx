@@ -21,7 +21,8 @@ import type { Load } from "./load.js";
 import { partiesOf } from "./parties.js";
 import { type Runs, usePlainSubmission } from "./plain-submission.js";
 import { DaysChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
-import { compare, holdersOf } from "./sheet.js";
+import { PUBLIC_ONLY } from "./publication.js";
+import { compare, holdersOf, mayBePublic } from "./sheet.js";
 import { rulesOf } from "./terms.js";
 
 /** What is half written, by its type. It is kept while the person looks at other screens. */
@@ -44,6 +45,8 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
   const [taken, setTaken] = useState<string>();
   /** Whether the person has confirmed a suspicious key. Undefined for other keys. */
   const [isConfirmed, confirm] = useState<boolean>();
+  /** Whether the person means to publish a record that may be private. Undefined for other records. */
+  const [isPublicOnly, setPublicOnly] = useState<boolean>();
   const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
   const planOf = usePlanner(terms, chosen);
   const [sendPlain, sendKeyed] = [usePlainSubmission(), useKeyedSubmission()];
@@ -58,10 +61,12 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
   };
   const submitKeyed = async (type: RecordType, value: unknown) => {
     if (terms.keepForMs !== undefined) throw new Error(NO_SET_TIME);
-    const sheet = { type, terms, options: { acceptKeys: isConfirmed === true } };
-    const { verdicts, parties, effects } = await compare(ledger, sheet, [{ place: "", value }]);
+    const publicOnly = isPublicOnly === true && mayBePublic({ type, terms });
+    const sheet = { type, terms, options: { acceptKeys: isConfirmed === true, publicOnly } };
+    const { verdicts, parties, outsiders, effects } = await compare(ledger, sheet, [{ place: "", value }]);
     const { status, changes = [], name, refusal, errors, matching, signs } = verdicts[0]!;
     if (refusal?.kind === "suspicious-key") confirm(false);
+    if (refusal?.kind === "may-be-private") setPublicOnly(false);
     const isReply = signs || matching === "match" || matching === "break";
     if (name !== null && !isReply && (status === "refused" ? changes.length > 0 : status !== "new")) {
       setTaken(recordHref({ type: type.name, name, holders: holdersOf(terms, owner) }));
@@ -70,7 +75,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
       );
     }
     if (refusal) throw new BadFields(new Map(errors));
-    const loading = await sendKeyed({ sheet, agreed: verdicts, plan: planOf(parties), effects });
+    const loading = await sendKeyed({ sheet, agreed: verdicts, plan: planOf(parties), outsiders, effects });
     loading?.follow(() => loading.isDone && !loading.error && begun.delete(type));
     if (loading) load(loading);
   };
@@ -88,6 +93,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
           setWritten(written);
           setTaken(undefined);
           confirm(undefined);
+          setPublicOnly(undefined);
         }}
         action="Check and sign"
         submit={async () => {
@@ -99,6 +105,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
         {isConfirmed !== undefined && (
           <Checkbox label="The key is correct: create a new record" checked={isConfirmed} set={confirm} />
         )}
+        {isPublicOnly !== undefined && <Checkbox label={PUBLIC_ONLY} checked={isPublicOnly} set={setPublicOnly} />}
         {type?.policy && (
           <More title="If others must sign">
             {() => (

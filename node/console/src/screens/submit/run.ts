@@ -42,6 +42,8 @@ export class Run extends Observable {
     readonly log?: Log,
     /** What was sent before the page was closed. It is waited for, and nothing else is submitted. */
     readonly resumed: readonly Submission[] = [],
+    /** Whether the person has confirmed records that look like those of a private type. */
+    readonly force = false,
   ) {
     super();
     this.lost.push(...resumed);
@@ -73,7 +75,12 @@ export class Run extends Observable {
     const { recordType } = this.terms;
     const onRefused = (record: unknown, reason: Error) => this.#fail(record, reason);
     try {
-      const options = { ...this.#keeping, onRefused, ...(recordType !== undefined && { recordType }) };
+      const options = {
+        ...this.#keeping,
+        onRefused,
+        force: this.force,
+        ...(recordType !== undefined && { recordType }),
+      };
       for await (const committed of this.ledger.submitAll(this.records, options)) this.#succeed(committed);
     } catch (error) {
       if (error instanceof LedgerError) this.lost.push(...error.submissions);
@@ -87,7 +94,7 @@ export class Run extends Observable {
   }
 
   async #submitEach(): Promise<void> {
-    const options = { ...this.terms, ...this.#keeping };
+    const options = { ...this.terms, ...this.#keeping, force: this.force };
     await inParallel(this.records, (record) =>
       this.#settle(record, async () => (await this.ledger.submit(record, options)).committed()),
     );

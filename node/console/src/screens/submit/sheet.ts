@@ -1,6 +1,6 @@
 /** Compares rows of a type with a key with the ledger. */
 
-import type { Fields, Ledger, Preview, RowFault } from "minidlt/browser";
+import type { EditOptions, Fields, Ledger, Preview, RowFault } from "minidlt/browser";
 
 import { textOf, valuesAt } from "../../formats/json.js";
 import { pointerOf } from "../../formats/pointer.js";
@@ -21,12 +21,23 @@ export interface Sheet {
   readonly type: RecordType;
   readonly terms: Terms;
   /** Without columns or fields, each row is a whole record. */
-  readonly options: {
+  readonly options: EditOptions & {
     readonly columns?: readonly Column[];
     readonly fields?: readonly string[];
-    readonly force?: boolean;
     readonly acceptKeys?: boolean;
   };
+}
+
+/**
+ * Returns the sheet for rows that name the revisions that were shown. Those may restore an earlier content. Without
+ * holders they mean public records, even if these have private namesakes.
+ */
+export function sheetOfShown(type: RecordType, terms: Terms): Sheet {
+  return { type, terms, options: { force: true, publicOnly: mayBePublic({ type, terms }) } };
+}
+
+export function mayBePublic({ type, terms }: Pick<Sheet, "type" | "terms">): boolean {
+  return !terms.privateTo && !type.keyed?.private;
 }
 
 export function recordsOf(ledger: Ledger, { type, terms: { privateTo } }: Sheet) {

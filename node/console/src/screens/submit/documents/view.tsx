@@ -18,6 +18,7 @@ import { usePage } from "../../../ui/pager.js";
 import { NO_SET_TIME, useKeyedSubmission } from "../keyed-submission.js";
 import type { Load } from "../load.js";
 import { USUAL_PROPOSAL_TERMS, usePlanner } from "../plan.js";
+import { PublicationChoice, usePublication } from "../publication.js";
 import { type Sheet, compare, statusOf } from "../sheet.js";
 import { type Parties, useParties } from "./parties.js";
 import { type Reading, readAll } from "./reading.js";
@@ -60,10 +61,11 @@ function Comparison(props: DocumentsProps) {
   const [known, setKnown] = useParties();
   const [acceptKeys, setAcceptKeys] = useState(false);
   const [done, onProgress] = useState(0);
-  const inputs = [files, type, known, acceptKeys, terms.privateTo?.join()];
+  const { publication, state, options } = usePublication({ type, terms }, files);
+  const inputs = [files, type, known, acceptKeys, publication, terms.privateTo?.join()];
   const [compared, again] = useResource(async (signal) => {
     const reading = await readAll(files, { schema: type.schema, known, onProgress, signal });
-    const sheet = { type, terms, options: { fields: [...reading.fields], acceptKeys } };
+    const sheet = { type, terms, options: { ...options, fields: [...reading.fields], acceptKeys } };
     return { inputs, reading, sheet, answer: await compare(ledger, sheet, reading.records, signal) };
   }, inputs);
   const result = compared.state === "ready" ? compared.value : undefined;
@@ -80,6 +82,9 @@ function Comparison(props: DocumentsProps) {
         <p class="quiet loading" role="status">
           Reading file {done + 1} of {files.length} …
         </p>
+      )}
+      {result && (
+        <PublicationChoice sheet={result.sheet} verdicts={result.answer.verdicts} {...{ publication, state }} />
       )}
       {(acceptKeys || hasSuspects) && (
         <Checkbox label="Accept keys that resemble others" checked={acceptKeys} set={setAcceptKeys} />

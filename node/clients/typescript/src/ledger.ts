@@ -227,10 +227,16 @@ export class Ledger {
    *
    * A `Draft` is sent with the endorsements that it has, and those of `endorsers`.
    */
-  async send(operation: Operation | Draft, options: EndorseOptions & EditOptions = {}): Promise<Submission> {
-    const { endorsers } = known(options, { ...ENDORSE_OPTIONS, ...EDIT_OPTIONS });
+  async send(
+    operation: Operation | Draft,
+    options: EndorseOptions | (EndorseOptions & EditOptions) = {},
+  ): Promise<Submission> {
+    const { endorsers, ...stated } = known<EndorseOptions & EditOptions>(options, {
+      ...ENDORSE_OPTIONS,
+      ...EDIT_OPTIONS,
+    });
     if (operation instanceof Draft) {
-      refuseEditOptions(options);
+      refuseEditOptions(stated);
       const { signed, operation: what, holders, files = new Map() } = await operation.endorse(...(endorsers ?? []));
       // Only they may see a private record, which comes with the draft.
       const custody: Custody | undefined = holders || files.size > 0 ? { holders: holders ?? [], files } : undefined;

@@ -224,13 +224,16 @@ export class KeyedRecords<Content extends object = Fields> {
   async set(
     record: string | KeyedRecord<Content>,
     fields: { readonly [Name in keyof Content]?: Content[Name] | undefined },
-    options: EndorseOptions & EditOptions = {},
+    options: EndorseOptions | (EndorseOptions & EditOptions) = {},
   ): Promise<Committed> {
     return this.#edit(record, (found) => merged(found, fields), options);
   }
 
   /** Cancels a record for ever, and waits for the commit. One that was read before must not have changed since. */
-  async cancel(record: string | KeyedRecord<Content>, options: EndorseOptions & EditOptions = {}): Promise<Committed> {
+  async cancel(
+    record: string | KeyedRecord<Content>,
+    options: EndorseOptions | (EndorseOptions & EditOptions) = {},
+  ): Promise<Committed> {
     return this.#edit(record, () => undefined, options);
   }
 
@@ -250,14 +253,15 @@ export class KeyedRecords<Content extends object = Fields> {
   async draft(
     record: string | KeyedRecord<Content>,
     fields: { readonly [Name in keyof Content]?: Content[Name] | undefined } | null,
-    options: DraftOptions & EditOptions = {},
+    options: DraftOptions | (DraftOptions & EditOptions) = {},
   ): Promise<Draft> {
-    const table = this.#tableFor(known(options, { lifetimeMs: true, ...EDIT_OPTIONS }));
+    const stated = known<DraftOptions & EditOptions>(options, { lifetimeMs: true, ...EDIT_OPTIONS });
+    const table = this.#tableFor(stated);
     const lifetime = table.session.proposals.lifetimeOr(options.lifetimeMs);
     const found = await this.#record(table, record);
 
     const edit = editOf(found, fields === null ? undefined : merged(found, fields));
-    return table.draft(await table.prepare([edit], options), { lifetimeMs: await lifetime });
+    return table.draft(await table.prepare([edit], stated), { lifetimeMs: await lifetime });
   }
 
   /** Returns a record, which may be `cancelled`. Throws `NotFound` if there is none. */

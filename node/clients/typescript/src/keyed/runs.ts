@@ -81,6 +81,7 @@ export interface UpgradeReport extends Omit<StepReport, "stepped"> {
 export class IncompleteRun extends LedgerError {
   declare readonly report: StepReport | UpgradeReport;
 
+  /** @internal */
   constructor(message: string, report: StepReport | UpgradeReport) {
     super(message);
     // Not a plain member, so that private contents are not printed with the error.

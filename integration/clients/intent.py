@@ -13,7 +13,7 @@ from decimal import Decimal
 from pathlib import Path
 from unittest import mock
 
-from minidlt import AsyncLedger, BadRows, KeyedRecords, Ledger, LedgerError, RecordsSkipped, edits, refusals
+from minidlt import AsyncLedger, BadRows, IncompleteRun, KeyedRecords, Ledger, LedgerError, edits, refusals
 
 USERS = Path(sys.argv.pop())
 ORG01 = {"organisation": "Org01", "role": "submitter"}
@@ -211,14 +211,14 @@ class Paying(Network):
         with self.assertNoLogs("minidlt"):
             self.assertEqual(len(self.charges.step("approved", check=True)["errors"]), 3)
 
-        with self.assertRaises(RecordsSkipped) as caught:
+        with self.assertRaises(IncompleteRun) as caught:
             self.charges.step("approved", keys=["C-1", "C-9"], consent=True, strict=True)
         report = pickle.loads(pickle.dumps(caught.exception)).report
         self.assertEqual((report["stepped"], [error["name"] for error in report["errors"]]), (1, ["C-9"]))
 
     def test_upgrade_takes_keys_and_reviews(self) -> None:
         self.define_charge(90, self.type)
-        self.assertRaises(RecordsSkipped, self.charges.upgrade, keys=["C-9"], strict=True)
+        self.assertRaises(IncompleteRun, self.charges.upgrade, keys=["C-9"], strict=True)
 
         plan = self.charges.upgrade(keys=["C-1"], consent=True, check=True)
         self.assertEqual([record["name"] for record in plan["records"]], ["C-1@Org03"])

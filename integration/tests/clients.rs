@@ -120,7 +120,7 @@ fn typescript_client_passes_its_own_tests_with_a_network() {
     let tests = root().join("node/clients/typescript/test");
     let mut command = node(&cluster);
     command.args(["--test", TEST_TIMEOUT, "--test-concurrency=1"]);
-    let files = ["network", "keyed", "agreement", "browser-network"];
+    let files = ["network", "keyed", "agreement", "intent", "browser-network"];
     command.args(files.map(|file| tests.join(format!("{file}.test.mjs"))));
     run(command.env("TEST_USER", cluster.user("trader")).env("TEST_ORIGIN", origin));
 }
@@ -181,6 +181,14 @@ fn clients_clear_a_private_ring_close_a_month_and_freeze_an_account() {
 fn python_client_proposes_declines_and_signs() {
     let cluster = Cluster::start(4, Mode::Bft);
     let program = root().join("integration/clients/agreement.py");
+    run(python_client(&cluster).arg(program).arg(cluster.network().join("users")));
+}
+
+#[test]
+#[ignore = "ci"]
+fn python_client_pays_and_publishes_only_what_is_stated() {
+    let cluster = Cluster::start(4, Mode::Bft);
+    let program = root().join("integration/clients/intent.py");
     run(python_client(&cluster).arg(program).arg(cluster.network().join("users")));
 }
 

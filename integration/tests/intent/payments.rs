@@ -32,7 +32,13 @@ fn bill_type() -> Value {
     ]);
     let text = json!({"type": "string"});
     let address = json!({"type": "object", "properties": {"city": text, "street": text}});
-    let schema = json!({"properties": {"id": text, "status": text, "address": address}});
+    let schema = json!({"properties": {
+        "id": text,
+        "amount": {"type": "integer"},
+        "status": text,
+        "note": text,
+        "address": address,
+    }});
 
     json!({"schema": schema, "keyed": {
         "key": ["id"],

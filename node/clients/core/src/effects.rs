@@ -140,7 +140,7 @@ fn of_transfer<'a>(
     let target_of = |control| if transfer.control() == control { to.as_deref() } else { None };
     let receiver = target_of(None).filter(is_own);
     let issued_to = if transfer.is_issue() { to.as_deref() } else { None };
-    let consumer = if to.is_none() { from.as_deref() } else { None };
+    let consumer = if to.is_none() { transfer.consenting_payer() } else { None };
     let released = if amount > Decimal::ZERO { Decimal::ZERO } else { -reserved };
 
     let candidates = [
@@ -159,7 +159,7 @@ fn of_transfer<'a>(
         (receiver, Kind::Receive, amount),
         (receiver, Kind::Pay, -amount),
         (issued_to, Kind::Issue, amount),
-        // Taking back a consumption creates the amount again.
+        // Taking back a consumption creates the amount again. A forced one is listed as a refund.
         (consumer, Kind::Issue, -amount),
     ];
     let asset = Control::of_asset(&transfer.asset)

@@ -132,7 +132,10 @@ impl Effects {
 
             for (account, change) in route.sides(flow) {
                 if account.name.is_empty() {
-                    *effects.issued.entry(account).or_default() += change.posted;
+                    // Every signer reads of a forced amount that comes back, as a refund.
+                    if !route.is_forced {
+                        *effects.issued.entry(account).or_default() += change.posted;
+                    }
                 } else if Org::of(&account.name) == Some(reader) {
                     *effects.posted.entry(account.clone()).or_default() += change.posted;
                     *effects.reserved.entry(account).or_default() += change.reserved;

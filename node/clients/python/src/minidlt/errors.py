@@ -148,7 +148,7 @@ class BadRows(LedgerError):
         return type(self), (self.faults,), {"args": self.args}
 
 
-class RecordsSkipped(LedgerError):
+class IncompleteRun(LedgerError):
     """A `strict` step or upgrade skipped records. What it did with the others stands: see its `report`."""
 
     def __init__(self, message: str, report: dict[str, Any]) -> None:

@@ -6,7 +6,7 @@ import logging
 from collections.abc import Iterable
 from typing import Any
 
-from .errors import RecordsSkipped
+from .errors import IncompleteRun
 from .values import with_decimals
 
 _LOG = logging.getLogger("minidlt")
@@ -30,7 +30,7 @@ def finish_run(record_type: str, report: dict[str, Any], *, check: bool, strict:
     kinds = ", ".join(sorted({error["kind"] for error in report["errors"]}))
     message = f"records of type {record_type} skipped: {len(report['errors'])} ({kinds}); see errors in the report"
     if strict:
-        raise RecordsSkipped(message, report)
+        raise IncompleteRun(message, report)
     if not check:
         _LOG.warning(message)
     return report

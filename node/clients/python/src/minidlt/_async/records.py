@@ -213,7 +213,7 @@ class AsyncKeyedRecords:
         `fields` are those of the step. With `check`, only report. Return the number `stepped`, the `transactions`, the
         `payments`, and in `errors` each skipped record's `name`, `detail` and `kind`, such as ``shortfall``.
 
-        Skipped records are logged as a warning, except in a check. With `strict`, they raise `RecordsSkipped`.
+        Skipped records are logged as a warning, except in a check. With `strict`, they raise `IncompleteRun`.
 
         `keys` limits the run to these records, each ``KEY`` or ``KEY@OWNER``. `reviewed` limits it to revisions that
         you have seen: the `records` of a check's report, or records that you have read. One that has changed since is

@@ -175,7 +175,6 @@ fn dispute_and_remark_agree_to_nothing(office: &Office) {
 
 fn check_of_a_single_edit_signs_nothing(office: &Office) {
     office.bill(BIRCH, "Birch", "B-6", 60);
-    let height = office.0.height(0);
 
     let parts = ["Alder pays 60 of EUR (book cash) upon 'paid'", "1 record public", "nothing was"];
     office.run(ALDER, "record set bill B-6 status=approved --check", 0, &parts);
@@ -192,7 +191,7 @@ fn check_of_a_single_edit_signs_nothing(office: &Office) {
     office.run(ALDER, &format!("proposals sign {id} --check"), 0, &["can be signed"]);
     office.run(ALDER, "proposals list --mine", 0, &[id]);
 
-    assert_eq!(office.0.height(0), height);
+    office.run(ALDER, "record show bill B-6", 0, &["revision 1"]);
 }
 
 fn only_a_named_payment_is_returned(office: &Office) {

@@ -2,10 +2,7 @@
 //! `order` moves nothing. An authority has `measure` for cash, and `recall` for goods.
 //! The types `bill` and `deal` are in [`intent`](super::intent).
 
-use super::{
-    Generator,
-    intent::{BILL, DEAL},
-};
+use super::Generator;
 use crate::{
     feature::Feature,
     model::{
@@ -13,6 +10,9 @@ use crate::{
         Step,
     },
 };
+
+pub(super) const BILL: &str = "bill";
+pub(super) const DEAL: &str = "deal";
 
 pub(super) const STATES: [&str; 4] = ["open", "held", "done", "void"];
 

@@ -2,7 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::{Generator, definitions::STATES, intent::DEAL};
+use super::{
+    Generator,
+    definitions::{DEAL, STATES},
+};
 use crate::{
     feature::Feature,
     history::{Action, Request, Row, RowChange},

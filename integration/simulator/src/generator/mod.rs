@@ -331,7 +331,7 @@ impl Generator {
             .records
             .iter()
             .rev()
-            .filter(|record| record.name.record_type != intent::DEAL)
+            .filter(|record| record.name.record_type != definitions::DEAL)
             .filter(|record| (may_have_ended || record.is_open()) && is_wanted(record));
         self.pick(records.take(recent))
     }

@@ -176,7 +176,7 @@ impl ConsentGuard {
     }
 
     fn unstated_effects(&self, case: &Case<'_>) -> std::result::Result<Vec<Effect>, EditRefusal> {
-        let is_signer = |owner: &Name| self.has_endorsers || *owner == self.organisation;
+        let is_signer = |owner: &str| self.has_endorsers || owner == self.organisation.as_str();
         let mut unstated = effects(case.edit, case.moves, &is_signer)?;
         unstated.retain(|effect| self.lacks_statement(effect, case));
 

@@ -5,7 +5,7 @@ use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
     books::Transfer,
     keyed::{Edit, EditRefusal},
-    registry::{Control, Phase, organisation_of},
+    registry::{Control, Phase},
 };
 
 use crate::{catalog::EditMoves, currency, states::later_states};
@@ -75,9 +75,16 @@ impl EffectKind {
 pub(crate) fn effects(
     edit: &Edit,
     moves: &EditMoves<'_>,
-    is_wanted: &dyn Fn(&Name) -> bool,
+    is_wanted: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<Effect>, EditRefusal> {
     let mut effects = Vec::new();
+
+    // Whoever settles the records of others usually has no part in their moves.
+    let mut transfers = moves.before.transfers.iter().chain(&moves.after.transfers);
+    if !transfers.any(|transfer| may_have_effect(transfer, is_wanted)) {
+        return Ok(effects);
+    }
+
     for transfer in &moves.after.since(&moves.before)? {
         effects.extend(of_transfer(transfer, None, is_wanted));
     }
@@ -103,6 +110,18 @@ pub(crate) fn effects(
     Ok(effects)
 }
 
+/// Returns `false` for an ordinary payment between accounts that are not wanted.
+fn may_have_effect(transfer: &Transfer, is_wanted: &dyn Fn(&str) -> bool) -> bool {
+    let Some(payer) = transfer.consenting_payer() else { return true };
+    let Some(receiver) = &transfer.to else { return true };
+    transfer.control().is_some() || is_wanted(owner_of(payer)) || is_wanted(owner_of(receiver))
+}
+
+/// Returns the organisation of a valid account, such as `Farm` of `Farm/client`.
+fn owner_of(account: &str) -> &str {
+    account.split_once('/').map_or(account, |(owner, _)| owner)
+}
+
 /// Returns the later state in which a record's moves would be posted, or else reserved.
 fn binding_state<'a>(edit: &Edit, moves: &EditMoves<'a>) -> Option<&'a String> {
     let phase = moves.after.phase;
@@ -123,18 +142,18 @@ fn binding_state<'a>(edit: &Edit, moves: &EditMoves<'a>) -> Option<&'a String> {
 /// Returns whether an edit's consent lists the owner of an account. One that states none yet may.
 fn lists_owner(edit: &Edit, account: &str) -> bool {
     let Some(consent) = &edit.consent else { return true };
-    organisation_of(account).is_some_and(|owner| consent.after.parties.contains(&owner))
+    consent.after.parties.iter().any(|party| party.as_str() == owner_of(account))
 }
 
 fn of_transfer<'a>(
     transfer: &'a Transfer,
     upon: Option<&'a String>,
-    is_wanted: &dyn Fn(&Name) -> bool,
+    is_wanted: &dyn Fn(&str) -> bool,
 ) -> impl Iterator<Item = Effect> + use<'a> {
     use EffectKind as Kind;
 
     let Transfer { ref book, ref from, ref to, amount, reserved, .. } = *transfer;
-    let is_own = |account: &&str| organisation_of(account).is_some_and(|owner| is_wanted(&owner));
+    let is_own = |account: &&str| is_wanted(owner_of(account));
     let payer = transfer.consenting_payer().filter(is_own);
     let forced = if transfer.is_forced() { from.as_deref() } else { None };
     let target_of = |control| if transfer.control() == control { to.as_deref() } else { None };

@@ -28,6 +28,7 @@ pub mod merge;
 pub mod move_fields;
 pub mod move_options;
 mod new_names;
+mod objections;
 pub mod order;
 pub mod payments;
 mod plan;

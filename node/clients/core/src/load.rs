@@ -46,11 +46,12 @@ use self::{
 use crate::{
     batches::{by_parties, waits_for},
     catalog::TypeCatalog,
-    derived::{DerivedChange, objection},
+    derived::DerivedChange,
     error::{Error, Reason, Result},
     host::Host,
     inbox::Offer,
     kept::computed_digest,
+    objections::objection,
     sheet::{Change, InputRow, Sheet, pages},
     survey::{Counts, Plan},
     verdict::{consented_version, replaced, takes_step},

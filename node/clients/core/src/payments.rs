@@ -59,7 +59,7 @@ impl RowPayments {
         moves: &EditMoves<'_>,
         own: &Name,
     ) -> Result<(), EditRefusal> {
-        for effect in effects(edit, moves, &|owner| owner == own)? {
+        for effect in effects(edit, moves, &|owner| owner == own.as_str())? {
             self.0.entry(effect.entry).or_default().push((row, effect.amount));
         }
         Ok(())
@@ -86,7 +86,7 @@ impl PaymentSums {
         moves: &EditMoves<'_>,
         organisation: &Name,
     ) -> Result<(), EditRefusal> {
-        for effect in effects(edit, moves, &|owner| owner == organisation)? {
+        for effect in effects(edit, moves, &|owner| owner == organisation.as_str())? {
             self.add_amount(&effect.entry, effect.amount)?;
         }
         Ok(())

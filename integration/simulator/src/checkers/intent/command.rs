@@ -1,8 +1,8 @@
 //! A client's command with what its user knew, and a revision that it has signed.
 
 use super::{
-    publication::PrivateKeys,
-    selection::{Choice, Reviews},
+    choice::{Choice, Reviews},
+    private_keys::PrivateKeys,
 };
 use crate::{
     history::{Action, Flags},

@@ -5,8 +5,10 @@
 
 mod agreements;
 mod breaks;
+mod choice;
 mod command;
 mod payments;
+mod private_keys;
 mod publication;
 mod reports;
 mod rows;
@@ -18,8 +20,8 @@ use minidlt_sandbox::Result;
 
 use self::{
     breaks::Breaks,
+    choice::Reviews,
     command::{Command, SignedRevision},
-    selection::Reviews,
 };
 use crate::{
     coverage::{give_up, judge},

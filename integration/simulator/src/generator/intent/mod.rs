@@ -9,15 +9,16 @@ mod runs;
 mod tables;
 mod types;
 
-use super::{Generator, edits::next_steps};
+use super::{
+    Generator,
+    definitions::{BILL, DEAL},
+    edits::next_steps,
+};
 use crate::{
     history::{Action, Load, Row, RowChange, Transaction},
     model::{Fields, Member, Model, Org, Record, RecordName, Role, Step},
     world::World,
 };
-
-pub(super) const BILL: &str = "bill";
-pub(super) const DEAL: &str = "deal";
 
 impl Generator {
     /// Mostly the creditor sends a bill. Sometimes all agree at once, and it is paid.

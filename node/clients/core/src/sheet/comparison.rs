@@ -32,7 +32,7 @@ enum Lookup<'a> {
     /// The node finds private records by their keys, and tells the holders of each.
     ByKey,
     /// The same, but only among the records of these holders.
-    ByKeyAmong(&'a [Name]),
+    Among(&'a [Name]),
 }
 
 impl Sheet {
@@ -87,7 +87,7 @@ impl Sheet {
 
         for (holders, indices) in indices_by_holders {
             let group: Vec<_> = indices.iter().map(|&index| rows[index].clone()).collect();
-            let lookup = Lookup::ByKeyAmong(holders);
+            let lookup = Lookup::Among(holders);
             let new_verdicts = self.fetch_verdicts(host, &group, lookup).await?;
 
             for (index, verdict) in indices.into_iter().zip(new_verdicts) {
@@ -282,7 +282,7 @@ impl Sheet {
     fn request(&self, rows: Vec<SheetRow>, lookup: Lookup<'_>) -> Rows {
         let options = &self.options;
         let holders = match lookup {
-            Lookup::ByKeyAmong(holders) => holders.to_vec(),
+            Lookup::Among(holders) => holders.to_vec(),
             Lookup::ByHolders | Lookup::ByKey => options.holders.clone().unwrap_or_default(),
         };
 

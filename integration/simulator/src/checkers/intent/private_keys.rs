@@ -1,0 +1,73 @@
+//! The keys that are private to an organisation when a command begins.
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::transaction::Transaction;
+
+use crate::{
+    model::{Model, Org, organisations},
+    world::World,
+};
+
+/// The keys of one type that are private to an organisation, and what its node knows of them.
+#[derive(Default)]
+pub struct PrivateKeys {
+    pub committed: BTreeSet<String>,
+    /// Those of private proposals that wait.
+    pub proposed: BTreeSet<String>,
+    /// Whether the node lacks private contents.
+    pub has_losses: bool,
+    /// Whether the organisation has accepted a loss. The manual warns that such rows count as new.
+    pub has_written_off: bool,
+}
+
+impl PrivateKeys {
+    pub fn of(own: Org, record_type: &str, world: &World, model: &Model) -> Self {
+        let mut keys = Self::default();
+        for record in &model.records {
+            if record.name.record_type == record_type && record.holders().contains(&own) {
+                keys.committed.insert(record.name.key.clone());
+            }
+        }
+
+        for entry in world.network.inbox.values() {
+            let proposal = entry.proposal.transaction();
+            if entry.proposal.holders().is_some() && is_waiting(proposal, world) {
+                keys.proposed.extend(proposed_keys(proposal, own, record_type, world, model));
+            }
+        }
+
+        let node = world.network.node_of(&own.name());
+        keys.has_losses = node.is_ok_and(|node| !node.vault.lacking().is_empty());
+        keys.has_written_off = !world.written_off(own).is_empty();
+        keys
+    }
+}
+
+fn is_waiting(proposal: &Transaction, world: &World) -> bool {
+    let chain = &world.network.chain;
+    let now = world.network.now;
+
+    now < proposal.expires
+        && !world.is_committed(&proposal.id)
+        && proposal.body().is_ok_and(|body| body.network == chain.network)
+        && matches!(proposal.withdrawn(&*chain.state, &chain.registry), Ok(None))
+        && matches!(proposal.conflict(&*chain.state, &chain.registry, now), Ok(None))
+}
+
+fn proposed_keys(
+    proposal: &Transaction,
+    own: Org,
+    record_type: &str,
+    world: &World,
+    model: &Model,
+) -> Vec<String> {
+    let commit = world.reveal(proposal, world.network.now, &model.definitions, model.commits);
+    let records = commit.into_iter().flat_map(|commit| commit.private);
+
+    records
+        .filter(|record| record["type"] == record_type)
+        .filter(|record| organisations(&record["holders"]).contains(&own))
+        .filter_map(|record| Some(record["content"]["id"].as_str()?.to_owned()))
+        .collect()
+}

@@ -1,0 +1,106 @@
+//! Says why a single row may not be signed: its node refuses it, or it would do more than its user
+//! has stated.
+
+use minidlt_rules::{
+    advice::Matching,
+    api::rows::{ComparedRow, RowStatus},
+};
+
+use crate::{
+    derived::DerivedChange,
+    error::Reason,
+    review::edit_digest,
+    sheet::{Amend, InputRow, Sheet, waits_for_party},
+    terms::UnstatedTerms,
+    verdict::takes_step,
+};
+
+/// Why a row cannot be loaded, whatever the other rows are.
+pub(crate) fn objection(
+    sheet: &Sheet,
+    row: &InputRow,
+    verdict: &ComparedRow,
+    derived: Option<&DerivedChange<'_>>,
+) -> Option<Reason> {
+    let options = &sheet.options;
+    let may_amend = options.amend == Amend::All
+        || (options.amend == Amend::Named && row.given.revision.is_some());
+    let is_report = verdict.matching == Some(Matching::Match)
+        || waits_for_party(verdict.matching, &verdict.waits_for);
+    let lacks_moves = options.rules.moves.is_empty() && options.versions.is_none();
+    match verdict.status {
+        RowStatus::Refused => Some(Reason::Refused(verdict.refusal.clone().unwrap_or_default())),
+        _ if verdict.name.is_none() => Some(Reason::NoKey {}),
+        // See `restore_moves`.
+        _ if !cfg!(feature = "unstable-types") && verdict.consent.is_some() && lacks_moves => {
+            Some(Reason::refused(
+                "bad-move",
+                "the moves of its type need the client's Cargo feature unstable-types",
+            ))
+        }
+        RowStatus::Changed if !may_amend && !is_report => Some(Reason::Differs {}),
+        _ => objection_to_change(sheet, row, verdict, derived?),
+    }
+}
+
+/// Why the change of a row would do more than its user has stated, or cannot be signed.
+fn objection_to_change(
+    sheet: &Sheet,
+    row: &InputRow,
+    verdict: &ComparedRow,
+    derived: &DerivedChange<'_>,
+) -> Option<Reason> {
+    let options = &sheet.options;
+    let edit = &derived.change.edit;
+
+    let reviewed_edit = row.target.as_ref().and_then(|target| target.reviewed_edit);
+    if reviewed_edit.is_some_and(|reviewed| reviewed != edit_digest(edit)) {
+        let detail =
+            "it would get other values or another version than in the review; check it again";
+        return Some(Reason::refused("stale-revision", detail));
+    }
+
+    if takes_step(verdict.matching)
+        && !options.consent
+        && let Some(reason) = UnstatedTerms::of(sheet, row, verdict, derived).objection()
+    {
+        return Some(reason);
+    }
+
+    if options.is_alone && !verdict.waits_for.is_empty() {
+        let who = &verdict.waits_for;
+        let detail =
+            format!("it needs {who}; have them take the step, or propose it as an amendment");
+        return Some(Reason::refused("policy-not-met", detail));
+    }
+
+    objection_of_guard(sheet, row, verdict, derived)
+}
+
+fn objection_of_guard(
+    sheet: &Sheet,
+    row: &InputRow,
+    verdict: &ComparedRow,
+    derived: &DerivedChange<'_>,
+) -> Option<Reason> {
+    let edit = &derived.change.edit;
+    let guard = sheet.options.consent_guard.as_ref().filter(|guard| guard.concerns(edit))?;
+
+    let author = edit.owner.as_ref().or(sheet.options.organisation.as_ref())?;
+    let moves = match derived.moves(author) {
+        Ok(moves) => moves,
+        Err(refusal) => return Some(Reason::refused(refusal.kind(), refusal)),
+    };
+
+    let is_named = row.target.as_ref().is_some_and(|target| target.is_named);
+    let reason = match &verdict.current {
+        Some(record) if is_named => guard.for_named_record().objection(edit, moves, record),
+        Some(record) => guard.objection(edit, moves, record),
+        None => guard.objection_to_edit(edit, moves),
+    }?;
+
+    if guard.accepts_stated_terms() && UnstatedTerms::of(sheet, row, verdict, derived).is_empty() {
+        return None;
+    }
+    Some(reason)
+}

@@ -175,6 +175,10 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         row: &mut RowToCompare,
         node: &impl ComparingNode,
     ) -> Result<ComparedRow, HoldingsError> {
+        let members = &self.request.registry.organisations;
+        let owner = row.owner.as_ref().and_then(|owner| members.get_key_value(owner));
+        self.context.table.owner = owner.map(|(name, _)| name);
+
         let id = match self.context.id_of(row) {
             Ok(id) => id,
             Err(refusal) => return Ok(refused_row(edit_objection(&refusal))),

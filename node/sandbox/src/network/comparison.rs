@@ -121,6 +121,7 @@ impl Network {
             moment: Moment::LATEST,
             private: (*gateway == Gateway::Own).then_some(&holdings),
             holders: &[],
+            owner: None,
         })
     }
 }

@@ -37,6 +37,8 @@ pub struct RecordView<'a, R: ?Sized> {
     /// A sorted list of holders. Unless it is empty, names find only private records with these
     /// holders, as in [`Holdings::namesakes`].
     pub holders: &'a [Name],
+    /// Whose private record an id means if several have it, as records with a common key can.
+    pub owner: Option<&'a Name>,
 }
 
 /// One revision of a public or a private record.
@@ -127,8 +129,11 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         if self.holders.is_empty() && self.public().standing(id)?.is_some() {
             return Ok(None);
         }
-        Ok(holdings
-            .choose(self.namesakes(id)?.into_iter().filter(|held| held.id == *id).collect())?)
+
+        let mut records = self.namesakes(id)?;
+        records.retain(|held| held.id == *id);
+
+        Ok(holdings.choose(records, self.owner)?)
     }
 
     /// Returns the latest revision of a private record that this organisation receives. `None` if
@@ -204,7 +209,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             Lookup::Ambiguous(_) => false,
         };
         if is_private {
-            return private.try_map(|_, all| Ok(holdings.choose(all)?));
+            return private.try_map(|_, all| Ok(holdings.choose(all, self.owner)?));
         }
 
         let candidates: BTreeSet<_> = ids_of(public).into_iter().chain(ids_of(private)).collect();

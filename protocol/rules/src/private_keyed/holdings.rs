@@ -284,15 +284,18 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         })
     }
 
-    /// Of records with one name, the one that is meant.
+    /// Of records with one name, the one that is meant. `owner` decides if nothing else does.
     pub(crate) fn choose(
         &self,
         mut all: Vec<HeldRecord>,
+        owner: Option<&Name>,
     ) -> Result<Option<HeldRecord>, PrivateRefused> {
         prefer(&mut all, |held| held.holders().contains(self.own));
         if self.registry.rules >= Purges::CONSENT_SINCE {
             prefer(&mut all, |held| held.last.standing != Standing::Purged);
         }
+        prefer(&mut all, |held| owner == Some(&held.last.owner));
+
         if all.len() <= 1 {
             return Ok(all.pop());
         }

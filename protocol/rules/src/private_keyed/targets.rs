@@ -325,7 +325,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         all.retain(|held| {
             held.id == *id && held.last.standing != Standing::Purged && self.is_shared(held, from)
         });
-        self.choose(all)?.map_or(Ok(public), |held| self.private_target(held))
+        self.choose(all, None)?.map_or(Ok(public), |held| self.private_target(held))
     }
 
     pub(super) fn private_target(&self, held: HeldRecord) -> Result<Option<Target>, HoldingsError> {

@@ -51,6 +51,7 @@ fn verdict_on(market: &Market, content: &Value, knows_versions: bool) -> String 
         moment: Moment::LATEST,
         private: None,
         holders: &[],
+        owner: None,
     };
     let (definition, rules) = keyed_type(request.record_type, registry).unwrap();
     let row =

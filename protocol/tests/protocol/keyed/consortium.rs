@@ -144,6 +144,7 @@ impl Consortium {
             moment: Moment::LATEST,
             private: Some(&holdings),
             holders: &[],
+            owner: None,
         })
     }
 

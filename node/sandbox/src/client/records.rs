@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use minidlt_protocol::{
+    inventory::Gaps,
     keyed::{Edit, RecordId, keyed_type},
-    private::ContentId,
+    private::{ContentId, PrivateRefused},
     private_keyed::{HoldingsError, Standing},
     rows::Record,
     transaction::Refusal,
@@ -50,7 +51,7 @@ pub(super) fn list(
         standing == Standing::Active || (with_cancelled && standing == Standing::Cancelled)
     };
     let mut records = Vec::new();
-    let gaps = with_private.then(|| node.vault.view(member).gaps(name));
+    let mut unreadable: usize = 0;
     network.read_records(gateway, member, |view| {
         for id in keys(network, node, member, name)? {
             records.extend(
@@ -65,7 +66,7 @@ pub(super) fn list(
                 .filter(|held| with_private && is_listed(held.last.standing))
             {
                 match view.latest(held) {
-                    // It is among the gaps.
+                    Err(HoldingsError::Refused(PrivateRefused::NotHere)) => unreadable += 1,
                     Err(HoldingsError::Refused(_)) => {}
                     found => records.extend(found?.map(Record::from)),
                 }
@@ -76,7 +77,11 @@ pub(super) fn list(
     records.retain(|record| {
         (with_cancelled || !record.cancelled) && meets(&conditions, &record.content)
     });
-    Ok(json!({"records": records, "gaps": gaps.unwrap_or_default()}))
+
+    // A damaged content shows only when it is read.
+    let mut gaps = if with_private { node.vault.view(member).gaps(name) } else { Gaps::default() };
+    gaps.missing = gaps.missing.max(unreadable.saturating_sub(gaps.written_off));
+    Ok(json!({"records": records, "gaps": gaps}))
 }
 
 /// Returns the keys, without owners, of the type's committed contents that a node has.

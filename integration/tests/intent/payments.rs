@@ -105,6 +105,7 @@ impl Office {
 fn commands_agree_to_pay_only_what_was_named_or_reviewed() {
     let office = start();
     key_means_one_record(&office);
+    cancelled_record_keeps_its_key(&office);
     review_skips_what_has_changed(&office);
     dispute_and_remark_agree_to_nothing(&office);
     check_of_a_single_edit_signs_nothing(&office);
@@ -133,6 +134,16 @@ fn key_means_one_record(office: &Office) {
 
     // Only Cedar's bill can still take the step, but a repeated command does not mean it.
     office.run(ALDER, &format!("{approve} B-1 --consent"), 1, &[both]);
+}
+
+fn cancelled_record_keeps_its_key(office: &Office) {
+    office.bill(BIRCH, "Birch", "C-1", 80);
+    office.bill(CEDAR, "Cedar", "C-1", 4_000);
+    office.run(BIRCH, "record cancel bill C-1", 0, &[]);
+
+    let both = "C-1@Birch (cancelled, public), C-1@Cedar (public)";
+    office.run(ALDER, "record step bill approved C-1 --consent", 1, &[both]);
+    office.run(CEDAR, "record cancel bill C-1", 0, &[]);
 }
 
 fn review_skips_what_has_changed(office: &Office) {

@@ -225,13 +225,15 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         Ok(())
     }
 
-    /// Returns the records that a key may mean, whatever their states.
+    /// Returns the records that a key may mean, whatever their states. Cancelled ones count, unless
+    /// their owner has replaced them.
     async fn namesakes(
         &self,
         query: &KeyQuery,
         filter: &Filter,
     ) -> Result<(Vec<Record>, Gaps), H::Error> {
         let with_private = self.sheet.is_private() || self.sheet.may_mean_private();
+        let listing = Listing { with_private, with_cancelled: true };
 
         let mut namesakes = BTreeMap::new();
         let mut gaps = Gaps::default();
@@ -242,8 +244,12 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
                 }
                 check_count(namesakes.len())
             };
-            gaps.merge(self.for_each(filter, &reading.conditions, with_private, add).await?);
+            gaps.merge(self.for_each(filter, &reading.conditions, listing, add).await?);
         }
+
+        let open = namesakes.values().filter(|record| !record.cancelled);
+        let owners_of_open: BTreeSet<_> = open.map(|record| record.owner.clone()).collect();
+        namesakes.retain(|_, record| !record.cancelled || !owners_of_open.contains(&record.owner));
         Ok((namesakes.into_values().collect(), gaps))
     }
 
@@ -254,8 +260,8 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         namesakes: Vec<Record>,
         gaps: &Gaps,
     ) -> std::result::Result<(Vec<Record>, Naming), Reason> {
-        let is_due = |record: &Record| self.criteria.standing(record) == Standing::Due;
-        let is_done = |record: &Record| self.criteria.standing(record) == Standing::Done;
+        let is_due = |record: &Record| self.standing(record) == Some(Standing::Due);
+        let is_done = |record: &Record| self.standing(record) == Some(Standing::Done);
 
         if !namesakes.iter().any(is_due) {
             if query.is_argument && !namesakes.iter().any(is_done) {
@@ -300,10 +306,15 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         Ok((candidates, if is_certain { Naming::Key } else { Naming::Filter }))
     }
 
+    /// `None` if the record is cancelled.
+    fn standing(&self, record: &Record) -> Option<Standing> {
+        if record.cancelled { None } else { Some(self.criteria.standing(record)) }
+    }
+
     /// Returns why a key selects nothing.
     fn absence(&self, namesakes: &[Record]) -> Reason {
         for record in namesakes {
-            if let Standing::Unfit(cause) = self.criteria.standing(record) {
+            if let Some(Standing::Unfit(cause)) = self.standing(record) {
                 return Reason::refused("bad-step", cause);
             }
         }
@@ -336,16 +347,17 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
             Standing::Done | Standing::Unfit(_) => Ok(()),
         };
 
+        let listing = Listing { with_private, with_cancelled: false };
         let due_conditions = self.criteria.due_conditions();
         if due_conditions.is_empty() {
-            return self.for_each(filter, &filter.key_conditions, with_private, each_due).await;
+            return self.for_each(filter, &filter.key_conditions, listing, each_due).await;
         }
 
         let mut gaps = Gaps::default();
         for condition in due_conditions {
             let mut conditions = filter.key_conditions.clone();
             conditions.push(condition.clone());
-            gaps.merge(self.for_each(filter, &conditions, with_private, &mut each_due).await?);
+            gaps.merge(self.for_each(filter, &conditions, listing, &mut each_due).await?);
         }
         Ok(gaps)
     }
@@ -356,15 +368,18 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         &self,
         filter: &Filter,
         conditions: &[String],
-        with_private: bool,
+        listing: Listing,
         mut each: impl FnMut(Record) -> Result<(), H::Error>,
     ) -> Result<Gaps, H::Error> {
         let mut path = format!("/v1/records/{}?limit={COMPARED_ROWS}", self.sheet.record_type);
         for condition in filter.conditions.iter().chain(conditions) {
             path += &format!("&where={}", escaped(condition));
         }
-        if with_private {
+        if listing.with_private {
             path += "&private=true";
+        }
+        if listing.with_cancelled {
+            path += "&cancelled=true";
         }
 
         let holders = self.sheet.options.holders.as_ref();
@@ -381,6 +396,13 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
     }
 }
 
+/// Which records a list has besides the open public ones.
+#[derive(Clone, Copy)]
+struct Listing {
+    with_private: bool,
+    with_cancelled: bool,
+}
+
 /// How the user has chosen a record.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Naming {
@@ -392,11 +414,12 @@ enum Naming {
 
 fn ambiguity(candidates: &[Record]) -> Reason {
     let mut names = Vec::new();
-    for Record { key, owner, holders, .. } in candidates.iter().take(LISTED_NAMESAKES) {
+    for Record { key, owner, holders, cancelled, .. } in candidates.iter().take(LISTED_NAMESAKES) {
+        let standing = if *cancelled { "cancelled, " } else { "" };
         if holders.is_empty() {
-            names.push(format!("{key}@{owner} (public)"));
+            names.push(format!("{key}@{owner} ({standing}public)"));
         } else {
-            names.push(format!("{key}@{owner} (private to {})", listed(holders)));
+            names.push(format!("{key}@{owner} ({standing}private to {})", listed(holders)));
         }
     }
 

@@ -91,11 +91,6 @@ impl Query {
         }
     }
 
-    /// Whether a record is where the run would take it.
-    fn is_done(&self, record: &Record) -> bool {
-        self.state.as_ref().is_none_or(|state| record.current().content.state() == state)
-    }
-
     fn names_keys(&self) -> bool {
         !self.selection.keys.is_empty() || self.only.contains_key("id")
     }
@@ -111,11 +106,16 @@ impl Query {
         };
         let record = &model.records[position];
 
-        if !self.selects(record) {
-            return Some(Meant::Unknowable("it has ended, or no longer fits"));
+        if record.is_purged || !record.is_visible_to(self.own) {
+            return Some(Meant::Unknowable("it is out of sight"));
         }
-        let counts_as_done = self.consent && self.is_done(record);
-        if !self.is_due(record, model) && !counts_as_done {
+        if !self.fits(record, record.current()) {
+            return Some(Meant::Unknowable("it no longer fits"));
+        }
+
+        // Without consent, a key means the record that can take the step.
+        let is_due = record.is_open() && self.is_due(record, model);
+        if !is_due && !self.consent {
             return Some(Meant::Unknowable("it has moved on"));
         }
         if !world.written_off(self.own).is_empty() {

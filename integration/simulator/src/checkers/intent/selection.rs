@@ -17,6 +17,7 @@ use crate::{
 };
 
 const MEANT_RECORD: &str = "intent: the meant record";
+const FILTERS: &str = "intent: runs over a filter";
 const REVIEWS: &str = "intent: reviews";
 
 /// The kinds of refusal by which a client says that a key fits several records.
@@ -47,7 +48,11 @@ pub fn check_revision(
     match meant {
         Some(Meant::Record(position)) if model.records[*position].name.key == record.name.key => {
             judge(MEANT_RECORD);
-            if *position != revision.position {
+
+            // An owner that replaces a cancelled record could as well have amended it.
+            let meant = &model.records[*position];
+            let is_replacement = !meant.is_open() && meant.owner == record.owner;
+            if *position != revision.position && !is_replacement {
                 return revision.violation("a run signs for a namesake of the meant record");
             }
         }
@@ -75,6 +80,12 @@ pub fn check_outcome(
         return check_one_record_per_key(command, world, model);
     }
 
+    judge(FILTERS);
+    if has_forged_duplicate(model) {
+        give_up(FILTERS, "one owner has forged a second record with the same key and holders");
+        return None;
+    }
+
     let summary = "a namesake stops a run over a filter";
     if let Err(Error::Refusal(objection)) = result
         && AMBIGUITIES.contains(&objection.kind.as_str())
@@ -85,6 +96,13 @@ pub fn check_outcome(
     let mut errors = log.report.as_ref()?["errors"].as_array()?.iter();
     let error = errors.find(|error| AMBIGUITIES.iter().any(|kind| error["kind"] == *kind))?;
     Some(Promise::Intent.violation(summary, &error["detail"]))
+}
+
+/// No row can tell such records apart. They exist only if each holder that endorsed them is dishonest.
+fn has_forged_duplicate(model: &Model) -> bool {
+    let mut seen = BTreeSet::new();
+    let mut open = model.records.iter().filter(|record| !record.is_purged);
+    open.any(|record| !seen.insert((&record.name, record.owner, record.holders())))
 }
 
 /// Whichever record the user has meant, one key cannot stand for two.

@@ -11,7 +11,8 @@ use crate::{
 };
 
 impl Generator {
-    /// Somebody has read one record, and takes its step. A script may do so twice.
+    /// Somebody has read one record, and takes its step. A script may do so twice, and the record may
+    /// be cancelled meanwhile.
     pub(in crate::generator) fn step_by_key(&mut self, _: &World, model: &Model) -> Option<Action> {
         let record = self.subject(model, |record| !next_steps(record, model).is_empty())?;
         let step = self.next_step(record, model)?;
@@ -29,6 +30,10 @@ impl Generator {
         if self.chance(70) {
             let position = self.random.usize(..actions.len());
             actions.splice(position..position, self.plant_namesake(record, model));
+        }
+        if self.chance(15) {
+            let cancellation = agreed_change(record.owner, &record.name, RowChange::Cancel);
+            actions.insert(0, cancellation);
         }
         self.plan(actions)
     }

@@ -40,8 +40,6 @@ pub struct ConsentGuard {
     command: Command,
     /// Whether the user has asked not to consent.
     declines: bool,
-    /// Whether the user has named the record, instead of selecting it by a filter.
-    is_named: bool,
 
     /// Whether people of any organisation may sign, too.
     has_endorsers: bool,
@@ -64,6 +62,8 @@ struct Case<'a> {
     moves: &'a EditMoves<'a>,
     /// The organisation that made the revision before, if that is known.
     last_author: Option<&'a Name>,
+    /// Whether the user has named the record, instead of selecting it by a filter.
+    is_named: bool,
 }
 
 impl ConsentGuard {
@@ -73,7 +73,6 @@ impl ConsentGuard {
             organisation: organisation.clone(),
             command: Command::Edit,
             declines,
-            is_named: true,
 
             has_endorsers: false,
             issued_books: BTreeSet::new(),
@@ -88,12 +87,8 @@ impl ConsentGuard {
         organisation: &Name,
         has_endorsers: bool,
     ) -> Result<Self, H::Error> {
-        let mut guard = Self {
-            command: Command::Step,
-            is_named: false,
-            has_endorsers,
-            ..Self::for_edits(organisation, false)
-        };
+        let mut guard =
+            Self { command: Command::Step, has_endorsers, ..Self::for_edits(organisation, false) };
 
         let may_meet =
             |policy: &Policy| has_endorsers || may_ask(policy, &Value::Null, organisation);
@@ -114,10 +109,6 @@ impl ConsentGuard {
 
     pub(crate) fn declining(self, declines: bool) -> Self {
         Self { declines, ..self }
-    }
-
-    pub(crate) fn for_named_record(&self) -> Self {
-        Self { is_named: true, ..self.clone() }
     }
 
     /// Returns whether the guard may object to an edit. Most rows of a load need no closer look.
@@ -143,13 +134,15 @@ impl ConsentGuard {
         edit: &Edit,
         moves: &EditMoves<'_>,
         record: &Record,
+        is_named: bool,
     ) -> Option<Reason> {
-        self.judge(&Case { edit, moves, last_author: Some(&record.author.organisation) })
+        let last_author = Some(&record.author.organisation);
+        self.judge(&Case { edit, moves, last_author, is_named })
     }
 
     /// Returns the [objection](Self::objection) to an edit whose record is new, or was not read.
     pub(crate) fn objection_to_edit(&self, edit: &Edit, moves: &EditMoves<'_>) -> Option<Reason> {
-        self.judge(&Case { edit, moves, last_author: None })
+        self.judge(&Case { edit, moves, last_author: None, is_named: true })
     }
 
     fn judge(&self, case: &Case<'_>) -> Option<Reason> {
@@ -180,7 +173,7 @@ impl ConsentGuard {
         let mut unstated = effects(case.edit, case.moves, &is_signer)?;
         unstated.retain(|effect| self.lacks_statement(effect, case));
 
-        if self.command == Command::Upgrade && !self.is_named {
+        if self.command == Command::Upgrade && !case.is_named {
             let of_all_accounts = effects(case.edit, case.moves, &|_| true)?;
             unstated.extend(of_all_accounts.into_iter().filter(|effect| self.reprices(effect)));
         }
@@ -232,7 +225,7 @@ impl ConsentGuard {
         let as_issuer = matches!(kind, EffectKind::Issue | EffectKind::RaiseLimit)
             && self.issued_books.contains(book);
         if effect.is_reversal {
-            return (kind == EffectKind::Pay || as_issuer) && !self.is_named;
+            return (kind == EffectKind::Pay || as_issuer) && !case.is_named;
         }
 
         match kind {

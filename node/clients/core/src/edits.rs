@@ -126,6 +126,25 @@ pub async fn prepare<H: Host, T>(
     Ok(changes)
 }
 
+/// Returns the type of the first edit that only a node of `organisation` can tell may be published.
+pub fn type_that_needs_own_node<'a>(
+    edits: &'a [HeldEdit],
+    types: &TypeCatalog,
+    organisation: &Name,
+    options: EditOptions,
+) -> Option<&'a Name> {
+    if options.public_only {
+        return None;
+    }
+
+    // An amendment of the organisation's own public record can be left to any node.
+    let amends_own_record =
+        |edit: &Edit| edit.owner.as_ref() == Some(organisation) && edit.replaces.is_some();
+    let doubtful =
+        edits.iter().find(|one| one.may_disclose(types) && !amends_own_record(&one.edit))?;
+    Some(&doubtful.edit.record_type)
+}
+
 impl HeldEdit {
     /// Has a node check this edit on its own, and returns its change.
     pub async fn check<H: Host>(
@@ -143,19 +162,6 @@ impl HeldEdit {
     /// Returns whether only nodes of the user's organisation may see this edit.
     pub fn may_be_private(&self, types: &KeyedTypes) -> bool {
         !self.holders.is_empty() || self.has_private_type(types)
-    }
-
-    /// Returns whether only a node of `organisation` can tell that this edit may be published. Its
-    /// amendment of its own public record can be left to any node.
-    pub fn needs_own_node(
-        &self,
-        types: &TypeCatalog,
-        organisation: &Name,
-        options: EditOptions,
-    ) -> bool {
-        let is_own_record =
-            self.edit.owner.as_ref() == Some(organisation) && self.edit.replaces.is_some();
-        self.may_disclose(types) && !is_own_record && !options.public_only
     }
 
     /// Returns whether this edit publishes something, and may be meant for a private record.

@@ -92,10 +92,10 @@ fn objection_of_guard(
         Err(refusal) => return Some(Reason::refused(refusal.kind(), refusal)),
     };
 
-    let is_named = row.target.as_ref().is_some_and(|target| target.is_named);
+    // Only the rows of a run have targets. The others are the user's own.
+    let is_named = row.target.as_ref().is_none_or(|target| target.is_named);
     let reason = match &verdict.current {
-        Some(record) if is_named => guard.for_named_record().objection(edit, moves, record),
-        Some(record) => guard.objection(edit, moves, record),
+        Some(record) => guard.objection(edit, moves, record, is_named),
         None => guard.objection_to_edit(edit, moves),
     }?;
 

@@ -24,7 +24,7 @@ use super::{
 };
 use crate::{
     catalog::TypeCatalog,
-    edits::{EditOptions, HeldEdit, prepare},
+    edits::{EditOptions, HeldEdit, prepare, type_that_needs_own_node},
     error::Error,
     host::Host as _,
     inbox::{breaks, equal, unmatched},
@@ -254,8 +254,8 @@ async fn apply(
         check: false,
     };
     let own = job.author.organisation.clone();
-    if let Some(doubtful) = edits.iter().find(|edit| edit.needs_own_node(types, &own, options)) {
-        require_own_node(&mut job, &doubtful.edit.record_type).await?;
+    if let Some(record_type) = type_that_needs_own_node(&edits, types, &own, options) {
+        require_own_node(&mut job, record_type).await?;
     }
 
     let commit_secret = async |part: &[Change]| job.commit(part).await;

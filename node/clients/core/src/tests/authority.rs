@@ -145,7 +145,9 @@ fn run_signs_as_authority_or_issuer_only_what_it_knows() {
                 },
                 "transaction": Hash::ZERO, "height": 1, "created": 0,
             }));
-            guard.objection(&edit, &types.edit_moves(&edit, &name(own)).unwrap(), &record).is_some()
+            guard
+                .objection(&edit, &types.edit_moves(&edit, &name(own)).unwrap(), &record, false)
+                .is_some()
         };
         ["limit", "freeze", "levy", "use"]
             .into_iter()

@@ -3,7 +3,7 @@
 
 use minidlt_client_core::{
     catalog::TypeCatalog,
-    edits::{EditOptions, HeldEdit, prepare},
+    edits::{EditOptions, HeldEdit, prepare, type_that_needs_own_node},
     error::Error,
     private::agree_on_secret,
     sheet::Change,
@@ -117,8 +117,8 @@ impl Session {
         }
 
         let own = &self.user.identity.organisation;
-        match edits.iter().find(|one| one.needs_own_node(types, own, options)) {
-            Some(doubtful) => self.node_to_judge(&doubtful.edit.record_type).await,
+        match type_that_needs_own_node(edits, types, own, options) {
+            Some(record_type) => self.node_to_judge(record_type).await,
             None => Ok(node),
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use minidlt_client_core::{
-    edits::{EditOptions, HeldEdit, prepare},
+    edits::{EditOptions, HeldEdit, prepare, type_that_needs_own_node},
     publication::without_own_node,
     sheet::{Change, replacement},
 };
@@ -74,10 +74,10 @@ impl Request {
         options.accept_keys = true;
         let own = node.user_organisation();
         if let Some(own) = own
-            && let Some(one) = all.iter().find(|one| one.needs_own_node(&types, own, options))
+            && let Some(record_type) = type_that_needs_own_node(&all, &types, own, options)
             && !node.is_own().await?
         {
-            return Err(ClientError::Usage(without_own_node(&one.edit.record_type).detail));
+            return Err(ClientError::Usage(without_own_node(record_type).detail));
         }
 
         let changes =

@@ -163,14 +163,25 @@ fn type_line(listed: &ListedRecordType) -> String {
 }
 
 fn book_line(NamedEntry { name, entry }: &NamedEntry<Book>) -> String {
-    let Book { decimals, issue, spend, assets, keeper, revision, authority, dated, closed_through } =
-        entry;
+    let Book {
+        decimals,
+        issue,
+        spend,
+        assets,
+        keeper,
+        revision,
+        authority,
+        dated,
+        closed_through,
+        unit,
+    } = entry;
     let issue = match issue {
         None if authority.is_some() && assets.is_none() => "by its authority".into(),
         _ => names(issue.iter().map(|policy| json!(policy))),
     };
     let mut more: String =
         authority.iter().map(|policy| format!("  authority {}", json!(policy))).collect();
+    more.extend(unit.as_ref().map(|unit| format!("  unit {unit}")));
     more.extend(dated.then_some("  dated"));
     more.extend(closed_through.map(|day| format!("  closed through {day}")));
     let assets = assets.as_ref().map(|of| format!("  assets {of}")).unwrap_or_default();

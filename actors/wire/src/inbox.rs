@@ -1,6 +1,6 @@
 //! What waits for a user, and mail about it.
 
-use minidlt_protocol::types::Hash;
+use minidlt_protocol::{governance::Acceptance, types::Hash};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -56,6 +56,10 @@ pub struct Inbox {
     /// The ids of proposals and breaks.
     pub proposals: Vec<Hash>,
     pub steps: Vec<WaitingStep>,
+    /// For an admin: the added holders and readers that its organisation has not accepted. `count`
+    /// leaves them out, because an organisation may refuse them for ever.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub acceptances: Vec<Acceptance>,
 }
 
 /// A record for which the user can take or propose a step. Checks and balances are judged only

@@ -137,8 +137,12 @@ impl Batch {
         // transactions.
         if rules != registry.rules {
             let mut adopted = Registry::clone(registry);
-            adopted.rules = rules;
+            adopted.adopt(rules);
             self.add_entry(height, None, &EntryKey::Rules, &adopted);
+            for links in adopted.version_rows(Some(registry)) {
+                let cells = Cells::default().plain(height).plain(-1);
+                self.add(REGISTRY, registry::version_row(cells, links));
+            }
         }
 
         Block { checked, next: 0, before: registry.clone() }
@@ -166,7 +170,7 @@ impl Batch {
         }
 
         if header.rules != registry.rules {
-            Arc::make_mut(registry).rules = header.rules;
+            Arc::make_mut(registry).adopt(header.rules);
         }
         // Referrers keep the replaced registry in memory, so it counts towards the batch's size.
         if !self.referrers.is_empty() && !Arc::ptr_eq(registry, &block.before) {
@@ -191,8 +195,10 @@ impl Batch {
         let result = &results[place.1];
 
         self.add(TRANSACTIONS, transaction_row(place, id, body, result));
+        let mut signers = vec![body.author.clone()];
         for (signed, _) in open(certified.block.transactions[place.1].as_slice()).iter() {
             for endorser in signed.endorsements.iter().map(|endorsement| &endorsement.endorser) {
+                signers.push(endorser.clone());
                 self.add(
                     ENDORSEMENTS,
                     cells_at(place).plain(endorser).plain(&endorser.organisation).row(),
@@ -213,7 +219,11 @@ impl Batch {
                 self.add_edits(place, body.operation.edits(), &body.author, &block.before)?;
             }
             Operation::Change(change) => {
-                let entries = governance::entries(change, registry, certified.block.header.created);
+                // As in execution, a signature is void if the block has replaced its key.
+                signers.retain(|signer| registry.key_of(signer) == block.before.key_of(signer));
+
+                let created = certified.block.header.created;
+                let entries = governance::signed_entries(change, &signers, registry, created);
                 let entries = entries.map_err(|refused| refused.to_string())?;
                 self.keep_versions(place, &entries, registry);
                 for entry in entries {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::view::Bookkeeping;
 use crate::{
     books::{RecordTransfers, made_of_itself},
-    keyed::{Derivation, Edit, EditRefusal, Moment, RecordId, keyed_type},
+    keyed::{Derivation, Edit, EditRefusal, IssuedAsset, Moment, RecordId, keyed_type},
     private::{ContentId, PrivateContent, PrivateEdit, PrivateRecord},
     private_keyed::{Scope, Standing, TagEntry, TagTable},
     state::StateError,
@@ -25,6 +25,8 @@ pub(super) struct Entry<'a> {
     /// The record's id, if it is new.
     pub new_id: Option<RecordId>,
     pub secret: Hash,
+    /// The balances that must be whole, if it upgrades an asset.
+    pub issued_assets: Vec<IssuedAsset>,
 }
 
 /// A revision whose moves are unknown, because its content or the one that it replaces is not here.
@@ -187,10 +189,11 @@ impl<'a> Bookkeeping<'a> {
         let [_, new] = derivation.moves()?;
         new.check_private(&record, &private.holders_after(), self.registry)?;
         let transfers = derivation.transfers()?.to_vec();
+        let issued_assets = derivation.issued_assets()?;
         let new_id = replaces.is_none().then(|| record.clone());
         let created = new_id.as_ref().map(RecordId::name);
         let record = RecordId { key: id.to_string(), owner: None, ..record };
         let moved = RecordTransfers { index, record, revision: keyed.revision(), transfers };
-        Ok(Ok(Entry { private, books, moved, created, new_id, secret }))
+        Ok(Ok(Entry { private, books, moved, created, new_id, secret, issued_assets }))
     }
 }

@@ -47,6 +47,7 @@ impl<'a> NettingSet<'a> {
         let fits = candidate.moved.iter().all(|record| sizes.add(&record.transfers));
         if fits
             && candidate.inputs.is_empty()
+            && candidate.issued_assets().next().is_none()
             && !movements(&candidate).any(|(id, movement)| id.prevents_netting(&movement))
         {
             self.sizes = sizes;

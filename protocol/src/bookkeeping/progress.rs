@@ -16,7 +16,7 @@ use crate::{
     books::{BalanceId, BookTable, ExtractSizes, Journal, RecordTransfers, Transfer},
     decimal::Decimal,
     decision::MAX_EXTRACTS,
-    keyed::{Moment, Origin, RecordId},
+    keyed::{IssuedAsset, Moment, Origin, RecordId},
     netting,
     private::PrivateRecord,
     registry::Registry,
@@ -92,6 +92,10 @@ pub(super) enum Verdict<'a> {
 }
 
 impl Candidate<'_> {
+    pub fn issued_assets(&self) -> impl Iterator<Item = &IssuedAsset> {
+        self.entries.iter().flat_map(|entry| &entry.issued_assets)
+    }
+
     fn transfers(&self) -> impl Iterator<Item = &Transfer> {
         self.moved.iter().flat_map(|record| &record.transfers)
     }
@@ -257,10 +261,22 @@ impl<'b, 'a> Progress<'b, 'a> {
         {
             return Ok(Err(Verdict::Postpone));
         }
-        if self.releases_too_much(slice::from_ref(candidate))? {
+        if self.releases_too_much(slice::from_ref(candidate))?
+            || self.upgrades_sold_asset(candidate)?
+        {
             return Ok(Err(Verdict::Refuse));
         }
         Ok(Ok(Additions { created, assets, sizes }))
+    }
+
+    fn upgrades_sold_asset(&self, candidate: &Candidate<'_>) -> Result<bool, StateError> {
+        let table = BookTable::at(self.books.books, Moment::LATEST);
+        for asset in candidate.issued_assets() {
+            if asset.check(self.journal.current(&asset.balance, &table)?).is_err() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// An earlier transaction that is only late may bring them.
@@ -285,7 +301,7 @@ impl<'b, 'a> Progress<'b, 'a> {
         let mut reserved = BTreeMap::new();
         let releases = transfers().filter(|transfer| transfer.reserved < Decimal::ZERO);
         for (payer, ..) in releases.filter_map(|transfer| transfer.sides().next()) {
-            let balance = self.journal.balance(&payer).map_or_else(|| table.balance(&payer), Ok)?;
+            let balance = self.journal.current(&payer, &table)?;
             reserved.insert(payer, balance.reserved);
         }
         for (id, change, _) in transfers()
@@ -335,8 +351,9 @@ impl<'a> Bookkeeping<'a> {
                         .iter()
                         .any(|holder| organisations.contains(holder));
                 }
-                let mut sides = entry.moved.transfers.iter().flat_map(Transfer::sides);
-                sides.any(|(id, ..)| {
+                let moved = entry.moved.transfers.iter().flat_map(Transfer::sides);
+                let read = entry.issued_assets.iter().map(|asset| asset.balance.clone());
+                moved.map(|(id, ..)| id).chain(read).any(|id| {
                     id.book == **book && organisations.contains(&id.organisation(self.own))
                 }) || (self.asset(book, entry).is_some() && organisations.contains(self.own))
             },

@@ -316,7 +316,7 @@ impl<'v, 'a> RecordAuditor<'v, 'a> {
     fn target_types(&self, transaction: &Transaction) -> BTreeSet<&'v Name> {
         versions_for(transaction, self.registry)
             .into_iter()
-            .flat_map(|definition| definition.checked_references())
+            .flat_map(|definition| definition.pinned_references(self.registry.rules))
             .map(|(_, target_type)| target_type)
             .collect()
     }

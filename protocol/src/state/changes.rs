@@ -31,7 +31,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         }
 
         let registry = Arc::make_mut(&mut self.registry);
-        let keys = match governance::apply(change, registry, self.created) {
+        let keys = match governance::apply_signed(change, &signers, registry, self.created) {
             Ok(keys) => keys,
             Err(refusal) => return self.failed([refusal.detail()]),
         };
@@ -99,7 +99,8 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         }
 
         self.writes.extend(adoption_row(old_rules, rules, self.block_moment()));
-        Arc::make_mut(&mut self.registry).rules = rules;
+        Arc::make_mut(&mut self.registry).adopt(rules);
+        self.writes.extend(self.registry.version_rows(Some(self.registry_before)));
         self.writes.insert(EntryKey::Rules.to_bytes(), Some(codec::encode(&rules)));
     }
 }

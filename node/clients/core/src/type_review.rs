@@ -6,6 +6,7 @@
 //! ```
 
 pub mod keeper_targets;
+pub mod rules_5;
 #[cfg(all(test, feature = "unstable-types"))]
 mod tests;
 mod warnings;
@@ -72,12 +73,13 @@ impl CurrentDefinitions {
             let review = reviews.entry(name.clone()).or_default();
             review.warnings.extend(after.ambiguous_checks().map(|error| error.to_string()));
             review.warnings.extend(keeper_targets::warnings(name, &types, &keepers));
+            review.warnings.extend(keeper_targets::link_warnings(name, &types, &keepers));
             if self.rules.is_some_and(|rules| rules < Purges::CONSENT_SINCE) {
                 review.warnings.extend(warnings::removable_holders(after));
             }
             if let Some(before) = self.types.get(name) {
                 review.add_terms(before, after, self.versions.get(name));
-                review.notes.extend(warnings::added_parties(name, before, after));
+                review.notes.extend(warnings::added_parties(name, before, after, change));
                 review.warnings.extend(warnings::removed_checks(before, after));
                 review.warnings.extend(warnings::new_references(name, before, after));
             }
@@ -88,11 +90,17 @@ impl CurrentDefinitions {
     fn new_versions(&self, changed: &BTreeMap<Name, RecordType>) -> BTreeMap<Name, TypeReview> {
         let entries =
             self.types.clone().into_iter().map(|(name, found)| Entry::RecordType(name, found));
-        let registry = Registry::new(ConsensusMode::Bft, entries);
+        let mut registry = Registry::new(ConsensusMode::Bft, entries);
+        registry.rules = self.rules.unwrap_or(registry.rules);
+
         // For each type, the changed types that give it a version.
         let mut causes = BTreeMap::<&Name, BTreeSet<&str>>::new();
         for (name, after) in changed {
-            if self.types.get(name).is_some_and(|before| !after.has_terms_of(before)) {
+            if self
+                .types
+                .get(name)
+                .is_some_and(|before| !after.has_terms_under(before, registry.rules))
+            {
                 for affected in registry.dependent_types(name).into_iter().chain([name]) {
                     causes.entry(affected).or_default().insert(name.as_str());
                 }

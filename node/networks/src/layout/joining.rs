@@ -13,7 +13,7 @@ use minidlt_config::{
 use minidlt_protocol::{
     crypto::{PublicKey, SecretKey},
     genesis::Genesis,
-    governance::{FirstNode, Join, JoinRequest},
+    governance::{Acceptance, FirstNode, Join, JoinRequest},
     types::{Identity, Name},
 };
 
@@ -35,6 +35,7 @@ pub struct Applicant {
     pub votes: bool,
     /// The recovery key of a hosted member that moves.
     pub recovery_key: Option<SecretKey>,
+    pub accepts: Vec<Acceptance>,
 }
 
 /// Where an organisation's records will be.
@@ -50,7 +51,7 @@ pub fn lay_out_applicant(
     dir: &Path,
     stop: &Stop,
 ) -> Result<JoinRequest, LayoutError> {
-    let Applicant { network, seat, votes, recovery_key: old_key } = applicant;
+    let Applicant { network, seat, votes, recovery_key: old_key, accepts } = applicant;
     let staging = StagingDirectory::new(dir, stop.clone())?;
     let node = &network.nodes[0];
     let organisation = network.organisations[0].clone();
@@ -102,6 +103,7 @@ pub fn lay_out_applicant(
         votes,
         moves,
         next_recovery_key,
+        accepts,
     };
     let join = Join { signature: old_key.unwrap_or(key).try_sign(&request.statement())?, request };
     staging.public(REQUEST_FILE, format!("{:#}\n", serde_json::json!(join)).as_bytes())?;

@@ -1,10 +1,14 @@
 //! `minidlt rules`: agrees on a newer version of the rules by which blocks are judged.
 
+use std::collections::BTreeSet;
+
 use minidlt_client::{ClientError, NodeClient};
+use minidlt_client_core::type_review::keeper_targets::link_warnings;
 use minidlt_protocol::{
     governance::{Change, SetPolicy},
-    registry::{Agreement, EntryKey, Policy},
+    registry::{Agreement, EntryKey, PINNED_LINKS_SINCE, Policy},
     types::{Height, Identity, Name, RulesVersion},
+    vote::ConsensusMode,
 };
 use minidlt_wire::{RulesStatus, Status};
 
@@ -95,9 +99,49 @@ impl Adopt {
             }
             note("it waits until these validators are connected and support it", &waits_for);
             note("these nodes must be upgraded to keep following the ledger", &left_behind);
+            if version < PINNED_LINKS_SINCE && agreed.version >= PINNED_LINKS_SINCE {
+                note_pinned_types(node).await?;
+            }
             set(node, agreed, agreed.policy().1).await.map(Some)
         })
     }
+}
+
+/// Lists the types that version 6 of the rules pins, because an agreed step can link their records.
+async fn note_pinned_types(node: &NodeClient) -> Result<(), ClientError> {
+    let before = node.registry(ConsensusMode::Bft).await?;
+    let mut after = before.clone();
+    after.adopt(PINNED_LINKS_SINCE);
+
+    // The registry lacks the earlier versions.
+    let catalog = node.type_catalog().await?;
+    let mut links = BTreeSet::new();
+    for name in before.record_types.keys() {
+        for earlier in catalog.versions(name).iter().flat_map(|versions| &versions.earlier) {
+            let targets = earlier.keyed.agreed_links(PINNED_LINKS_SINCE);
+            links.extend(targets.map(|(_, target)| (target, name)));
+        }
+        links.extend(after.awaiting_type(name).map(|reader| (name, reader)));
+    }
+
+    for (target, reader) in links {
+        if before.awaiting_type(target).is_none() {
+            say::note(format_args!(
+                "type {target} can then no longer be suspended or made private, because a step of \
+                 {reader} links its records"
+            ));
+        }
+    }
+
+    let keepers =
+        before.books.iter().filter_map(|(name, book)| Some((name.clone(), book.keeper.clone()?)));
+    let keepers = keepers.collect();
+    for name in before.record_types.keys() {
+        for warning in link_warnings(name, &before.record_types, &keepers) {
+            say::warn(format_args!("record type {name}: {warning}"));
+        }
+    }
+    Ok(())
 }
 
 impl Withdraw {

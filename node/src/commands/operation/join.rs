@@ -1,7 +1,7 @@
 //! `minidlt join`: writes the files and the request of an organisation that joins a network, or
 //! leaves its host.
 
-use std::{io::Write as _, path::PathBuf};
+use std::{collections::BTreeMap, io::Write as _, path::PathBuf};
 
 use minidlt_client::{ClientError, NodeUrl, block_on};
 use minidlt_config::{
@@ -13,7 +13,11 @@ use minidlt_networks::{
     interrupt::Interrupts,
     layout::{Applicant, RECOVERY_KEY_FILE, REQUEST_FILE, Seat, Stop, lay_out_applicant},
 };
-use minidlt_protocol::{crypto::KeyKind, governance::check_new_name, types::Name};
+use minidlt_protocol::{
+    crypto::KeyKind,
+    governance::{Acceptance, check_new_name},
+    types::Name,
+};
 
 use super::init::{run_until_interrupted, warn_of_leftovers};
 use crate::{failure::Failure, say};
@@ -46,6 +50,12 @@ pub struct Join {
     /// but the new admin are suspended
     #[arg(long, value_name = "FILE")]
     recovery_key: Option<PathBuf>,
+    /// Accept a holder that was added to a private type, such as order:/carrier; can be repeated
+    #[arg(long, value_name = "TYPE:ENTRY", value_parser = type_entry, conflicts_with = "recovery_key")]
+    accept_holder: Vec<TypeEntry>,
+    /// Accept a reader that was added to a private type, such as order:Regulator; can be repeated
+    #[arg(long, value_name = "TYPE:NAME", value_parser = type_entry, conflicts_with = "recovery_key")]
+    accept_reader: Vec<TypeEntry>,
     /// Signing key algorithm: secp256k1, ed25519 or p256
     #[arg(long, value_name = "KIND", default_value_t)]
     keys: KeyKind,
@@ -88,8 +98,40 @@ pub struct Join {
     node: Vec<String>,
 }
 
+/// An entry in the holders or the readers of a type.
+#[derive(Debug, Clone)]
+struct TypeEntry {
+    record_type: Name,
+    entry: String,
+}
+
+fn type_entry(text: &str) -> Result<TypeEntry, String> {
+    let Some((record_type, entry)) = text.split_once(':') else {
+        return Err("write the type, a colon and the entry, such as order:Regulator".into());
+    };
+    let record_type = record_type.parse::<Name>().map_err(|error| error.to_string())?;
+    Ok(TypeEntry { record_type, entry: entry.into() })
+}
+
 impl Join {
+    fn acceptances(&self) -> Result<Vec<Acceptance>, Failure> {
+        let mut by_type = BTreeMap::new();
+        for TypeEntry { record_type, entry } in &self.accept_holder {
+            let acceptance =
+                by_type.entry(record_type).or_insert(Acceptance::new(record_type.clone()));
+            acceptance.holders.push(entry.clone());
+        }
+
+        for TypeEntry { record_type, entry } in &self.accept_reader {
+            let acceptance =
+                by_type.entry(record_type).or_insert(Acceptance::new(record_type.clone()));
+            acceptance.readers.push(entry.parse().map_err(Failure::usage)?);
+        }
+        Ok(by_type.into_values().collect())
+    }
+
     pub fn run(self) -> Result<(), Failure> {
+        let accepts = self.acceptances()?;
         warn_of_leftovers(&self.dir);
         let genesis = load_genesis(&self.genesis)?;
         let recovery_key = self.recovery_key.as_deref().map(read_key).transpose()?;
@@ -115,6 +157,7 @@ impl Join {
             seat,
             votes,
             recovery_key,
+            accepts,
         };
         let dir = self.dir.clone();
         let lay_out = move |stop: &Stop| lay_out_applicant(applicant, &genesis, &dir, stop);

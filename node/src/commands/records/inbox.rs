@@ -95,6 +95,14 @@ impl InboxCommand {
                 "to take a step: minidlt record step TYPE STATE KEY…, or without keys for all",
             );
         }
+        for acceptance in &inbox.acceptances {
+            let name = &acceptance.name;
+            let added = acceptance.entries().collect::<Vec<_>>().join(", ");
+            say::note(format_args!(
+                "type {name} has gained {added}, which gets none of your records until you run: \
+                 minidlt record-type accept {name}"
+            ));
+        }
         if node.mail().await?.failing {
             say::warn(
                 "the last mail to you could not be sent; check your address, or ask the node's \

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     edits::{Candidate, Targets},
-    keyed::{Edit, EditRefusal, Revision, changes, check_size, json, references},
+    keyed::{Edit, EditRefusal, Revision, SizeLimit, changes, json, references},
 };
 use minidlt_core::content::Content;
 
@@ -54,7 +54,10 @@ impl<T: Revisions> ComparisonContext<'_, T> {
                 {
                     value.apply(&mut record);
                 }
-                check_size(edit.content.insert(Content::from_json(&record)))
+
+                let limit =
+                    SizeLimit::new(self.rules(), edit.before.is_none(), self.registry.rules);
+                limit.check(edit.content.insert(Content::from_json(&record)))
             });
             if result.is_err() {
                 break;

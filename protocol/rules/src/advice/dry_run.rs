@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     edits::{Candidate, Demand, Derivation, Targets},
-    keyed::{Edit, EditRefusal, RecordId, Reference, check_parties, check_size, references},
+    keyed::{Edit, EditRefusal, RecordId, Reference, check_parties, references},
 };
 
 /// An edit that has passed the checks that need no state.
@@ -64,7 +64,7 @@ impl<T: Revisions> ComparisonContext<'_, T> {
         if let Some(content) = &edit.content
             && let Some(candidate) = &candidate
         {
-            check_size(content)?;
+            derivation.check_size()?;
             candidate.check_schema(self.registry.rules).map_err(EditRefusal::Schema)?;
             check_parties(self.rules(), content, self.registry)?;
         }

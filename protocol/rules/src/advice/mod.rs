@@ -22,6 +22,7 @@ pub mod lookalikes;
 mod matching;
 mod preview;
 mod private_fields;
+mod record_version;
 mod record_view;
 mod sheet;
 mod source;

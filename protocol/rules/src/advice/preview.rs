@@ -105,6 +105,12 @@ impl Preview {
         };
 
         let after = derivation.propose_consent(author, choice, demands)?;
+        for asset in derivation.issued_assets()? {
+            if let Some(balance) = balance_of(&asset.balance)? {
+                asset.check(balance)?;
+            }
+        }
+
         let transfers = predict_transfers(derivation, comparison.current.as_ref(), records)?;
         let funds = predict_funds(&transfers, derivation.registry, balance_of)?;
 

@@ -261,6 +261,18 @@ impl Journal {
         self.slots.get(id).map(|slot| self.balances[*slot].current())
     }
 
+    /// Returns a balance after the movements so far. `table` has the balances before the block.
+    pub fn current<R: StateReader + ?Sized>(
+        &self,
+        id: &BalanceId,
+        table: &BookTable<'_, R>,
+    ) -> Result<Balance, StateError> {
+        match self.balance(id) {
+            Some(balance) => Ok(balance),
+            None => table.balance(id),
+        }
+    }
+
     /// Returns the balances that have movements, and had no entry before.
     pub fn opened(&self) -> impl Iterator<Item = &BalanceId> {
         self.by_id()

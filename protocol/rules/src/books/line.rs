@@ -197,6 +197,14 @@ fn read_scalar(source: &str, field: Option<Json<'_>>) -> Result<Option<Value>, E
     Ok(value)
 }
 
+/// Returns the account or the asset that a field names. `None` if it is empty, or no name.
+pub(super) fn read_name(field: Json<'_>) -> Option<String> {
+    if field.as_bytes().len() > MAX_VALUE_BYTES {
+        return None;
+    }
+    parse_name(field.scalar()?).filter(|name| !name.is_empty())
+}
+
 /// Accepts text or an integer. As in keys, the number 42 and the text `"42"` are the same.
 fn parse_name(value: Value) -> Option<String> {
     match value {

@@ -47,7 +47,7 @@ mod transfer;
 mod tree;
 mod validity;
 
-pub(crate) use self::validity::{check_lines, check_members, check_moves};
+pub(crate) use self::validity::{check_line_overrides, check_lines, check_members, check_moves};
 pub use self::{
     cover::Controls,
     dates::{Closing, first_commit_after},

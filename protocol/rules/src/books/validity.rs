@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    line::{find, list_items, meets_condition},
+    line::{find, list_items, meets_condition, read_name},
     moves::{Moves, referenced_type},
     transfer::Transfer,
 };
@@ -124,6 +124,62 @@ pub fn check_lines(record_type: &RecordType, content: &Content) -> Result<(), Ed
         }
     }
     Ok(())
+}
+
+/// Refuses an item of a list that names another account or asset than its record, in a field that
+/// the schema does not give to items. Checks, lists and the named payee would see only the record's.
+pub(crate) fn check_line_overrides(
+    record_type: &RecordType,
+    content: &Content,
+) -> Result<(), EditRefusal> {
+    let record = in_place(content)?;
+    for definition in record_type.moves() {
+        let Some(each) = &definition.each else { continue };
+        let items = list_items(record, each)?;
+
+        for pointer in name_pointers(definition) {
+            let Some(stated) = find(record, pointer).and_then(read_name) else { continue };
+            let path = pointer_steps(each).chain(pointer_steps(pointer));
+            if record_type.schema.shape().declares(path) {
+                continue;
+            }
+
+            let overrides = |item: &Json<'_>| {
+                find(*item, pointer).and_then(read_name).is_some_and(|own| own != stated)
+            };
+            if let Some(position) = items.iter().position(overrides) {
+                let line = format!("{each}/{position}");
+                return Err(BookRefusal::LineOverride { line, pointer: pointer.clone() }.into());
+            }
+        }
+    }
+    Ok(())
+}
+
+impl RecordType {
+    /// Returns the pointers to accounts and assets that its moves read from lines, although the
+    /// schema gives them only to the record.
+    pub fn undeclared_line_fields(&self) -> BTreeSet<&str> {
+        let shape = self.schema.shape();
+
+        let mut pointers = BTreeSet::new();
+        for definition in self.moves() {
+            let Some(each) = &definition.each else { continue };
+            for pointer in name_pointers(definition) {
+                let path = pointer_steps(each).chain(pointer_steps(pointer));
+                if shape.declares(pointer_steps(pointer)) && !shape.declares(path) {
+                    pointers.insert(pointer.as_str());
+                }
+            }
+        }
+        pointers
+    }
+}
+
+/// Returns the pointers by which a move finds its accounts and its asset.
+fn name_pointers(definition: &Move) -> impl Iterator<Item = &String> {
+    let sources = [&definition.from, &definition.to, &definition.asset].into_iter().flatten();
+    sources.filter(|source| source.starts_with('/'))
 }
 
 fn has_amount(definition: &Move, subject: Json<'_>) -> bool {

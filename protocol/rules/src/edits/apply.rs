@@ -7,11 +7,11 @@
 //! | 1. write the revisions | a key is taken, or the replaced revision is not as the edit states |
 //! | 2. resolve their links | a referenced record is missing, cancelled or ambiguous |
 //! | 3. run the checks that read the ledger | a check with `refs` or `now` does not hold |
-//! | 4. post the transfers | an asset is unclear, or a balance does not cover a payment |
+//! | 4. post the transfers | an asset is unclear or in use, or a balance does not cover a payment |
 //!
 //! Each stage ends for all edits before the next begins, so the order of the edits does not matter.
 
-use std::{collections::BTreeSet, mem};
+use std::{borrow::Cow, collections::BTreeSet, mem};
 
 use serde_json::Value;
 
@@ -112,10 +112,12 @@ struct Execution<'a, R: ?Sized> {
 /// An edit on its way through the stages.
 struct Row<'a> {
     position: usize,
-    edit: &'a Edit,
+    /// It is owned if execution has added the record's type version.
+    edit: Cow<'a, Edit>,
     id: &'a RecordId,
     /// The record's type version after the edit.
     version: TypeVersion<'a>,
+    is_upgrade: bool,
     old_links: Vec<RecordId>,
     new_links: Vec<RecordId>,
     /// The new revision, while it waits for its links.
@@ -148,8 +150,9 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
         }
 
         for row in &rows {
-            if row.version.record_type.has_check(needs_ledger) {
-                self.run_checks(row, row.edit)?;
+            let record_type = row.version.record_type;
+            if record_type.has_check(needs_ledger) || record_type.has_agreed_links(registry.rules) {
+                self.run_checks(row, &row.edit)?;
             }
             if let Some(cancellation) = row.edit.implied_cancellation(registry) {
                 self.run_checks(row, &cancellation)?;
@@ -169,23 +172,32 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
         id: &'a RecordId,
     ) -> Result<Row<'a>, Failure> {
         let refuse = |cause: EditRefusal| cause.of(position, id);
-        let versions = EditVersions::of(edit, self.origin.registry).map_err(refuse)?;
+        let mut versions = EditVersions::of(edit, self.origin.registry).map_err(refuse)?;
         let entry = self.records.table().entry(id)?;
         check_entry(edit, entry.as_ref()).map_err(refuse)?;
 
+        let mut edit = Cow::Borrowed(edit);
         let mut predecessor = None;
         if let Some(entry) = entry {
             let current = self.records.archive(id, entry)?;
-            self.origin.check_replaced(id, edit, &versions, &current.revision).map_err(refuse)?;
+            let stated =
+                self.origin.with_record_version(&edit, id, &current.revision, &mut self.fuel);
+            if let Some(stated) = stated.map_err(refuse)? {
+                versions = EditVersions::of(&stated, self.origin.registry).map_err(refuse)?;
+                edit = Cow::Owned(stated);
+            }
+
+            self.origin.check_replaced(id, &edit, &versions, &current.revision).map_err(refuse)?;
             predecessor = Some(current);
         }
-        let revision = self.origin.successor(edit, &versions, predecessor).map_err(refuse)?;
+        let revision = self.origin.successor(&edit, &versions, predecessor).map_err(refuse)?;
 
         let mut row = Row {
             position,
             edit,
             id,
             version: versions.after,
+            is_upgrade: versions.is_upgrade(),
             old_links: revision.links.clone(),
             new_links: vec![],
             pending_revision: None,
@@ -213,7 +225,7 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
 
         let names =
             references(row.version.rules, &revision.content).map_err(|cause| row.refuse(cause))?;
-        let earlier_links = EarlierLinks::before(row.edit, &row.old_links, registry);
+        let earlier_links = EarlierLinks::before(&row.edit, &row.old_links, registry);
         let table = self.records.table();
         let links = resolve(&table, names, &revision.owner, &earlier_links, is_recent, registry)?;
         revision.links = links.map_err(|cause| row.refuse(cause))?;
@@ -261,6 +273,9 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
         let mut derived_transfers = Vec::new();
         for row in rows.iter_mut().filter(|row| row.version.has_moves()) {
             self.check_new_assets(row)?;
+            if row.is_upgrade {
+                self.check_issued_assets(row, balances, books)?;
+            }
             if plan.transfers.is_none() {
                 derived_transfers.push(self.derive_transfers(row)?);
             }
@@ -268,6 +283,25 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
 
         let transfers = plan.transfers.as_ref().unwrap_or(&derived_transfers);
         Ok(books.post((transaction, transfers), balances, registry)??)
+    }
+
+    /// Refuses the upgrade of an asset that others have a part of, by the balances before the
+    /// transaction.
+    fn check_issued_assets(
+        &self,
+        row: &Row<'_>,
+        balances: &BookTable<'_, R>,
+        books: &Journal,
+    ) -> Result<(), Failure> {
+        let Origin { author, registry, .. } = *self.origin;
+        let refuse = |cause| row.refuse(cause);
+        let derivation =
+            Derivation::new(&row.edit, row.id, &author.organisation, registry).map_err(refuse)?;
+
+        for asset in derivation.issued_assets().map_err(refuse)? {
+            asset.check(books.current(&asset.balance, balances)?).map_err(refuse)?;
+        }
+        Ok(())
     }
 
     /// Refuses a new asset that a counterparty could take for another organisation's record. That
@@ -323,7 +357,7 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
     fn derive_transfers(&self, row: &mut Row<'_>) -> Result<RecordTransfers, EditRefused> {
         let links = [mem::take(&mut row.old_links), mem::take(&mut row.new_links)];
         RecordTransfers::of(
-            (row.position, row.edit),
+            (row.position, &row.edit),
             (row.id, row.version.rules),
             &links,
             self.origin.registry,

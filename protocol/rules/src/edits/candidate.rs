@@ -8,7 +8,8 @@
 //!
 //! A step's own checks run whenever it is taken. From version 5 of the rules on, an edit that
 //! counts as new passes all of the type's checks, and those with `always` run on each edit, even a
-//! cancellation.
+//! cancellation. From version 6 on, an upgrade may also have to pass the checks of earlier steps,
+//! and the target of a changed later link is read as if by a check.
 
 use std::{cell::OnceCell, collections::BTreeSet, slice};
 
@@ -20,10 +21,11 @@ use super::{
     targets::{Targets, referenced},
 };
 use crate::{
-    detail::pointer,
-    keyed::{Difference, Reference, references, step_between},
+    detail::{ErrorDetail, pointer},
+    keyed::{Difference, Reference, TypeVersion, references, step_between},
     registry::{
         Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Step, VERSIONS_SINCE,
+        outer_field,
     },
     schema::SchemaMismatch,
 };
@@ -57,6 +59,10 @@ pub(crate) struct Candidate<'a> {
     step_fields: Vec<&'a str>,
     step_fit: OnceCell<Option<Result<(), SchemaMismatch>>>,
     scope: Scope,
+    /// The names of the earlier steps whose checks an upgrade repeats.
+    repeated_steps: Vec<String>,
+    /// The later links that it changes.
+    later_links: Vec<&'a String>,
 }
 
 /// Which of a type's own checks are due.
@@ -74,6 +80,24 @@ impl<'a> Derivation<'a> {
     pub fn due_checks(&self) -> Vec<&'a CompiledCheck> {
         Candidate::of_edit(self).iter().flat_map(Candidate::due).collect()
     }
+
+    /// Returns the later links that the edit changes, if their targets' versions are pinned.
+    fn changed_later_links(&self) -> Vec<&'a String> {
+        let TypeVersion { name, rules, .. } = self.versions.after;
+
+        let mut fields = Vec::new();
+        for (field, _) in rules.agreed_links(self.registry.rules) {
+            let changed = &self.difference.changed;
+            if changed.contains(&field.as_str()) || changed.contains(&outer_field(field)) {
+                fields.push(field);
+            }
+        }
+
+        if !fields.is_empty() && !self.registry.is_versioned(name) {
+            fields.clear();
+        }
+        fields
+    }
 }
 
 impl<'a> Candidate<'a> {
@@ -88,6 +112,8 @@ impl<'a> Candidate<'a> {
             step_fields: vec![],
             step_fit: OnceCell::new(),
             scope: Scope::Usual,
+            repeated_steps: vec![],
+            later_links: vec![],
         }
     }
 
@@ -119,7 +145,10 @@ impl<'a> Candidate<'a> {
         let Some(replaced) = before.filter(|_| registry.rules >= Check::SINCE) else {
             return Some(Self { before, ..new });
         };
-        let usual = new.replacing(replaced, &derivation.difference);
+        let mut usual = new.replacing(replaced, &derivation.difference);
+        usual.later_links = derivation.changed_later_links();
+        usual.repeated_steps = derivation.repeated_steps().into_iter().map(Step::name).collect();
+
         let skips_checks = usual.step_fields.is_empty() && of.has_check(needs_ledger);
         let needs_all = versions.is_upgrade()
             || (registry.rules >= VERSIONS_SINCE && skips_checks && derivation.counts_as_new());
@@ -174,7 +203,11 @@ impl<'a> Candidate<'a> {
     /// The fuel that it would have in a transaction by itself.
     pub fn fuel(&self) -> u64 {
         let contents = self.before.into_iter().chain([self.content]);
-        if self.of.has_checks() { self.of.check_fuel(&Records::one(contents)) } else { 0 }
+        let has_later_links = !self.later_links.is_empty();
+        if !self.of.has_checks() && !has_later_links {
+            return 0;
+        }
+        self.of.check_fuel(&Records::one(contents), has_later_links)
     }
 
     fn due(&self) -> impl Iterator<Item = &'a CompiledCheck> {
@@ -188,6 +221,7 @@ impl<'a> Candidate<'a> {
         let step = OnceCell::new();
         self.of.compiled_checks().unwrap_or_default().iter().filter(move |check| {
             match check.rule.uses() {
+                _ if self.is_repeated(check) => true,
                 _ if check.step.is_some() => {
                     check.step == *step.get_or_init(|| self.step.map(Step::name))
                 }
@@ -204,9 +238,16 @@ impl<'a> Candidate<'a> {
         })
     }
 
-    /// The references that its checks read.
+    fn is_repeated(&self, check: &CompiledCheck) -> bool {
+        check.step.as_ref().is_some_and(|step| self.repeated_steps.contains(step))
+    }
+
+    /// The references that its checks read, and the later links that it changes.
     pub fn named<'r>(&self, rules: &'r KeyRules) -> Vec<Reference<'r>> {
-        let fields: BTreeSet<_> = self.due().flat_map(|check| &check.rule.uses().refs).collect();
+        let mut fields: BTreeSet<_> =
+            self.due().flat_map(|check| &check.rule.uses().refs).collect();
+        fields.extend(&self.later_links);
+
         let all = if fields.is_empty() { None } else { references(rules, self.content).ok() };
         all.into_iter().flatten().filter(|(field, ..)| fields.contains(field)).collect()
     }
@@ -222,9 +263,15 @@ impl<'a> Candidate<'a> {
     ) -> Result<Timestamp, SchemaMismatch> {
         self.of.compiled_checks().map_err(SchemaMismatch::unreadable)?;
         let due: Vec<_> = self.due().filter(|check| wanted(check.rule.uses())).collect();
-        if due.is_empty() {
+        if !self.later_links.is_empty() && targets.is_cut_short() {
+            let message = "reading the records that it links takes too long; send fewer at once";
+            let error = ErrorDetail::new(FailureKind::Cost.code(), &message);
+            return Err(SchemaMismatch::Check(error.into()));
+        }
+        if due.is_empty() && self.later_links.is_empty() {
             return Ok(NO_DEADLINE);
         }
+
         targets.check_standing()?;
         let content = self.content.in_place().map_err(SchemaMismatch::unreadable)?;
         let old =
@@ -249,6 +296,10 @@ impl<'a> Candidate<'a> {
             now,
         };
         for check in due.iter().filter(|check| check.rule.uses().refs.is_disjoint(&missing)) {
+            // A new record would have had the same content before an earlier step.
+            let input =
+                if self.is_repeated(check) { Input { old: Some(content), ..input } } else { input };
+
             let outcome = check.rule.evaluate(&input, fuel);
             if let Some(failure) =
                 outcome.result.err().filter(|failure| !self.is_exempt(check, failure, input, fuel))

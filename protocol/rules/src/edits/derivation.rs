@@ -10,7 +10,10 @@ use std::cell::OnceCell;
 
 use crate::{
     books::{Moves, RecordTransfers, Transfer},
-    keyed::{Difference, Edit, EditRefusal, EditVersions, RecordConsent, RecordId, step_of},
+    keyed::{
+        Difference, Edit, EditRefusal, EditVersions, RecordConsent, RecordId, SizeLimit, step_of,
+        too_large,
+    },
     registry::{Move, Registry, Step},
 };
 use minidlt_core::types::{Name, Timestamp};
@@ -185,6 +188,19 @@ impl<'a> Derivation<'a> {
 
         let revision = self.edit.replaces.unwrap_or(0).saturating_add(1);
         Ok(Some(RecordTransfers { index: position, record: self.id.clone(), revision, transfers }))
+    }
+
+    /// Refuses a content that is too large.
+    pub(crate) fn check_size(&self) -> Result<(), EditRefusal> {
+        let Self { edit, versions, registry, .. } = *self;
+        if let Some(before) = &edit.before
+            && before.as_bytes().len() > SizeLimit::of_replaced(registry.rules)
+        {
+            return Err(too_large(before.as_bytes().len()));
+        }
+
+        let Some(content) = &edit.content else { return Ok(()) };
+        SizeLimit::new(versions.after.rules, edit.before.is_none(), registry.rules).check(content)
     }
 
     /// Refuses a value date that is later than the day after `created`, or is closed. An agreed

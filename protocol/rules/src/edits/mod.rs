@@ -13,11 +13,13 @@
 //! |---|---|
 //! | `derivation` | all that follows from one edit and the definitions |
 //! | `signers`, `demand` | who must sign an edit, and why |
+//! | `upgrade`, `route` | what an upgrade needs besides |
 //! | `consent` | who must sign a whole transaction |
 //! | `validation`, `plan` | the rule of blocks, and what it leaves for execution |
 //! | `signing` | which referenced records the signers can have seen |
 //! | `targets`, `candidate` | the records that checks read, and the checks of a content |
 //! | `apply`, `successor`, `writer` | the execution of edits |
+//! | `unversioned` | the execution of an edit that names no type version |
 
 mod apply;
 mod candidate;
@@ -25,10 +27,13 @@ mod consent;
 mod demand;
 mod derivation;
 mod plan;
+mod route;
 mod signers;
 mod signing;
 mod successor;
 mod targets;
+mod unversioned;
+mod upgrade;
 mod validation;
 mod writer;
 
@@ -38,6 +43,7 @@ pub(crate) use self::{
     plan::KeptPlan,
     signers::{check_joining, requires},
     targets::{REVISION_BYTES, Target, cancels_unposted, pay_for_reading, referenced, stored_size},
+    upgrade::STRICT_UPGRADES_SINCE,
     validation::{ValidEdits, Validation},
 };
 pub use self::{
@@ -50,4 +56,5 @@ pub use self::{
     signers::{demands, required_signatures},
     successor::Origin,
     targets::Targets,
+    upgrade::IssuedAsset,
 };

@@ -111,6 +111,8 @@ pub struct Targets {
     objection: Option<ErrorDetail>,
     /// Those that are left to a keeper, or that no longer count.
     skipped: BTreeSet<(String, String)>,
+    /// Whether the fuel ran out before all were read.
+    is_cut_short: bool,
 }
 
 impl Targets {
@@ -126,6 +128,7 @@ impl Targets {
             EditVersions::of(edit, registry).ok().filter(|_| registry.rules >= VERSIONS_SINCE);
         let mut all = Self::default();
         for (at, (field, record_type, name)) in named.iter().enumerate() {
+            all.is_cut_short |= *fuel == 0;
             if *fuel > 0
                 && let Some(target) = find(at)?
                 && let Some(of) = registry.type_version(record_type, target.terms)
@@ -170,6 +173,10 @@ impl Targets {
     /// Refuses a cancelled record, and one whose version was not agreed.
     pub(crate) fn check_standing(&self) -> Result<(), SchemaMismatch> {
         self.objection.clone().map_or(Ok(()), |error| Err(SchemaMismatch::Check(error.into())))
+    }
+
+    pub(crate) fn is_cut_short(&self) -> bool {
+        self.is_cut_short
     }
 
     pub(crate) fn has(&self, (field, _, name): &Reference<'_>) -> bool {

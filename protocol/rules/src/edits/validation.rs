@@ -63,6 +63,7 @@ impl Validation<'_> {
 
         let mut collector = Collector::new(sizes);
         let consent = Consent::of_plan(&plan, sizes, author, registry, |position, derivation| {
+            derivation.check_size()?;
             collector.add(position, derivation);
             derivation.check_dates(self.created)
         });

@@ -1,6 +1,6 @@
-//! The changes of books that came with version 5 of the rules.
+//! The changes and options that came with versions 5 and 6 of the rules.
 
-use super::{Change, ChangeRefused, CloseBook};
+use super::{Acceptance, Change, ChangeRefused, CloseBook};
 use crate::{
     day::Day,
     registry::{Book, Entry, EntryKey, Move, OptionError, Registry},
@@ -11,6 +11,10 @@ impl Change {
     /// Programs of earlier rules cannot decode these options, so a block with them must be invalid
     /// for all.
     pub(crate) fn check_options_known(&self, rules: RulesVersion) -> Result<(), ChangeRefused> {
+        if rules < Acceptance::SINCE && self.needs_sixth_rules() {
+            return Err(ChangeRefused::TooNew(OptionError::SixthRules(rules)));
+        }
+
         let too_new = OptionError::Rules(rules);
         match self {
             _ if rules >= Book::OPTIONS_SINCE => Ok(()),
@@ -28,6 +32,15 @@ impl Change {
             }
             _ => Ok(()),
         }
+    }
+
+    fn needs_sixth_rules(&self) -> bool {
+        let accepts = match self {
+            Self::SetDefinitions(set) => !set.accepts.is_empty(),
+            Self::Join(join) => !join.request.accepts.is_empty(),
+            _ => false,
+        };
+        accepts || self.books_set().iter().any(|set| set.unit.is_some())
     }
 
     /// Refuses a new authority with a role that nobody has, even among alternatives.

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, slice};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
-use super::{new_admin::ReplaceAdmin, request::Join};
+use super::{acceptance::Acceptance, new_admin::ReplaceAdmin, request::Join};
 use crate::{
     day::Day,
     registry::{
@@ -480,6 +480,16 @@ pub struct SetBook {
         deserialize_with = "crate::optional::true_if_signed"
     )]
     pub dated: bool,
+    /// What its amounts count, such as `t`, for display. It can be added, and then never changes.
+    /// From version 6 of the rules on.
+    #[cfg(feature = "unstable-types")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
+    #[schemars(with = "String")]
+    pub unit: Option<String>,
 }
 
 impl SetBook {
@@ -496,6 +506,8 @@ impl SetBook {
             authority: book.authority,
             #[cfg(feature = "unstable-types")]
             dated: book.dated,
+            #[cfg(feature = "unstable-types")]
+            unit: book.unit,
         }
     }
 
@@ -517,6 +529,8 @@ impl SetBook {
             dated: self.dated,
             #[cfg(feature = "unstable-types")]
             closed_through: None,
+            #[cfg(feature = "unstable-types")]
+            unit: self.unit.clone(),
             revision: 0,
         }
     }
@@ -563,6 +577,14 @@ pub struct SetDefinitions {
         deserialize_with = "crate::optional::filled_if_signed"
     )]
     pub policies: Vec<SetPolicy>,
+    /// The holders and readers that it adds, and that each admin accepts by signing it. From version
+    /// 6 of the rules on.
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled_if_signed"
+    )]
+    pub accepts: Vec<Acceptance>,
 }
 
 fn not_false<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {

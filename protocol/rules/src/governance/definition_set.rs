@@ -6,11 +6,11 @@
 //! ```
 
 use super::{
-    Change, ChangeRefused, SetDefinitions,
+    Acceptance, Change, ChangeRefused, SetDefinitions,
     definitions::{advance_dependents, book_entry, set_policy, type_entry, validate},
 };
-use crate::registry::{Agreement, Entry, EntryKey, Registry};
-use minidlt_core::types::{RulesVersion, Timestamp};
+use crate::registry::{Agreement, Entry, EntryKey, Privacy, Registry};
+use minidlt_core::types::{Name, RulesVersion, Timestamp};
 
 /// Limit: most books, record types and policies that one transaction sets.
 pub const MAX_DEFINITIONS: usize = 64;
@@ -25,7 +25,19 @@ pub struct DefinitionRefusal {
 impl SetDefinitions {
     pub const SINCE: RulesVersion = RulesVersion::FIFTH;
 
-    /// Each definition as a change of its own.
+    /// Makes each admin who signs it accept the holders and readers that it adds. `privacy_of` tells
+    /// those that a type has now.
+    pub fn accept_additions<'a>(&mut self, privacy_of: impl Fn(&Name) -> Option<&'a Privacy>) {
+        self.accepts.clear();
+        for set in self.record_types.iter().filter(|set| set.revision.is_some()) {
+            let Some(after) = set.keyed.as_ref().and_then(|rules| rules.private.as_ref()) else {
+                continue;
+            };
+            self.accepts.extend(Acceptance::of_additions(&set.name, privacy_of(&set.name), after));
+        }
+    }
+
+    /// Each definition as a change of its own, without what it accepts.
     pub fn parts(&self) -> impl Iterator<Item = Change> {
         let books = self.books.iter().cloned().map(Change::SetBook);
         let types = self.record_types.iter().cloned().map(Change::SetRecordType);
@@ -50,6 +62,9 @@ impl SetDefinitions {
         keys.sort_unstable();
         if let Some(pair) = keys.windows(2).find(|pair| pair[0] == pair[1]) {
             return Err(format!("it sets {} twice", pair[0]));
+        }
+        if self.accepts.len() > self.record_types.len() {
+            return Err("it accepts holders of more types than it sets".into());
         }
         // Signers would take it for an ordinary policy.
         match self.policies.iter().find(|set| Agreement::of_policy(&set.name).is_some()) {

@@ -69,8 +69,9 @@ pub fn type_entry(
         *privacy = before
             .map_or_else(|| privacy.as_written(), |before| privacy.replacing(before.privacy()));
     }
-    let is_new_version = before
-        .is_some_and(|before| registry.is_versioned(&set.name) && !after.has_terms_of(before));
+    let is_new_version = before.is_some_and(|before| {
+        registry.is_versioned(&set.name) && !after.has_terms_under(before, registry.rules)
+    });
     after.terms = match before {
         None => 0,
         Some(before) if registry.rules < VERSIONS_SINCE => after.terms_after(before),
@@ -92,6 +93,9 @@ pub fn book_entry(set: &SetBook, registry: &Registry) -> Result<Entry, ChangeRef
         revision,
         #[cfg(feature = "unstable-types")]
         closed_through: before.and_then(Book::closed_through),
+        // Programs that know no units must still be able to change the issuer.
+        #[cfg(feature = "unstable-types")]
+        unit: set.unit.as_deref().or(before.and_then(Book::unit)).map(String::from),
         ..set.to_book()
     };
     Ok(Entry::Book(set.name.clone(), after))
@@ -119,7 +123,9 @@ fn validate_book(name: &Name, after: &Book, registry: &Registry) -> Result<(), C
         after
             .check_policy(registry)
             .map_err(|reason| ChangeRefused::BadIssuer { name: name.clone(), reason })
-    } else if before.and_then(Book::authority) == after.authority() {
+    } else if before.and_then(Book::authority) == after.authority()
+        && before.and_then(Book::unit) == after.unit()
+    {
         Err(ChangeRefused::Nothing(EntryKey::Book(name.clone())))
     } else {
         Ok(())

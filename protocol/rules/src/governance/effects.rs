@@ -2,9 +2,9 @@
 //! ([`super::invariants`]) has no effect.
 
 use super::{
-    AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused,
-    ChangeUser, EnrolNode, EnrolUser, RemoveOrganisation, ReplaceAdmin, RevokeCertificates,
-    SetVote,
+    AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser, EnrolNode,
+    EnrolUser, RemoveOrganisation, ReplaceAdmin, RevokeCertificates, SetVote,
+    acceptance::{accept_record_type, accept_with_change},
     checks::{
         check_address, check_ca, check_changeable, check_gateways, check_key_is_free,
         check_new_member, check_not_hosted, check_user,
@@ -13,8 +13,7 @@ use super::{
     invariants, joining,
 };
 use crate::registry::{
-    DefinitionError, Entry, EntryKey, FormerKey, MemberStatus, Node, Organisation, Privacy,
-    Registry, Revocations, Role, User,
+    Entry, EntryKey, FormerKey, MemberStatus, Node, Organisation, Registry, Revocations, Role, User,
 };
 use minidlt_core::{
     limits::CLOCK_WINDOW_MILLIS,
@@ -25,14 +24,24 @@ use minidlt_core::{
 /// their time of issue.
 const MAX_REVOKED_SERIALS: usize = 32;
 
-/// Applies a change in a block created at `created`, and returns the keys of the changed entries.
-/// On an error, the registry stays as it was.
+/// [Applies](apply_signed) a change whose signers are not known yet, and so accept nothing.
 pub fn apply(
     change: &Change,
     registry: &mut Registry,
     created: Timestamp,
 ) -> Result<Vec<EntryKey>, ChangeRefused> {
-    let entries = entries(change, registry, created)?;
+    apply_signed(change, &[], registry, created)
+}
+
+/// Applies a change in a block created at `created`, and returns the keys of the changed entries.
+/// On an error, the registry stays as it was.
+pub fn apply_signed(
+    change: &Change,
+    signers: &[Identity],
+    registry: &mut Registry,
+    created: Timestamp,
+) -> Result<Vec<EntryKey>, ChangeRefused> {
+    let entries = signed_entries(change, signers, registry, created)?;
     let keys: Vec<EntryKey> = entries.iter().map(Entry::key).collect();
     let excused = invariants::excused_types(change, registry);
 
@@ -51,8 +60,22 @@ pub fn apply(
     Ok(keys)
 }
 
-/// Returns the entries as a change leaves them. It checks no invariants, so use it alone only for a
-/// change that is known to have succeeded.
+/// Returns the entries as a change with these signers leaves them. It checks no invariants, so use
+/// it alone only for a change that is known to have succeeded.
+pub fn signed_entries(
+    change: &Change,
+    signers: &[Identity],
+    registry: &Registry,
+    created: Timestamp,
+) -> Result<Vec<Entry>, ChangeRefused> {
+    let mut entries = entries(change, registry, created)?;
+    if let Some(set) = change.definitions() {
+        accept_with_change(set, signers, &mut entries, registry)?;
+    }
+    Ok(entries)
+}
+
+/// Returns the [entries of a change](signed_entries), without what its signers accept.
 pub fn entries(
     change: &Change,
     registry: &Registry,
@@ -374,38 +397,4 @@ fn remove_organisation(
         users.map(|user| User { standing: revoked, revision: user.revision + 1, ..user.clone() });
     let members = nodes.map(Entry::Node).chain(users.map(Entry::User));
     Ok([Entry::Organisation(organisation)].into_iter().chain(members).collect())
-}
-
-/// Records that an organisation accepts holders and readers that were added to a private type. The
-/// change names these instead of a revision, so that all organisations can accept at the same time.
-fn accept_record_type(
-    accept: &AcceptRecordType,
-    registry: &Registry,
-) -> Result<Entry, ChangeRefused> {
-    let name = &accept.name;
-    let key = || EntryKey::RecordType(accept.name.clone());
-    let before = registry.record_types.get(name).ok_or_else(|| ChangeRefused::Missing(key()))?;
-    check_changeable(key, before.standing, (before.revision, before.revision))?;
-
-    let mut after = before.clone();
-    if let Some(Privacy { holders, readers, accepted, .. }) =
-        after.keyed.as_mut().and_then(|it| it.private.as_mut())
-    {
-        let holders = accept.holders.iter().map(|entry| (entry.as_str(), holders.contains(entry)));
-        let readers =
-            accept.readers.iter().map(|reader| (reader.as_str(), readers.contains(reader)));
-        for (entry, is_listed) in holders.chain(readers) {
-            let Some(by) = accepted.get_mut(entry).filter(|_| is_listed) else {
-                let reason = DefinitionError::NotAdded(minidlt_core::codec::clip(entry));
-                return Err(ChangeRefused::BadType { name: name.clone(), reason });
-            };
-            by.insert(accept.organisation.clone());
-        }
-    }
-
-    if after == *before {
-        return Err(ChangeRefused::Nothing(key()));
-    }
-    after.revision += 1;
-    Ok(Entry::RecordType(name.clone(), after))
 }

@@ -15,12 +15,63 @@ use minidlt_core::{
         MAX_MEMBERS, MAX_NODES_PER_ORGANISATION, MAX_OWN_ROLES, MAX_POLICIES, MAX_RECORD_TYPES,
         MAX_USERS_PER_ORGANISATION, MAX_VALIDATORS,
     },
-    types::{Identity, Name},
+    types::{Identity, Name, RulesVersion},
 };
 
 /// Limit: organisations, nodes and users without a vote, each. A host may admit them alone, and
 /// must leave room for others.
 const MAX_NON_VOTING: usize = MAX_MEMBERS / 4 * 3;
+
+/// Limit: how many times its limit of nodes or users an organisation may have with revoked ones.
+/// Beyond the limit itself, each needs the policy `organisations`.
+const REVOKED_FACTOR: usize = 4;
+
+/// The nodes, or the users, of one organisation.
+///
+/// Revoked ones stay in the registry. From version 6 of the rules on, they cannot use up its limit:
+/// otherwise an operator could prevent its own replacement.
+pub(super) struct MemberCount {
+    all: usize,
+    revoked: usize,
+    limit: usize,
+}
+
+impl MemberCount {
+    pub fn of_nodes(organisation: &Name, registry: &Registry) -> Self {
+        let nodes = registry.nodes.values().filter(|node| node.organisation == *organisation);
+        Self::of(nodes.map(|node| node.standing), MAX_NODES_PER_ORGANISATION)
+    }
+
+    pub fn of_users(organisation: &Name, registry: &Registry) -> Self {
+        let users = registry.users.values().filter(|user| user.organisation == *organisation);
+        Self::of(users.map(|user| user.standing), MAX_USERS_PER_ORGANISATION)
+    }
+
+    fn of(members: impl Iterator<Item = MemberStatus>, limit: usize) -> Self {
+        let mut count = Self { all: 0, revoked: 0, limit };
+        for standing in members {
+            count.all += 1;
+            count.revoked += usize::from(standing == MemberStatus::Revoked);
+        }
+        count
+    }
+
+    /// Returns whether there is room for one more only if revoked ones are left out. The other
+    /// members must then agree, so that no organisation can grow the registry alone.
+    pub fn needs_approval(&self, rules: RulesVersion) -> bool {
+        rules >= RulesVersion::SIXTH
+            && self.all >= self.limit
+            && self.all - self.revoked < self.limit
+    }
+
+    fn check(&self, what: &'static str, rules: RulesVersion) -> Result<(), ChangeRefused> {
+        if rules < RulesVersion::SIXTH {
+            return at_most(what, self.all, self.limit);
+        }
+        at_most(what, self.all - self.revoked, self.limit)?;
+        at_most(what, self.all, REVOKED_FACTOR * self.limit)
+    }
+}
 
 /// The record types whose policies need not be meetable after a change. A move changes the nodes
 /// that they may need, and no policy may prevent it. Afterwards, such a type must not prevent other
@@ -57,24 +108,16 @@ pub fn check(
                 let own_roles = registry.users.get(user).map_or(0, User::own_roles);
                 at_most("roles of the network's own for one user", own_roles, MAX_OWN_ROLES)?;
                 if is_counted {
-                    let of_it = registry
-                        .users
-                        .keys()
-                        .filter(|other| other.organisation == user.organisation)
-                        .count();
-                    at_most("users of this organisation", of_it, MAX_USERS_PER_ORGANISATION)?;
+                    let count = MemberCount::of_users(&user.organisation, registry);
+                    count.check("users of this organisation", registry.rules)?;
                 }
             }
             EntryKey::Organisation(name) => admin_left(registry, name)?,
             EntryKey::Policy(name) => policy(registry, name.as_str())?,
             EntryKey::RecordType(name) => record_type(registry, name)?,
             EntryKey::Node(node) if is_counted => {
-                let of_it = registry
-                    .nodes
-                    .keys()
-                    .filter(|other| other.organisation == node.organisation)
-                    .count();
-                at_most("nodes of this organisation", of_it, MAX_NODES_PER_ORGANISATION)?;
+                let count = MemberCount::of_nodes(&node.organisation, registry);
+                count.check("nodes of this organisation", registry.rules)?;
             }
             EntryKey::Node(_)
             | EntryKey::Contract(_)

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     ChangeRefused, FirstNode, Join, JoinRefusal, JoinRequest,
+    acceptance::accept_on_joining,
     checks::{check_address, check_ca, check_key_is_free},
 };
 use crate::registry::{
@@ -71,6 +72,7 @@ pub fn entries(
         .map(Entry::Organisation)
         .chain(node.map(Entry::Node))
         .chain(users)
+        .chain(accept_on_joining(request, registry))
         .collect())
 }
 

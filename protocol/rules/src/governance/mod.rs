@@ -9,6 +9,7 @@
 //! [`RULES`] lists who may author which operation; `node/docs/reference/permissions.md` is
 //! generated from it.
 
+mod acceptance;
 #[cfg(feature = "unstable-types")]
 mod books;
 pub mod ca;
@@ -27,13 +28,14 @@ mod request;
 mod rules;
 
 pub use self::{
+    acceptance::Acceptance,
     change::{
         AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser,
         CloseBook, EnrolNode, EnrolUser, FirstAdmin, FormerKeyFor, RemoveOrganisation,
         RevokeCertificates, SetBook, SetDefinitions, SetPolicy, SetRecordType, SetVote,
     },
     definition_set::{DefinitionRefusal, MAX_DEFINITIONS},
-    effects::{apply, entries},
+    effects::{apply, apply_signed, entries, signed_entries},
     joining::check_new_name,
     new_admin::{AdminRequest, ApprovalRefusal, ReplaceAdmin},
     refusal::ChangeRefused,

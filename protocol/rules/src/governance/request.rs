@@ -4,7 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::detail::coded;
+use super::Acceptance;
+use crate::{detail::coded, unstable::if_unstable};
 use minidlt_core::{
     crypto::{Domain, PublicKey, Signature, Statement},
     private::is_false,
@@ -53,6 +54,15 @@ pub struct JoinRequest {
     /// key, and names the current host and admin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_recovery_key: Option<PublicKey>,
+    /// The added holders and readers of private types that a new member accepts. From version 6 of
+    /// the rules on.
+    #[cfg(feature = "unstable-types")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::optional::filled_if_signed"
+    )]
+    pub accepts: Vec<Acceptance>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -102,6 +112,10 @@ impl JoinRequest {
         digits.chunks(4).map(String::from_iter).collect::<Vec<_>>().join(" ")
     }
 
+    pub fn accepts(&self) -> &[Acceptance] {
+        if_unstable!(self.accepts.as_slice())
+    }
+
     pub fn admin(&self) -> Identity {
         Identity::new(self.admin.clone(), self.organisation.clone())
     }
@@ -122,7 +136,7 @@ impl Join {
             || recovery_key.is_some() != (*moves || host.is_some())
             || *recovery_key == Some(request.admin_key)
             || first_node.as_ref().is_some_and(is_admin)
-            || (*moves && request.votes)
+            || (*moves && (request.votes || !request.accepts().is_empty()))
             || (!moves && request.next_recovery_key.is_some())
         {
             return Err(JoinRefusal::Form);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     ApprovalRefusal, Change, ChangeNode, ChangeRefused, ChangeUser, EnrolNode, EnrolUser,
-    JoinRequest,
+    JoinRequest, invariants::MemberCount,
 };
 use crate::registry::{
     Explanation, Node, NodeRole, Policy, PolicyContext, REMEMBERED, Registry, Role, ValidatorEpoch,
@@ -373,16 +373,27 @@ impl Change {
     /// The policies that the change must meet.
     pub fn policies(&self, registry: &Registry) -> Vec<&'static str> {
         match self {
-            Self::EnrolUser(_)
-            | Self::ChangeUser(_)
-            | Self::RevokeCertificates(_)
-            | Self::AcceptRecordType(_) => {
-                vec![]
+            Self::ChangeUser(_) | Self::RevokeCertificates(_) | Self::AcceptRecordType(_) => vec![],
+            Self::EnrolUser(enrol) => {
+                let count = MemberCount::of_users(&enrol.user.organisation, registry);
+                if count.needs_approval(registry.rules) {
+                    vec![policies::ORGANISATIONS]
+                } else {
+                    vec![]
+                }
             }
-            Self::EnrolNode(enrol) if enrol.roles.contains(&NodeRole::Orderer) => {
-                vec![policies::ORDERERS]
+            Self::EnrolNode(enrol) => {
+                let mut needed = Vec::new();
+                if enrol.roles.contains(&NodeRole::Orderer) {
+                    needed.push(policies::ORDERERS);
+                }
+
+                let count = MemberCount::of_nodes(&enrol.node.organisation, registry);
+                if count.needs_approval(registry.rules) {
+                    needed.push(policies::ORGANISATIONS);
+                }
+                needed
             }
-            Self::EnrolNode(_) => vec![],
             Self::ChangeNode(change)
                 if registry.nodes.get(&change.node).is_some_and(|node| self.promotes(node)) =>
             {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     id::{RecordId, key_of},
     refusal::{EditRefusal, EditRefused},
+    size::{MAX_KEYED_RECORD_BYTES, MAX_REVISION_BYTES},
 };
 use crate::registry::{KeyRules, RecordType, Records, Registry};
 use minidlt_core::{
@@ -20,8 +21,6 @@ use minidlt_core::{
 
 /// The first version of the rules with records that have a key.
 pub const SINCE: RulesVersion = RulesVersion::THIRD;
-/// Limit: largest record with a key, in encoded bytes.
-pub const MAX_KEYED_RECORD_BYTES: usize = 64 << 10;
 
 /// Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one
 /// (`replaces` and `before`).
@@ -124,15 +123,6 @@ pub(crate) fn key(rules: &KeyRules, content: Json<'_>) -> Result<String, EditRef
         .map_err(|(field, reason)| EditRefusal::Key { field: field.into(), reason })
 }
 
-pub(crate) fn check_size(content: &Content) -> Result<(), EditRefusal> {
-    match content.as_bytes().len() {
-        ..=MAX_KEYED_RECORD_BYTES => Ok(()),
-        size => Err(EditRefusal::Misfit(format!(
-            "it has {size} bytes, and may have {MAX_KEYED_RECORD_BYTES}"
-        ))),
-    }
-}
-
 pub(crate) fn in_place(content: &Content) -> Result<Json<'_>, EditRefusal> {
     content.in_place().map_err(|error| EditRefusal::Misfit(error.to_string()))
 }
@@ -165,8 +155,12 @@ impl Edits {
             edit.check_form().map_err(|why| format!("record {at} {why}"))?;
             let size = sizes.entry(&edit.record_type).or_default();
             size.count += 1;
+
+            // The exact limit of a later revision depends on its type, so validation checks it.
+            let limit =
+                if edit.before.is_none() { MAX_KEYED_RECORD_BYTES } else { MAX_REVISION_BYTES };
             for bytes in edit.before.iter().chain(&edit.content).map(Content::as_bytes) {
-                if bytes.len() > MAX_KEYED_RECORD_BYTES {
+                if bytes.len() > limit {
                     let size = bytes.len();
                     return Err(format!(
                         "record {at} has {size} bytes; one with a key may have \

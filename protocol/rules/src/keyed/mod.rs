@@ -22,6 +22,7 @@ mod id;
 mod links;
 mod refusal;
 mod revision;
+mod size;
 mod spelling;
 mod table;
 mod transition;
@@ -29,25 +30,28 @@ mod versions;
 
 pub(crate) use self::{
     changes::{Difference, are_same, json},
-    edit::{check_size, in_place, key},
+    edit::{in_place, key},
     entry::Entry,
     id::{TAGS, text_of},
     links::{IsRecent, resolve},
     refusal::{BookRefusal, VersionRefusal},
+    size::{SizeLimit, too_large},
     transition::{
-        StepPolicy, check_first_state, check_fixed, check_known_state, check_paths, keeps_terms,
-        state_of, state_value, step_between, step_between_states, steps_with_new_parties,
+        StepPolicy, check_first_state, check_fixed, check_known_state, check_newly_fixed,
+        check_paths, keeps_terms, state_of, state_value, step_between, step_between_states,
+        steps_with_new_parties,
     },
     versions::VersionChange,
 };
 pub use self::{
     changes::{FieldChange, changes, is_same, whole},
-    edit::{Edit, EditConsent, Edits, MAX_KEYED_RECORD_BYTES, RecordConsent, SINCE, keyed_type},
+    edit::{Edit, EditConsent, Edits, RecordConsent, SINCE, keyed_type},
     entry::{digest, entry_of},
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
     links::{EarlierLinks, MAX_LINKS, Reference, references},
     refusal::{EditRefusal, EditRefused},
     revision::{Document, Moment, Revision},
+    size::MAX_KEYED_RECORD_BYTES,
     spelling::{Misspelling, check_spelling},
     table::{Lookup, RecordTable, split_name},
     transition::{check_parties, step_of},

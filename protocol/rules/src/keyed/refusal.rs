@@ -313,6 +313,9 @@ pub(crate) enum VersionRefusal {
     UnknownState { field: String, found: String },
     NewerTarget { field: String, target: String, pinned: u64 },
     OtherTarget { field: String, target: String, pinned: u64 },
+    NewlyFixed(String),
+    NoRoute(String),
+    AssetInUse { book: Name, account: String },
 }
 
 coded! { VersionRefusal:
@@ -338,6 +341,15 @@ coded! { VersionRefusal:
     OtherTarget { field, target, pinned } => "target-version",
         "'{field}' names {target}, which has not always had the agreed version {pinned} of its \
          type; name a record that was created under that version";
+    NewlyFixed(field) => "upgrade-changes-fixed",
+        "'{field}' is fixed in the current version of its type, so an upgrade cannot change it, \
+         whoever signs; upgrade it as it is, or make a new record";
+    NoRoute(state) => "upgrade-without-route",
+        "no new record can reach the state '{state}' in the current version of its type, so this \
+         one cannot be upgraded, whoever signs; finish it under its own version";
+    AssetInUse { book, account } => "asset-in-use",
+        "it is an asset in book '{book}', and {account} has passed on or reserved some of it; it \
+         can be upgraded only while {account} has all of it, so finish it under its own version";
 }
 
 impl From<VersionRefusal> for EditRefusal {
@@ -369,6 +381,10 @@ pub(crate) enum BookRefusal {
         needed: Decimal,
     },
     ControlWithPayment,
+    LineOverride {
+        line: String,
+        pointer: String,
+    },
     Date(String),
     ClosedDate {
         book: Name,
@@ -397,6 +413,9 @@ coded! { BookRefusal:
     ControlWithPayment => "control-with-payment",
         "a record with a limit or a freeze cannot also move an amount; make two records, with \
          'when' or another type";
+    LineOverride { line, pointer } => "line-overrides-record",
+        "{line}{pointer} differs from the record's {pointer}, and the schema gives lines no such \
+         field; leave it out, or have it added to the schema of the lines";
     Date(pointer) => "bad-value-date",
         "{pointer} must be a date from 1970 on, without a time, such as 2026-11-30";
     ClosedDate { book, date, through } => "date-closed",
@@ -419,9 +438,11 @@ fn kind_of_check(error: &ErrorDetail) -> &'static str {
     match error.code.as_str() {
         "other-version" => "stale-revision",
         "type-inactive" => "record-type-suspended",
-        "state-dropped" => "bad-step",
-        "account-frozen" | "limit-exceeded" | "forced-shortfall" => "shortfall",
+        "state-dropped" | "upgrade-without-route" => "bad-step",
+        "upgrade-changes-fixed" => "fixed-field",
+        "account-frozen" | "limit-exceeded" | "forced-shortfall" | "asset-in-use" => "shortfall",
         "control-with-payment"
+        | "line-overrides-record"
         | "bad-value-date"
         | "date-closed"
         | "date-in-future"

@@ -60,6 +60,25 @@ pub(crate) fn check_fixed(
     Ok(())
 }
 
+/// Refuses an upgrade that changes a fixed field of the new version. It may fill one that the
+/// record lacks, such as a new fee.
+pub(crate) fn check_newly_fixed(
+    rules: &KeyRules,
+    before: &Content,
+    after: &Content,
+) -> Result<(), EditRefusal> {
+    let before = in_place(before)?;
+    let after = in_place(after)?;
+
+    for field in &rules.fixed {
+        let is_lacking = before.at(field).iter().all(|value| value.scalar() == Some(Value::Null));
+        if !is_lacking && !is_same(&fixed_value(before, field), &fixed_value(after, field)) {
+            return Err(VersionRefusal::NewlyFixed(field.clone()).into());
+        }
+    }
+    Ok(())
+}
+
 /// Returns what must not change in a fixed field: whether it is a top-level member, and its values.
 fn fixed_value(content: Json<'_>, field: &str) -> Value {
     json!([content.member(field).is_some(), content.at(field)])

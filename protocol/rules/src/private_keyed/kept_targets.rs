@@ -71,10 +71,9 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let (field, target, name) = reference;
         // The target is needed now if any check of the type reads it. Otherwise a record could
         // reserve an amount, and never take the step that reads its target.
-        let is_read = EditVersions::of(from.edit, self.registry)?
-            .after
-            .record_type
-            .has_check(|uses| uses.refs.contains(*field));
+        let record_type = EditVersions::of(from.edit, self.registry)?.after.record_type;
+        let is_read =
+            record_type.pinned_references(self.registry.rules).any(|(read, _)| read == *field);
         let is_needed = is_read || self.is_asset(reference, from);
 
         match self.meaning(reference, None, from)? {

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     decision::Basis,
-    edits::Derivation,
+    edits::{Derivation, STRICT_UPGRADES_SINCE},
     keyed::{EditRefusal, Moment, RecordId, RecordTable, json},
     private::{PrivateEdit, PrivateRecord, PrivateRefused, without},
     registry::{KeyRules, Privacy, Registry, pointer_steps},
@@ -48,15 +48,18 @@ pub(crate) fn privacy_of<'a>(
 }
 
 /// Returns the sorted holders after an edit. `holders` are those of the revision that it replaces.
-/// Only a change of the content changes a record's holders; a change of its type never does.
+/// A change of its type alone never changes a record's holders. An edit does if it changes their
+/// fields; and from rules 6 on, an upgrade adds all whom a new record would have.
 pub(crate) fn holders_after(
     privacy: &Privacy,
     derivation: &Derivation<'_>,
     holders: &[Name],
 ) -> Result<Vec<Name>, EditRefusal> {
     let Derivation { edit, author, registry, .. } = *derivation;
+    let adds_all = derivation.versions.is_upgrade() && registry.rules >= STRICT_UPGRADES_SINCE;
     let mut fields = privacy.pointers().filter_map(|pointer| pointer_steps(pointer).next());
-    if edit.before.is_some() && fields.all(|field| derivation.difference.keeps(&field)) {
+    if edit.before.is_some() && !adds_all && fields.all(|field| derivation.difference.keeps(&field))
+    {
         return Ok(holders.to_vec());
     }
 
@@ -82,12 +85,12 @@ pub(crate) fn holders_after(
     let leaving: BTreeSet<&Name> =
         old.difference(&new).chain(agreed_old.difference(&agreed_new)).collect();
     let staying = holders.iter().filter(|holder| !leaving.contains(*holder));
-    Ok(staying
-        .chain(new.difference(&old))
-        .cloned()
-        .collect::<BTreeSet<_>>()
-        .into_iter()
-        .collect::<Vec<_>>())
+
+    let mut after: BTreeSet<_> = staying.chain(new.difference(&old)).collect();
+    if adds_all {
+        after.extend(new.iter().filter(|named| !leaving.contains(*named)));
+    }
+    Ok(after.into_iter().cloned().collect())
 }
 
 impl<R: StateReader + ?Sized> Holdings<'_, R> {

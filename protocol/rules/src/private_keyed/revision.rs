@@ -8,7 +8,7 @@ use super::{
     table::{Scope, TagEntry},
 };
 use crate::{
-    keyed::{Edit, EditRefusal, RecordId, are_same, check_size, json},
+    keyed::{Edit, EditRefusal, RecordId, SizeLimit, are_same, json},
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
     registry::{KeyRules, Privacy},
 };
@@ -60,7 +60,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
 
         // A root does not fix the width of floats, so an auditor's copy may have another size.
         if self.occasion != Occasion::Audit {
-            check_size(&content.record)?;
+            let is_new = replaced_entry.is_none();
+            SizeLimit::new(rules, is_new, self.registry.rules).check(&content.record)?;
         }
 
         // A joining holder has neither the secret nor the old content, and relies on the other

@@ -325,7 +325,14 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         all.retain(|held| {
             held.id == *id && held.last.standing != Standing::Purged && self.is_shared(held, from)
         });
-        self.choose(all, None)?.map_or(Ok(public), |held| self.private_target(held))
+
+        match self.choose(all, None) {
+            Ok(Some(held)) => self.private_target(held),
+            Ok(None) => Ok(public),
+            // The keeper knows which namesake is meant. Otherwise creating one would be a veto.
+            Err(_) if self.checking_keeper(&from.edit.record_type).is_some() => Ok(None),
+            Err(ambiguity) => Err(ambiguity.into()),
+        }
     }
 
     pub(super) fn private_target(&self, held: HeldRecord) -> Result<Option<Target>, HoldingsError> {

@@ -66,10 +66,21 @@ pub struct Book {
     )]
     #[schemars(with = "Day")]
     pub closed_through: Option<Day>,
+    /// What its amounts count, such as `t`, for display. It can be added, and then never changes.
+    /// From version 6 of the rules on.
+    #[cfg(feature = "unstable-types")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::optional::present"
+    )]
+    #[schemars(with = "String")]
+    pub unit: Option<String>,
 }
 
 impl Book {
     pub const SINCE: RulesVersion = RulesVersion::FOURTH;
+    pub const UNIT_SINCE: RulesVersion = RulesVersion::SIXTH;
 
     /// A public book that has nothing but its decimals.
     pub fn new(decimals: u32) -> Self {
@@ -86,6 +97,8 @@ impl Book {
             dated: false,
             #[cfg(feature = "unstable-types")]
             closed_through: None,
+            #[cfg(feature = "unstable-types")]
+            unit: None,
         }
     }
 
@@ -99,6 +112,10 @@ impl Book {
 
     pub fn closed_through(&self) -> Option<Day> {
         if_unstable!(self.closed_through)
+    }
+
+    pub fn unit(&self) -> Option<&str> {
+        if_unstable!(self.unit.as_deref())
     }
 
     pub(crate) fn default_spend() -> Role {

@@ -9,6 +9,7 @@
 //! | `policy/orderers` | [`PolicyEntry`] |
 //! | `record-type/trade` | [`RecordType`] |
 //! | `type-version/trade/0` | an earlier [version](super::versions) of it, which never changes and has no [`EntryKey`] |
+//! | `type-version/trade/0/links` | what the adoption of rules 6 has pinned for that version |
 //! | `book/bonds` | [`Book`] |
 //! | `contract/settlement` | [`Contract`] |
 //! | `voters/00000000000000000042` | the validators from height 42 on: a list of [`ValidatorEntry`] |

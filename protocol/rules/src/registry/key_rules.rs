@@ -393,7 +393,7 @@ impl States {
     }
 
     /// All states, some of them several times.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
+    pub fn names(&self) -> impl Iterator<Item = &String> {
         self.first.iter().chain(self.steps.iter().flat_map(|step| [&step.from, &step.to]))
     }
 

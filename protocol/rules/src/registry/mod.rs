@@ -60,6 +60,7 @@ pub use self::{
     role::{NodeRole, OWN_ROLES_SINCE, OwnRole, Role, SignerRole, UnknownRole},
     rules::{Agreement, UnfitRules},
     tenants::Tenants,
+    terms::PINNED_LINKS_SINCE,
     type_checks::{
         MAX_CHECK_FUEL, MAX_CHECK_MESSAGE_BYTES, MAX_CHECKS_COMPILE_COST, MAX_TYPE_CHECKS,
     },
@@ -74,6 +75,7 @@ pub(crate) use self::{
     check::{VALUES_HIDDEN, check_message, without_values},
     moves::{pointer_steps, points_into},
     policy::party_at,
+    terms::outer_field,
     type_checks::{Ambiguities, NewChecks, TypeChecks},
 };
 use minidlt_core::{

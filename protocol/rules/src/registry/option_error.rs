@@ -24,6 +24,9 @@ pub enum OptionError {
     Condition(String),
     NotPast(Day),
     Closed(Day),
+    SixthRules(RulesVersion),
+    Unit(usize),
+    OtherUnit(String),
 }
 
 coded! { OptionError:
@@ -63,4 +66,12 @@ coded! { OptionError:
          record-type check` says why";
     NotPast(day) => "day-not-past", "only past days can be closed, and {day} has not ended in UTC";
     Closed(day) => "already-closed", "it is closed through {day} already, and a closing is final";
+    SixthRules(in_force) => "needs-rules-6",
+        "a book's 'unit', and accepting holders with a change or a request, need version 6 of the \
+         rules, and version {in_force} is in force; run `minidlt rules adopt 6`";
+    Unit(limit) => "bad-unit",
+        "'unit' is a word or a sign of 1 to {limit} characters that does not begin like a number, \
+         such as t, kWh or €";
+    OtherUnit(unit) => "unit-changed",
+        "its 'unit' is {unit:?}, and never changes; make a book with another name";
 }

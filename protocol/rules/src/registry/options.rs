@@ -10,6 +10,9 @@ use super::{
 use crate::day::Day;
 use minidlt_core::{codec::clip, types::RulesVersion};
 
+/// Limit: most characters of a book's `unit`.
+const MAX_UNIT_CHARS: usize = 16;
+
 impl Book {
     pub const OPTIONS_SINCE: RulesVersion = RulesVersion::FIFTH;
 
@@ -26,6 +29,7 @@ impl Book {
         if self.authority.is_some() != before.authority.is_some() || self.dated != before.dated {
             return Err(OptionError::Permanent);
         }
+        self.check_unit(before, registry.rules)?;
 
         // An authority that was removed from the network must not stop a change of the issuer.
         let is_new = |_: &&Policy| self.revision == 0 || self.authority != before.authority;
@@ -42,6 +46,27 @@ impl Book {
             }
             _ => Ok(()),
         }
+    }
+
+    /// A unit stands beside amounts, so it must not look like a part of them.
+    fn check_unit(&self, before: &Self, rules: RulesVersion) -> Result<(), OptionError> {
+        if let Some(former) = &before.unit
+            && self.unit != before.unit
+        {
+            return Err(OptionError::OtherUnit(former.clone()));
+        }
+        let Some(unit) = &self.unit else { return Ok(()) };
+        if rules < Self::UNIT_SINCE {
+            return Err(OptionError::SixthRules(rules));
+        }
+
+        // Unicode's classes grow, so a rule of blocks lists ranges: Latin, Greek, Cyrillic, the
+        // signs of currencies, and Chinese and Japanese.
+        let is_allowed = |character: char| matches!(character, ' '..='~' | '¡'..='¬' | '®'..='ɏ' | 'Α'..='ӿ' | '₀'..='₿' | 'ぁ'..='鿿');
+        let is_valid = (1..=MAX_UNIT_CHARS).contains(&unit.chars().count())
+            && unit.chars().all(is_allowed)
+            && !unit.starts_with(|first: char| first.is_ascii_digit() || " +-=@.,".contains(first));
+        if is_valid { Ok(()) } else { Err(OptionError::Unit(MAX_UNIT_CHARS)) }
     }
 }
 

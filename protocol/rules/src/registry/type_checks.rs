@@ -292,9 +292,9 @@ impl RecordType {
     }
 
     /// Returns the fuel that the type's checks may use for these records, including referenced
-    /// ones.
-    pub(crate) fn check_fuel(&self, records: &Records) -> u64 {
-        let has_refs = self.has_check(|uses| !uses.refs.is_empty());
+    /// ones. Later links are read even if no check does that.
+    pub(crate) fn check_fuel(&self, records: &Records, has_later_links: bool) -> u64 {
+        let has_refs = has_later_links || self.has_check(|uses| !uses.refs.is_empty());
         let of_refs =
             if has_refs { REFS_FUEL + REFS_FUEL_PER_VALUE * records.values as u64 } else { 0 };
         (self.own_fuel(records) + of_refs).min(MAX_CHECK_FUEL)

@@ -2,7 +2,8 @@
 //! is ever dropped.
 //!
 //! A version's number is its `terms`. It also fixes the versions of the types that its checks read:
-//! when one of those changes, its readers get a new version, too.
+//! when one of those changes, its readers get a new version, too. From version 6 of the rules on,
+//! the same holds for the targets of its later links.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,7 +12,9 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{Check, ComputedField, KeyRules, Policy, RecordType, Registry, pointer_steps};
+use super::{
+    Check, ComputedField, KeyRules, PINNED_LINKS_SINCE, Policy, RecordType, Registry, pointer_steps,
+};
 use minidlt_core::{
     codec::{self, CodecError},
     limits::MAX_BULK_TRANSACTION_BYTES,
@@ -23,13 +26,25 @@ use minidlt_state::StateRow;
 pub const VERSIONS_SINCE: RulesVersion = RulesVersion::FIFTH;
 /// The keys of earlier versions in the state are `type-version/NAME/NUMBER`.
 pub const TYPE_VERSION_KIND: &str = "type-version";
+/// What follows such a key in the row with the version's [adopted links](EarlierVersions).
+const LINKS_SUFFIX: &str = "/links";
 /// Limit: most earlier versions of all record types. After that, other rules need a type with
 /// another name.
 pub const MAX_TYPE_VERSIONS: usize = 4_096;
 
 /// The earlier versions of all types. Clones share them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct EarlierVersions(Arc<BTreeMap<(Name, u64), Arc<EarlierVersion>>>);
+pub(crate) struct EarlierVersions {
+    definitions: Arc<BTreeMap<VersionId, Arc<EarlierVersion>>>,
+    /// The later links that the adoption of rules 6 has pinned. A stored version never changes, so
+    /// they have rows of their own.
+    adopted_links: Arc<BTreeMap<VersionId, Pins>>,
+}
+
+/// A type, and the number of one of its versions.
+type VersionId = (Name, u64);
+/// Types, each with the version that it had.
+type Pins = BTreeMap<Name, u64>;
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -39,8 +54,8 @@ struct EarlierVersion {
     definition: Vec<u8>,
     /// The books that it moves.
     books: BTreeSet<Name>,
-    /// The types that its checks read, each with the version that it had.
-    reads: BTreeMap<Name, u64>,
+    /// The types whose records it reads.
+    reads: Pins,
     /// The types in `reads` to which a step can link a record.
     later_links: BTreeSet<Name>,
     #[serde(skip)]
@@ -73,8 +88,8 @@ impl EarlierVersion {
         Self {
             definition: codec::encode(record_type),
             books: record_type.moves().iter().map(|one| one.book.clone()).collect(),
-            reads: record_type.checked_references().filter_map(with_version).collect(),
-            later_links: record_type.later_links().cloned().collect(),
+            reads: record_type.pinned_references(registry.rules).filter_map(with_version).collect(),
+            later_links: record_type.later_links(registry.rules).cloned().collect(),
             compiled: OnceLock::new(),
             outline: OnceLock::new(),
         }
@@ -103,13 +118,41 @@ impl EarlierVersions {
         if let Some(id) = parse_key(key) {
             let version: EarlierVersion =
                 codec::decode_canonical(value, MAX_BULK_TRANSACTION_BYTES)?;
-            Arc::make_mut(&mut self.0).insert(id, version.into());
+            Arc::make_mut(&mut self.definitions).insert(id, version.into());
+        } else if let Some(id) = key.strip_suffix(LINKS_SUFFIX.as_bytes()).and_then(parse_key) {
+            let pins = codec::decode_canonical(value, MAX_BULK_TRANSACTION_BYTES)?;
+            Arc::make_mut(&mut self.adopted_links).insert(id, pins);
         }
         Ok(())
     }
 
     pub fn count(&self) -> usize {
-        self.0.len()
+        self.definitions.len()
+    }
+
+    fn pins_any_version_of(&self, target: &Name) -> bool {
+        self.definitions.values().any(|earlier| earlier.reads.contains_key(target))
+            || self.adopted_links.values().any(|pins| pins.contains_key(target))
+    }
+
+    /// Returns the types that have an earlier version with a later link to `target`, each with the
+    /// version of `target` that this pins.
+    fn later_links_to<'a>(&'a self, target: &Name) -> Vec<(&'a Name, u64)> {
+        let mut links = Vec::new();
+        for ((reader, _), earlier) in self.definitions.iter() {
+            if earlier.later_links.contains(target)
+                && let Some(pinned) = earlier.reads.get(target)
+            {
+                links.push((reader, *pinned));
+            }
+        }
+
+        for ((reader, _), pins) in self.adopted_links.iter() {
+            if let Some(pinned) = pins.get(target) {
+                links.push((reader, *pinned));
+            }
+        }
+        links
     }
 
     /// Returns the earlier versions of a type, from the number `first` on.
@@ -118,7 +161,7 @@ impl EarlierVersions {
         name: &Name,
         first: u64,
     ) -> impl Iterator<Item = (u64, &EarlierVersion)> + use<'_> {
-        let range = self.0.range((name.clone(), first)..=(name.clone(), u64::MAX));
+        let range = self.definitions.range((name.clone(), first)..=(name.clone(), u64::MAX));
         range.map(|((_, number), version)| (*number, &**version))
     }
 }
@@ -134,7 +177,7 @@ pub fn decode_version(value: &[u8]) -> Result<RecordType, CodecError> {
     codec::decode(&version.definition, MAX_BULK_TRANSACTION_BYTES)
 }
 
-fn parse_key(key: &[u8]) -> Option<(Name, u64)> {
+fn parse_key(key: &[u8]) -> Option<VersionId> {
     let rest = std::str::from_utf8(key).ok()?.strip_prefix(TYPE_VERSION_KIND)?.strip_prefix('/')?;
     let (name, number) = rest.split_once('/')?;
     Some((name.parse().ok()?, number.parse().ok()?))
@@ -191,11 +234,11 @@ impl Registry {
     }
 
     /// Returns the top-level fields that the checks or the policy for creation read, in any version
-    /// of a type that has a match step. `*` stands for all fields.
+    /// of a type with moves. `*` stands for all fields.
     pub fn checked_fields(&self, name: &Name) -> BTreeSet<String> {
         let mut fields = BTreeSet::new();
         for (number, rules) in self.rules_by_version(name) {
-            if rules.match_steps().next().is_none() {
+            if rules.moves.is_empty() {
                 continue;
             }
             let Some(version) = self.type_version(name, number) else { continue };
@@ -221,13 +264,13 @@ impl Registry {
             self.record_types
                 .get(name)
                 .is_some_and(|found| !found.moves().is_empty() || found.terms > 0)
-                || self.earlier_versions.0.values().any(|earlier| earlier.reads.contains_key(name))
+                || self.earlier_versions.pins_any_version_of(name)
         };
         self.rules >= VERSIONS_SINCE
             && (binds(name) || self.dependent_types(name).into_iter().any(binds))
     }
 
-    /// The other types whose checks read this one, directly or through further types.
+    /// The other types whose checks or later links read this one, directly or through further types.
     pub fn dependent_types(&self, name: &Name) -> BTreeSet<&Name> {
         let mut found = BTreeSet::new();
         let mut open = vec![name];
@@ -235,7 +278,8 @@ impl Registry {
             for (reader, definition) in
                 self.record_types.iter().filter(|(reader, _)| *reader != name)
             {
-                if definition.reads_type(read) && found.insert(reader) {
+                let mut targets = definition.pinned_references(self.rules);
+                if targets.any(|(_, target)| target == read) && found.insert(reader) {
                     open.push(reader);
                 }
             }
@@ -245,37 +289,65 @@ impl Registry {
 
     /// The newest version of `target` that the checks of a version of `reader` accept.
     pub fn pinned_version(&self, reader: &Name, terms: u64, target: &Name) -> Option<u64> {
-        match self.earlier_versions.since(reader, terms).next() {
-            Some((_, earlier)) => earlier.reads.get(target).copied(),
-            None => self.record_types.get(target).map(|current| current.terms),
+        let Some((number, earlier)) = self.earlier_versions.since(reader, terms).next() else {
+            return self.record_types.get(target).map(|current| current.terms);
+        };
+        if let Some(pinned) = earlier.reads.get(target) {
+            return Some(*pinned);
         }
+
+        let adopted = self.earlier_versions.adopted_links.get(&(reader.clone(), number))?;
+        adopted.get(target).copied()
     }
 
     /// Whether a new record may have this version: the current one, or one to which a step may
     /// still have to link.
     pub fn is_open_version(&self, name: &Name, terms: u64) -> bool {
-        let awaits = |reader: &EarlierVersion| {
-            reader.later_links.contains(name) && reader.reads.get(name) == Some(&terms)
-        };
-        self.record_types.get(name).is_some_and(|current| current.terms == terms)
-            || self.earlier_versions.0.values().any(|reader| awaits(reader))
+        if self.record_types.get(name).is_some_and(|current| current.terms == terms) {
+            return true;
+        }
+        self.earlier_versions.later_links_to(name).iter().any(|(_, pinned)| *pinned == terms)
     }
 
     /// A type whose records, under any of its versions, may still have to link a new record of this
     /// one.
-    pub(crate) fn awaiting_type(&self, name: &Name) -> Option<&Name> {
-        let earlier = self
-            .earlier_versions
-            .0
-            .iter()
-            .filter(|(_, version)| version.later_links.contains(name));
-        let current = self
-            .record_types
-            .iter()
-            .filter(|(_, version)| version.later_links().any(|target| target == name));
-        let mut readers =
-            current.map(|(reader, _)| reader).chain(earlier.map(|((reader, _), _)| reader));
-        readers.find(|reader| self.is_versioned(reader))
+    pub fn awaiting_type(&self, name: &Name) -> Option<&Name> {
+        let mut readers = Vec::new();
+        for (reader, current) in &self.record_types {
+            if current.later_links(self.rules).any(|target| target == name) {
+                readers.push(reader);
+            }
+        }
+
+        let earlier = self.earlier_versions.later_links_to(name);
+        readers.extend(earlier.into_iter().map(|(reader, _)| reader));
+        readers.into_iter().find(|reader| self.is_versioned(reader))
+    }
+
+    /// Puts newer rules in force. With rules 6, the later links of earlier versions pin the versions
+    /// that their targets have now.
+    pub fn adopt(&mut self, rules: RulesVersion) {
+        let pins_links = self.rules < PINNED_LINKS_SINCE && rules >= PINNED_LINKS_SINCE;
+        self.rules = rules;
+        if !pins_links {
+            return;
+        }
+
+        let mut adopted_links = BTreeMap::<VersionId, Pins>::new();
+        for (id, earlier) in self.earlier_versions.definitions.iter() {
+            let Some(key_rules) = earlier.key_rules() else { continue };
+            for (_, target) in key_rules.agreed_links(rules) {
+                if earlier.later_links.contains(target) {
+                    continue;
+                }
+                let Some(current) = self.record_types.get(target) else { continue };
+
+                // A check may have pinned the type already, through another reference.
+                let pinned = earlier.reads.get(target).copied().unwrap_or(current.terms);
+                adopted_links.entry(id.clone()).or_default().insert(target.clone(), pinned);
+            }
+        }
+        self.earlier_versions.adopted_links = adopted_links.into();
     }
 
     /// The books that a revision with these `terms` may change. An upgrade also takes back an
@@ -304,17 +376,27 @@ impl Registry {
         if let Some(replaced) = replaced.filter(|_| self.rules >= VERSIONS_SINCE) {
             let id = (name.clone(), replaced.terms);
             let version = EarlierVersion::of(replaced, self);
-            Arc::make_mut(&mut self.earlier_versions.0).insert(id, version.into());
+            Arc::make_mut(&mut self.earlier_versions.definitions).insert(id, version.into());
         }
     }
 
     /// The earlier versions as entries of the state, without those that `known` has.
     pub fn version_rows(&self, known: Option<&Self>) -> Vec<StateRow> {
-        let is_known =
-            |id: &(Name, u64)| known.is_some_and(|known| known.earlier_versions.0.contains_key(id));
-        let row = |((name, number), version): (&(Name, u64), &Arc<EarlierVersion>)| {
-            (version_key(name, *number).into_bytes(), Some(codec::encode(&**version)))
-        };
-        self.earlier_versions.0.iter().filter(|(id, _)| !is_known(id)).map(row).collect()
+        let known = known.map(|known| known.earlier_versions.clone()).unwrap_or_default();
+
+        let mut rows = Vec::new();
+        for (id @ (name, number), version) in self.earlier_versions.definitions.iter() {
+            if !known.definitions.contains_key(id) {
+                rows.push((version_key(name, *number).into(), Some(codec::encode(&**version))));
+            }
+        }
+
+        for (id @ (name, number), pins) in self.earlier_versions.adopted_links.iter() {
+            if !known.adopted_links.contains_key(id) {
+                let key = version_key(name, *number) + LINKS_SUFFIX;
+                rows.push((key.into(), Some(codec::encode(pins))));
+            }
+        }
+        rows
     }
 }

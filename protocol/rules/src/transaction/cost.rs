@@ -152,7 +152,7 @@ impl Transaction {
     pub(super) fn sum_by_type(
         &self,
         registry: &Registry,
-        looks: fn(&RecordType, &Records) -> u64,
+        looks: impl Fn(&RecordType, &Records) -> u64,
     ) -> u64 {
         let each = self
             .typed_records()
@@ -162,7 +162,10 @@ impl Transaction {
 
     /// The fuel for the checks of its public records.
     pub(super) fn check_fuel(&self, registry: &Registry) -> u64 {
-        self.sum_by_type(registry, RecordType::check_fuel).min(MAX_CHECK_FUEL)
+        let fuel = self.sum_by_type(registry, |record_type, records| {
+            record_type.check_fuel(records, record_type.has_agreed_links(registry.rules))
+        });
+        fuel.min(MAX_CHECK_FUEL)
     }
 
     fn usual_cost(&self, registry: &Registry) -> u64 {

@@ -41,7 +41,7 @@ impl Transaction {
         let misfit =
             |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };
         let contents = self.contents()?;
-        let mut fuel = of.check_fuel(records);
+        let mut fuel = of.check_fuel(records, false);
         let mut deadline = NO_DEADLINE;
         let fit = if rules.is_first() {
             schema.check(&contents)

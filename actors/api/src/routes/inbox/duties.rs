@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use minidlt_protocol::{
     books::{Moves, Transfer, organisation_of},
+    governance::Acceptance,
     keyed::{RecordId, terms_of},
     registry::{KeyRules, Policy, RecordType, Registry, Role, SignerRole, Step},
     types::{Identity, Name},
@@ -36,6 +37,26 @@ enum Scope<'a> {
 }
 
 impl<'a> Duties<'a> {
+    /// Returns what an admin has still to accept, in the types that its organisation may hold.
+    pub fn acceptances(&self) -> Vec<Acceptance> {
+        let user = self.registry.active_user(self.user);
+        if !user.is_some_and(|user| user.roles.contains(&Role::Admin)) {
+            return Vec::new();
+        }
+
+        let own = &self.user.organisation;
+        let mut acceptances = Vec::new();
+        for (name, record_type) in &self.registry.record_types {
+            let Some(privacy) = record_type.privacy() else { continue };
+            let may_hold = privacy.pointers().next().is_some()
+                || privacy.holders.iter().any(|holder| holder == own.as_str());
+            if may_hold && record_type.standing.is_active() {
+                acceptances.extend(Acceptance::pending(name, own, privacy));
+            }
+        }
+        acceptances
+    }
+
     pub fn queries(&self) -> BTreeSet<Query> {
         let mut queries = BTreeSet::new();
         // Others cannot begin a step. They are asked by a proposal.

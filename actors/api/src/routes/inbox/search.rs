@@ -61,6 +61,7 @@ impl Search {
             let private = contents.map(|contents| PrivateSource::new(view, contents));
             let mut inbox = self.steps(&duties, &queries, private.as_ref())?;
             inbox.proposals = asking(&self.state, &self.user);
+            inbox.acceptances = duties.acceptances();
             inbox.count = inbox.proposals.len() + inbox.step_count;
             let mut gaps = private.as_ref().map(PrivateSource::gaps).unwrap_or_default();
             gaps.hidden = selection.hides(view, queries.iter().map(|query| &query.record_type))?;

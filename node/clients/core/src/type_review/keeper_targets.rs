@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::types::Name;
-use minidlt_rules::registry::{KeyRules, RecordType};
+use minidlt_rules::registry::{KeyRules, PINNED_LINKS_SINCE, RecordType};
 
 /// The other types that the checks of a private type with moves read.
 fn read_by<'a>(name: &Name, record_type: &'a RecordType) -> BTreeSet<&'a Name> {
@@ -51,6 +51,33 @@ pub(super) fn warnings(
             warnings.push(format!(
                 "its checks read records of type {target}, which its keeper may not have. From \
                  version 5 of the rules on, it refuses such edits; add {keeper} to that type's \
+                 holders"
+            ));
+        }
+    }
+    warnings
+}
+
+/// Returns the same warning for the targets of later links that no check reads.
+pub fn link_warnings(
+    name: &Name,
+    types: &BTreeMap<Name, RecordType>,
+    keepers: &BTreeMap<Name, Name>,
+) -> Vec<String> {
+    let mut warnings = Vec::new();
+    let reader = &types[name];
+    let Some(keeper) = reader.moves().first().and_then(|first| keepers.get(&first.book)) else {
+        return warnings;
+    };
+
+    let checked = read_by(name, reader);
+    let linked: BTreeSet<_> = reader.later_links(PINNED_LINKS_SINCE).collect();
+    for target in linked.difference(&checked) {
+        let Some(privacy) = types.get(*target).and_then(RecordType::privacy) else { continue };
+        if !privacy.holders.contains(&keeper.to_string()) && !privacy.readers.contains(keeper) {
+            warnings.push(format!(
+                "a step links records of type {target}, which its keeper may not have. From \
+                 version 6 of the rules on, it refuses such steps; add {keeper} to that type's \
                  holders"
             ));
         }

@@ -3,19 +3,32 @@
 use std::collections::BTreeSet;
 
 use minidlt_core::types::Name;
-use minidlt_rules::registry::{Check, KeyRules, Policy, RecordType, SignerRole};
+use minidlt_rules::{
+    governance::Change,
+    registry::{Check, KeyRules, Policy, RecordType, SignerRole},
+};
 
-pub fn added_parties(name: &Name, before: &RecordType, after: &RecordType) -> Vec<String> {
-    let added =
-        after.privacy().into_iter().flat_map(|given| given.replacing(before.privacy()).accepted);
-    let note = |(entry, by): (String, BTreeSet<Name>)| {
+pub fn added_parties(
+    name: &Name,
+    before: &RecordType,
+    after: &RecordType,
+    change: &Change,
+) -> Vec<String> {
+    let Some(privacy) = after.privacy() else { return Vec::new() };
+    let accepts = change.definitions().map_or(&[][..], |set| &set.accepts);
+    let acceptance = accepts.iter().find(|acceptance| acceptance.name == *name);
+
+    let mut notes = Vec::new();
+    for (entry, by) in privacy.replacing(before.privacy()).accepted {
+        let is_marked = acceptance.is_some_and(|marked| marked.entries().any(|it| it == entry));
+        let or_signed = if is_marked { "signed this change as admins, or " } else { "" };
         let by: String = by.iter().map(|holder| format!("; {holder} has")).collect();
-        format!(
-            "{entry} applies to a record only once its other holders have run: minidlt record-type \
-             accept {name}{by}"
-        )
-    };
-    added.map(note).collect()
+        notes.push(format!(
+            "{entry} applies to a record only once its other holders have {or_signed}run: minidlt \
+             record-type accept {name}{by}"
+        ));
+    }
+    notes
 }
 
 pub fn removed_checks(before: &RecordType, after: &RecordType) -> Vec<String> {

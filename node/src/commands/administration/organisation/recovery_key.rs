@@ -53,6 +53,7 @@ impl ReplaceRecoveryKey {
                 votes: false,
                 moves: true,
                 next_recovery_key: Some(key.public_key()),
+                accepts: Vec::new(),
             };
             let signature = key
                 .try_sign(&request.statement())

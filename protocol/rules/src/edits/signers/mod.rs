@@ -204,6 +204,7 @@ impl<'a> Derivation<'a> {
 
         let mut demands = policies::demands(edit, &self.difference, &versions, author)?;
         parties::replace_removed_signers(self, &mut demands)?;
+        demands.extend(self.upgrade_demands()?);
         Ok(demands)
     }
 

@@ -17,12 +17,15 @@ use super::{
     authority,
 };
 use crate::{
-    books::{Moves, Transfer, check_lines, check_members, check_moves},
+    books::{Moves, Transfer, check_line_overrides, check_lines, check_members, check_moves},
     edits::{demand::Demand, derivation::Derivation},
     keyed::{EditRefusal, RecordId},
     registry::{Control, Phase, Policy, Registry, Role, Step, organisation_of},
 };
-use minidlt_core::{decimal::Decimal, types::Name};
+use minidlt_core::{
+    decimal::Decimal,
+    types::{Name, RulesVersion},
+};
 
 /// Checks an edit's new moves against their books, and returns what the moves demand.
 pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefusal> {
@@ -35,6 +38,9 @@ pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefu
         check_moves(after, (id, content), rules, registry)?;
         if !is_agreed_step {
             check_lines(versions.after.record_type, content)?;
+        }
+        if !is_agreed_step && registry.rules >= RulesVersion::SIXTH {
+            check_line_overrides(versions.after.record_type, content)?;
         }
     }
     check_members(&after.transfers, |name| {

@@ -8,7 +8,7 @@
 //! | step | the step's `policy`; without it, or if more than the step's fields change, as an amendment |
 //! | step with `match` | the same, but without a `policy` only by the parties of its moves |
 //! | cancellation | `cancel`; without it, as an amendment |
-//! | upgrade | as an amendment under both versions, and as a cancellation under the old one |
+//! | upgrade | as an amendment under both versions, and as a cancellation under the old one; see also `edits::upgrade` |
 //!
 //! Documents are a change like any other. A policy that looks into records must be met for the old
 //! content and for the new one.

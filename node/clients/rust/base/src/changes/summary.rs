@@ -6,8 +6,8 @@ use minidlt_client_core::{authority::powers, move_options};
 use minidlt_protocol::{
     contract::{ContractChange, PendingProposal},
     governance::{
-        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, JoinRequest,
-        RemoveOrganisation, SetBook, SetRecordType,
+        Acceptance, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser,
+        JoinRequest, RemoveOrganisation, SetBook, SetRecordType,
     },
     keyed::Edit,
     private::{CustodyChange, PrivateEdit, PrivateRecord},
@@ -103,11 +103,20 @@ pub fn advice(operation: &Operation) -> Option<String> {
                 close.name, close.through
             )),
             #[cfg(feature = "unstable-types")]
-            Change::SetDefinitions(set) => joined(
-                &set.parts()
-                    .filter_map(|part| advice(&Operation::Change(part.into())))
-                    .collect::<Vec<_>>(),
-            ),
+            Change::SetDefinitions(set) => {
+                let mut terms = Vec::new();
+                for acceptance in &set.accepts {
+                    terms.push(format!(
+                        "an admin who signs this lets {} see new revisions of type {} that the \
+                         admin's organisation holds",
+                        added_parties(acceptance),
+                        acceptance.name
+                    ));
+                }
+                terms
+                    .extend(set.parts().filter_map(|part| advice(&Operation::Change(part.into()))));
+                joined(&terms)
+            }
             Change::SetRecordType(set) => {
                 joined(&move_options::describe(&set.keyed.as_ref()?.moves))
             }
@@ -128,6 +137,10 @@ pub fn advice(operation: &Operation) -> Option<String> {
         },
         _ => None,
     }
+}
+
+fn added_parties(acceptance: &Acceptance) -> String {
+    acceptance.entries().collect::<Vec<_>>().join(", ")
 }
 
 fn joined(parts: &[String]) -> Option<String> {
@@ -355,8 +368,14 @@ fn terms(
         _ => "with its own node".into(),
     };
 
+    let mut accepts = String::new();
+    for acceptance in request.accepts() {
+        accepts +=
+            &format!(", accepting {} in type {}", added_parties(acceptance), acceptance.name);
+    }
+
     format!(
-        "{organisation} {what}, {place}; sign only if it has told you the fingerprint {}",
+        "{organisation} {what}, {place}{accepts}; sign only if it has told you the fingerprint {}",
         request.fingerprint()
     )
 }

@@ -12,8 +12,9 @@ use std::{
 };
 
 use super::{
+    free_upgrade::{is_free_upgrade, needs_upgrade},
     key_guard::KeyGuard,
-    old_clients::misread_version,
+    old_clients::misread_row,
     publication::PublicationGuard,
     request::{ComparingNode, Request},
     signers::{Records, SignerFinder},
@@ -215,7 +216,44 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             private = record.private;
         }
 
-        let version = self.select_version(current.as_ref())?;
+        let version = self.version_for(current.as_ref());
+        let outcome = self.compare_under(version, row, id, current)?;
+        let outcome = self.upgrade_if_free(outcome, row, id)?;
+        Ok(Judgement { outcome, private })
+    }
+
+    /// Upgrades a record with its row if the row needs that, and it costs nothing. Otherwise the
+    /// outcome stays.
+    fn upgrade_if_free(
+        &mut self,
+        outcome: RowOutcome,
+        row: &mut RowToCompare,
+        id: &RecordId,
+    ) -> Result<RowOutcome, HoldingsError> {
+        if self.request.version.is_some() || !needs_upgrade(&outcome) {
+            return Ok(outcome);
+        }
+
+        let current = outcome.comparison.current.clone();
+        let own_version = self.version_for(current.as_ref());
+        let mut upgrade = self.compare_under(self.version_for(None), row, id, current)?;
+        upgrade.comparison.read += outcome.comparison.read;
+        if is_free_upgrade(&outcome, &upgrade, self.request) {
+            return Ok(upgrade);
+        }
+
+        self.select_version(own_version)?;
+        Ok(outcome)
+    }
+
+    fn compare_under(
+        &mut self,
+        version: u64,
+        row: &mut RowToCompare,
+        id: &RecordId,
+        current: Option<Revision>,
+    ) -> Result<RowOutcome, HoldingsError> {
+        let version = self.select_version(version)?;
 
         // The node computes the fields that the row leaves open.
         let mut open_formulas = Vec::new();
@@ -234,32 +272,35 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         }
 
         let asked = &self.request.asked;
-        let outcome = match current {
-            current if asked.matching => {
-                self.context.match_with(row, id, current, &open_formulas)?
-            }
+        match current {
+            current if asked.matching => self.context.match_with(row, id, current, &open_formulas),
             // Clients ask again about a table's row that they have completed, without `matching`.
             Some(current) if asked.fields.is_some() => {
-                self.context.compare_keeping_state(row, id, current, &open_formulas)?
+                self.context.compare_keeping_state(row, id, current, &open_formulas)
             }
-            current => self.context.compare_with(row, id, current, &open_formulas)?,
-        };
-        Ok(Judgement { outcome, private })
+            current => self.context.compare_with(row, id, current, &open_formulas),
+        }
     }
 
-    /// Switches the context to the type version that a row gets, and returns that version.
-    fn select_version(
-        &mut self,
-        current: Option<&Revision>,
-    ) -> Result<&'a RecordType, HoldingsError> {
-        let Request { record_type: name, registry, .. } = *self.request;
-
-        let latest = registry.record_types.get(name).map_or(0, |record_type| record_type.terms);
-        let version = match (self.request.version, current) {
+    /// Returns the type version that a row gets, given the revision that it replaces.
+    fn version_for(&self, current: Option<&Revision>) -> u64 {
+        match (self.request.version, current) {
             (Some(version), _) => version,
             (None, Some(revision)) => terms_of(revision.consent.as_deref()),
-            (None, None) => latest,
-        };
+            (None, None) => self.latest_version(),
+        }
+    }
+
+    fn latest_version(&self) -> u64 {
+        let Request { record_type: name, registry, .. } = *self.request;
+        registry.record_types.get(name).map_or(0, |record_type| record_type.terms)
+    }
+
+    /// Switches the context to a type version, and returns that version.
+    fn select_version(&mut self, version: u64) -> Result<&'a RecordType, HoldingsError> {
+        let Request { record_type: name, registry, .. } = *self.request;
+
+        let latest = self.latest_version();
         let TypeVersion { record_type, mut rules, .. } = TypeVersion::new(name, version, registry)
             .ok_or(EditRefusal::StaleTerms { named: version, found: latest })?;
 
@@ -297,8 +338,10 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
 
         let mut preview = Preview::default();
         let mut private_fields = Ok(None);
+        let mut misreading = None;
         if comparison.is_open() {
             let edit = edit.unwrap_or_else(|| self.context.edit_of(row, &comparison));
+            misreading = misread_row(self.request, &edit);
             let derivation = Derivation::new(&edit, id, &caller.organisation, registry)?;
             preview = self.preview(&derivation, &mut comparison, node)?;
 
@@ -317,7 +360,8 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         let disclosure = if is_public { self.publication.check(row, &comparison)? } else { None };
         self.read_bytes += comparison.read + self.publication.take_read_bytes();
 
-        if let Some(objection) = self.find_mistake(&comparison, disclosure.as_ref())? {
+        if let Some(objection) = self.find_mistake(&comparison, disclosure.as_ref())?.or(misreading)
+        {
             private_fields = Err(objection);
         }
 
@@ -422,9 +466,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         {
             return Ok(Some(objection.clone()));
         }
-
-        let (_, version, _) = self.context.record_type;
-        Ok(suspicion.or_else(|| misread_version(self.request, version)))
+        Ok(suspicion)
     }
 
     /// Starts the answer for a row with its status, and its missing signers or its refusal.

@@ -1,6 +1,7 @@
 //! A node's whole answer to a client that compares a sheet with the ledger: the verdict on each
 //! row, who must sign it, and what it would move. It is advice, and no rule of blocks.
 
+mod free_upgrade;
 mod key_guard;
 mod keyed_rows;
 mod new_keys;

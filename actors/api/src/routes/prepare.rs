@@ -16,7 +16,9 @@ use minidlt_protocol::{
     crypto::Signature,
     evidence::Evidence,
     governance::Change,
+    keyed::{Edit, Moment, RecordTable},
     limits::{MAX_RECORDS, max_lifetime_millis},
+    registry::Registry,
     transaction::{
         Body, Content, MAX_OBJECTS, Operation, Refusal, SignedTransaction, Transaction,
         TransactionBytes, Weight,
@@ -148,8 +150,13 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
     let shares = state.api.members.cpu_shares();
     let payer = Payer::direct(&author.organisation);
     let longest_s = max_lifetime_millis(registry.rules) / 1_000;
-    let (operation, lifetime_s) =
-        with_json(state, author, asked, 1, |asked| operation(asked, longest_s))?;
+    let (operation, lifetime_s) = with_json(state, author, asked, 1, |asked| {
+        let (mut operation, lifetime_s) = operation(asked, longest_s)?;
+        if let Operation::Revise(edits) = &mut operation {
+            keep_record_versions(state, author, edits, registry)?;
+        }
+        Ok((operation, lifetime_s))
+    })?;
 
     let created = now()?;
     let body = Body {
@@ -186,6 +193,23 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
         digest: id,
         expires,
     })
+}
+
+/// Programs from before rules 5 name no versions of types.
+fn keep_record_versions(
+    state: &State,
+    author: &Identity,
+    edits: &mut [Edit],
+    registry: &Registry,
+) -> Result<(), ReadError> {
+    let reader = state.api.ledger.state();
+    let records = RecordTable::at(&*reader, Moment::LATEST);
+
+    // More edits are refused later.
+    for edit in edits.iter_mut().take(MAX_RECORDS) {
+        edit.keep_record_version(&author.organisation, &records, registry)?;
+    }
+    Ok(())
 }
 
 pub fn now() -> Result<Timestamp, Problem> {

@@ -69,8 +69,9 @@ fn objection_to_change(
 
     if options.is_alone && !verdict.waits_for.is_empty() {
         let who = &verdict.waits_for;
-        let detail =
-            format!("it needs {who}; have them take the step, or propose it as an amendment");
+        let detail = format!(
+            "it needs {who}; have them take the step, or propose it as an amendment (record set --propose)"
+        );
         return Some(Reason::refused("policy-not-met", detail));
     }
 

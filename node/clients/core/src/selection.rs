@@ -63,6 +63,10 @@ pub(crate) trait Criteria {
     fn has_ended(&self, _record: &Record) -> bool {
         false
     }
+    /// Returns why a record that is not due still lacks the consent that the user wants to give.
+    fn missed_consent(&self, _record: &Record) -> Option<Reason> {
+        None
+    }
     /// Returns the content of the row for a record that is due.
     fn content(&self, record: &Record) -> Content;
 }
@@ -183,23 +187,51 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         let mut open: BTreeMap<_, _> = reviewed.iter().map(|one| (one.id(), one.edit)).collect();
         open.retain(|id, _| !taken.contains(id));
 
-        let has_private = open.keys().any(|id| id.private_id.is_some());
+        let with_private = self.sheet.is_private() || open.keys().any(|id| id.private_id.is_some());
         let add = |record: Record| match open.remove(&RevisionId::of(&record)) {
             Some(edit) => self.add(record, Naming::Review(edit), rows),
             None => Ok(()),
         };
-        selection.gaps =
-            self.for_each_due(filter, has_private || self.sheet.is_private(), add).await?;
+        selection.gaps = self.for_each_due(filter, with_private, add).await?;
         selection.is_by_name = true;
 
-        for RevisionId { name, revision, .. } in open.into_keys() {
-            let detail = format!(
-                "it has changed since revision {revision} was reviewed, or this run does not apply \
-                 to it; check it again"
-            );
-            selection.errors.push(error_of(name, Reason::refused("stale-revision", detail)));
+        if !open.is_empty() {
+            let listing = Listing { with_private, with_cancelled: true };
+            selection.errors = self.explain_changes(open.into_keys().collect(), listing).await?;
         }
         Ok(())
+    }
+
+    /// Returns an error for each reviewed revision that the run does not take. A record that is
+    /// already where the run leads needs none, so that the run can be repeated.
+    async fn explain_changes(
+        &self,
+        left_out: Vec<RevisionId>,
+        listing: Listing,
+    ) -> Result<Vec<RowError>, H::Error> {
+        let mut by_name: BTreeMap<_, _> = left_out.iter().map(|id| (&id.name, vec![])).collect();
+        let note = |record: Record| {
+            if let Some(standings) = by_name.get_mut(&record.name) {
+                standings.push(self.standing(&record));
+            }
+            Ok(())
+        };
+        self.for_each(&Filter::default(), &[], listing, note).await?;
+
+        let mut errors = Vec::new();
+        for RevisionId { name, revision, .. } in &left_out {
+            let cause = match &by_name[name][..] {
+                [Some(Standing::Done)] => continue,
+                [] => "there is no such record of this type; use the review of this run".into(),
+                [None] => format!("it was cancelled after revision {revision} was reviewed"),
+                [Some(Standing::Unfit(cause))] => cause.clone(),
+                _ => {
+                    format!("it has changed since revision {revision} was reviewed; check it again")
+                }
+            };
+            errors.push(error_of(name.clone(), Reason::refused("stale-revision", cause)));
+        }
+        Ok(errors)
     }
 
     async fn add_by_key(
@@ -267,6 +299,12 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
             if query.is_argument && !namesakes.iter().any(is_done) {
                 return Err(self.absence(&namesakes));
             }
+            if let [record] = &namesakes[..]
+                && self.sheet.options.consent
+                && let Some(reason) = self.criteria.missed_consent(record)
+            {
+                return Err(reason);
+            }
             return Ok((Vec::new(), Naming::Filter));
         }
 
@@ -295,7 +333,7 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         if is_ambiguous {
             return Err(ambiguity(&candidates));
         }
-        if must_be_certain && may_lack_namesake && due_count > 0 {
+        if (must_be_certain || query.is_argument) && may_lack_namesake && due_count > 0 {
             let detail = format!(
                 "another record with this key may be missing ({gaps}); write KEY@OWNER, or try again"
             );
@@ -451,6 +489,14 @@ pub(crate) fn is_party(rules: &KeyRules, record: &Record, own: &Name) -> bool {
             && accounts.any(|account| organisation_of(account).as_ref() == Some(own))
     };
     Moves::of(rules, &id, &record.content).is_ok_and(|moves| moves.transfers.iter().any(takes_part))
+}
+
+pub(crate) fn is_payer(rules: &KeyRules, record: &Record, own: &Name) -> bool {
+    let id = RecordId::new(&record.record_type, rules, record.key.clone(), &record.owner);
+    let Ok(moves) = Moves::of(rules, &id, &record.content) else { return false };
+
+    let mut payers = moves.transfers.iter().filter_map(Transfer::consenting_payer);
+    payers.any(|account| organisation_of(account).as_ref() == Some(own))
 }
 
 /// An error for each missing record, under its private id, and one for those that the node does not

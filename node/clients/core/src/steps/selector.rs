@@ -12,9 +12,9 @@ use serde_json::{Map, Value};
 
 use super::StepRun;
 use crate::{
-    consent::may_ask,
-    error::{Error, Result},
-    selection::{Criteria, Standing, is_party},
+    consent::{CONSENT_REQUIRED, may_ask},
+    error::{Error, Reason, Result},
+    selection::{Criteria, Standing, is_party, is_payer},
     sheet::Sheet,
     states::scalar_of,
 };
@@ -130,6 +130,27 @@ impl Criteria for Selector<'_> {
             Some(step) => self.leaves_user_out(rules, step, record),
             None => self.steps_for(record).all(|step| self.leaves_user_out(rules, step, record)),
         }
+    }
+
+    fn missed_consent(&self, record: &Record) -> Option<Reason> {
+        let rules = self.sheet.rules_for(Some(record));
+        let states = rules.states.as_ref()?;
+        if record.cancelled || self.standing(record) != Standing::Done {
+            return None;
+        }
+
+        let has_agreed = record.consent.as_ref()?.parties.contains(self.organisation);
+        let is_dispute = self.steps_for(record).all(|step| states.is_dispute(step));
+        if has_agreed || is_dispute || !is_payer(rules, record, self.organisation) {
+            return None;
+        }
+
+        let detail = format!(
+            "it is {} already, without your consent; you can give that when the next step is \
+             proposed (record set --propose)",
+            self.run.state
+        );
+        Some(Reason::refused(CONSENT_REQUIRED, detail))
     }
 
     /// The row has the step's fields, the key and the new state.

@@ -85,6 +85,14 @@ impl RunFlags {
         write_private(path, lines, to_device)?;
 
         let file = path.display();
+        if records.is_empty() {
+            say::note(format_args!(
+                "{file} has 0 records; to review those that need your consent, add --consent, \
+                 which signs nothing in a check"
+            ));
+            return Ok(());
+        }
+
         let count = counted(records.len(), "record");
         say::note(format_args!("{file} has {count}; to take just these, use --reviewed {file}"));
         Ok(())

@@ -77,7 +77,7 @@ pub fn refuse(objections: &Objections, path: &Path, file: &InputFile) -> Result<
         (earlier, "as in an earlier revision (to restore it: --amend --force)"),
         (
             private,
-            "held privately (to keep that: --private-to; to publish permanently: --force \
+            "held privately (to keep that: --private-to; to publish only the new rows: --force; all: --force \
              --public-only)",
         ),
         (suspicious, "with a suspicious key or name (if intended: --accept-keys)"),

@@ -9,6 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Parser, value_parser};
 use minidlt_protocol::types::RulesVersion;
 use minidlt_simulator::{
@@ -44,7 +45,7 @@ struct Options {
     #[arg(long, value_name = "FEATURES", value_delimiter = ',', hide_possible_values = true)]
     without: Vec<Feature>,
     /// Also stop at this known fault.
-    #[arg(long, value_name = "FAULT")]
+    #[arg(long, value_name = "FAULT", value_parser = known_fault())]
     find: Option<KnownFault>,
     /// List each failing seed in one line, and continue.
     #[arg(long, conflicts_with = "save")]
@@ -65,6 +66,12 @@ struct Options {
 
 /// Whether all promises have held.
 type Verdict = Result<bool, Box<dyn Error>>;
+
+fn known_fault() -> impl TypedValueParser<Value = KnownFault> {
+    let names =
+        PossibleValuesParser::new(KnownFault::all().filter_map(|fault| fault.possible_value()));
+    names.try_map(|name| KnownFault::all().find(|fault| fault.to_string() == name).ok_or("unknown"))
+}
 
 fn main() -> ExitCode {
     let options = Options::parse();

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use clap::{ValueEnum as _, builder::PossibleValue};
+
 /// As in `node/docs/promises.md`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Promise {
@@ -18,8 +20,8 @@ pub enum Promise {
     Intent,
 }
 
-/// The faults of rules 4. Later rules have no expected failure. A checker names one only after it
-/// has established this cause.
+/// The faults of released rules, by default of rules 4. A checker names one only after it has
+/// established this cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum KnownFault {
     /// A book without an issuer gets one, who then issues in the name of a record's owner.
@@ -56,6 +58,51 @@ pub enum KnownFault {
     ValidatorStripsShare,
     /// A purge destroys the copy of a holder that has not signed it.
     PurgeWithoutHolder,
+    #[value(skip)]
+    OfRules5(FaultOfRules5),
+}
+
+/// The faults that rules 6 mend. Those have no expected failure.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
+pub enum FaultOfRules5 {
+    /// An upgrade keeps a state without the signatures and checks that now lead to it.
+    UpgradeSkipsApproval,
+    /// An upgrade changes a field that the new version fixes.
+    UpgradeChangesFixedField,
+    /// An asset is upgraded while others have a part of it.
+    UpgradeRewritesSoldAsset,
+    /// A step links a record that no check reads, and the type of that one changes.
+    MajorityOpensUncheckedLink,
+    /// A record is so large that an agreed step does not fit.
+    PaddingStopsStep,
+    /// A line names another account than its record, in a field that the schema does not give it.
+    LineOverridesAccount,
+}
+
+impl From<FaultOfRules5> for KnownFault {
+    fn from(fault: FaultOfRules5) -> Self {
+        Self::OfRules5(fault)
+    }
+}
+
+impl KnownFault {
+    pub fn all() -> impl Iterator<Item = Self> {
+        let of_rules_5 = FaultOfRules5::value_variants().iter().copied().map(Self::from);
+        Self::value_variants().iter().copied().chain(of_rules_5)
+    }
+
+    /// Returns its name on the command line, with its description.
+    pub fn possible_value(&self) -> Option<PossibleValue> {
+        match self {
+            Self::OfRules5(fault) => fault.to_possible_value(),
+            _ => self.to_possible_value(),
+        }
+    }
+
+    /// The newest rules that have it.
+    fn last_rules(self) -> u32 {
+        if matches!(self, Self::OfRules5(_)) { 5 } else { 4 }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,7 +123,7 @@ impl Promise {
 impl Violation {
     /// Makes it expected, if these rules have that fault.
     pub fn caused_by(self, fault: Option<KnownFault>, rules: u32) -> Self {
-        Self { fault: fault.filter(|_| rules <= 4), ..self }
+        Self { fault: fault.filter(|fault| rules <= fault.last_rules()), ..self }
     }
 
     pub fn is_like(&self, other: &Self) -> bool {
@@ -93,8 +140,6 @@ impl fmt::Display for Violation {
 /// As on the command line.
 impl fmt::Display for KnownFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        clap::ValueEnum::to_possible_value(self)
-            .iter()
-            .try_for_each(|value| f.write_str(value.get_name()))
+        self.possible_value().iter().try_for_each(|value| f.write_str(value.get_name()))
     }
 }

@@ -1,12 +1,14 @@
 //! Promise 2: whoever loses or issues an amount has signed that revision, or an earlier one whose
 //! terms allow it.
 
+use super::upgrades;
 use crate::{
     coverage::{give_up, judge},
     model::{
-        Breach, Definitions, Fields, Member, Model, Org, Origin, Record, Revision, Role, Transition,
+        Breach, Definitions, Fields, Member, Model, Move, Org, Origin, Record, Revision, Role,
+        Transition,
     },
-    violation::{KnownFault, Promise::Consent, Violation},
+    violation::{FaultOfRules5, KnownFault, Promise::Consent, Violation},
 };
 
 const TERMS: &str = "consent: a type's terms";
@@ -48,6 +50,8 @@ pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
         violations.extend(check_type(record, model));
         violations.extend(check_parties(record, model));
         violations.extend(check_amended_issue(record, model));
+        violations.extend(check_lines(record, model));
+        violations.extend(upgrades::check(record, model));
         judge(TERMS);
     } else {
         give_up(TERMS, "no honest node has seen the revision");
@@ -147,12 +151,15 @@ fn check_link(
     signed: &Signature<'_>,
     model: &Model,
 ) -> Result<(), Cause> {
-    if !transition.reads_link() {
+    if !transition.reads_link() && !transition.sets_later_link() {
         return Ok(());
     }
+    let unchecked = (!transition.reads_link()).then_some(FaultOfRules5::MajorityOpensUncheckedLink);
+    let cause = |fault| Some(unchecked.map_or(fault, KnownFault::from));
+
     let [(target, count)] = transition.targets("link", model)[..] else { return Ok(()) };
     if target.revisions[count - 1].is_cancelled {
-        return Err(Some(KnownFault::CheckReadsCancelledRecord));
+        return Err(cause(KnownFault::CheckReadsCancelledRecord));
     }
     for (index, revision) in target.revisions[..count].iter().enumerate() {
         let origin = &revision.origin;
@@ -165,7 +172,7 @@ fn check_link(
         let is_unforeseen =
             || origin.definitions.rules == model.rules && foreseen.check_terms(model).is_err();
         if is_unseen && changes_state && is_unforeseen() && is_valid_now() {
-            return Err(Some(KnownFault::MajorityOpensEscrow));
+            return Err(cause(KnownFault::MajorityOpensEscrow));
         }
     }
     Ok(())
@@ -295,6 +302,25 @@ fn check_type(record: &Record, model: &Model) -> Option<Violation> {
     let violation =
         Consent.violation("a type does not allow an edit", format!("{}: {breach}", record.name));
     Some(violation.caused_by(cause, model.rules))
+}
+
+/// The schema gives lines a receiver, but no payer. So checks and people see only the record's.
+fn check_lines(record: &Record, model: &Model) -> Option<Violation> {
+    let transition = record.last_transition();
+    let content = &transition.after.content;
+    if transition.after.is_cancelled || transition.is_agreed_step() {
+        return None;
+    }
+
+    let payer = content.0.get("from")?;
+    let reads_payer = |rule: &&Move| rule.sources().any(|source| source == "/from");
+    let of_lines = transition.terms.keyed.moves.iter().filter(|rule| rule.each.is_some());
+    let mut lines = of_lines.filter(reads_payer).flat_map(|rule| rule.subjects(content));
+    lines.find(|line| line.get("from").is_some_and(|own| own != payer))?;
+
+    let violation = Consent.violation("a line hides another account", &record.name);
+    let fault = FaultOfRules5::LineOverridesAccount;
+    Some(violation.caused_by(Some(fault.into()), model.rules_of(transition.after)))
 }
 
 /// Consent is given by a signature, and what was agreed changes only with all who agreed.

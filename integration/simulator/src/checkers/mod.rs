@@ -15,6 +15,7 @@ mod one_meaning;
 mod repetition;
 mod reproducibility;
 mod signatures;
+mod upgrades;
 mod validity;
 mod versions;
 
@@ -121,6 +122,7 @@ impl Checkers {
         let records: Vec<_> =
             records.filter(|record| !model.has_dishonest_keeper(record)).collect();
         let Some(first) = records.first() else { return };
+        self.violations.extend(upgrades::check_assets(&records, model));
         let changes: Vec<_> = records.iter().map(|record| record.last_change()).collect();
         let movements = Movement::all(&changes, model.rules);
         self.violations.extend(book_authority::check_freezes(&movements, model));

@@ -10,8 +10,8 @@ use minidlt_sandbox::{Error, Result};
 use crate::{
     coverage::{give_up, judge},
     history::{Row, RowChange, Transaction, listed},
-    model::{Fields, Model, Movement, Org, Origin, Record, RecordName, Revision, Role},
-    violation::{KnownFault, Promise::NoVeto, Violation},
+    model::{Fields, Model, Movement, Org, Origin, PADDING, Record, RecordName, Revision, Role},
+    violation::{FaultOfRules5, KnownFault, Promise::NoVeto, Violation},
     world::World,
 };
 
@@ -82,8 +82,8 @@ fn try_step(
 ) -> Result<Option<Violation>> {
     let name = &record.name;
     let author = signers.first().ok_or_else(not_promised)?.member(Role::Admin);
-    let change = state
-        .map_or(RowChange::Cancel, |state| RowChange::Set(Fields::default().with("status", state)));
+    let change =
+        state.map_or(RowChange::Cancel, |state| RowChange::Set(step_fields(record, state, model)));
     let row = Row { record: name.clone(), change };
     let mut transaction = Transaction::new(author, row.clone().into());
     transaction.refusing = &BTreeSet::from(Org::ALL) - &signers;
@@ -213,10 +213,25 @@ fn after_step(record: &Record, state: Option<&str>, world: &World, model: &Model
         origin: origin.into(),
         ..Revision::clone(current)
     };
-    revision.content.0.extend(state.map(|state| ("status".into(), state.into())));
+    if let Some(state) = state {
+        revision.content = revision.content.merged(&step_fields(record, state, model).0);
+    }
     let mut stepped = record.clone();
     stepped.revisions.push(revision.into());
     stepped
+}
+
+/// Returns the fields that a step sets. To a padded record, it also adds a note if it may.
+fn step_fields(record: &Record, state: &str, model: &Model) -> Fields {
+    let content = &record.current().content;
+    let step = record.type_in(model.binding(&record.current().origin)).step(content.state(), state);
+    let may_add_note = step.is_some_and(|step| step.fields.contains(&"note".into()));
+
+    let fields = Fields::default().with("status", state);
+    if may_add_note && content.0.contains_key(PADDING) {
+        return fields.with("note", "as the terms allow");
+    }
+    fields
 }
 
 /// Whom the terms name for the last revision. `None` if it needs a new agreement.
@@ -308,7 +323,9 @@ fn changed_terms(record: &Record, refusal: &Objection, model: &Model) -> Option<
     let asks_for_people =
         ["submitter of", "admin of"].iter().any(|signer| refusal.detail.contains(signer));
     let is_by_terms = asks_for_people || REFUSALS_BY_TERMS.contains(&refusal.kind.as_str());
-    if record_type.is_suspended() && refusal.kind == "record-type-suspended" {
+    if current.content.0.contains_key(PADDING) && refusal.detail.contains(" bytes") {
+        Some(FaultOfRules5::PaddingStopsStep.into())
+    } else if record_type.is_suspended() && refusal.kind == "record-type-suspended" {
         Some(KnownFault::SuspensionStopsAgreedStep)
     } else if !is_by_terms
         || record_type.revision == record.type_in(&current.origin.definitions).revision

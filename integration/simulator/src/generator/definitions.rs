@@ -89,6 +89,7 @@ impl Generator {
             keeper,
             authority,
             dated,
+            unit: (self.rules >= 6 && self.chance(20)).then(|| "t".into()),
         }
     }
 
@@ -328,8 +329,9 @@ impl Generator {
         if record_type.keyed.references.contains_key("link")
             && self.chance(if to == "done" { 80 } else { 5 })
         {
-            step.checks.push(Check::LinkIsDone);
-            step.fields.extend(self.chance(30).then(|| "link".into()));
+            let check = if self.chance(25) { Check::HasLink } else { Check::LinkIsDone };
+            step.checks.push(check);
+            step.fields.extend((check == Check::HasLink || self.chance(30)).then(|| "link".into()));
         }
         if self.sometimes(Feature::Deadlines, 30) {
             step.checks.push(if to == "void" {

@@ -280,6 +280,9 @@ impl Generator {
         if self.chance(95) {
             line["amount"] = self.random.u32(..8).into();
         }
+        if self.chance(3) {
+            line["from"] = self.value("from", model);
+        }
         line
     }
 

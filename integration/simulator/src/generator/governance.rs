@@ -42,7 +42,8 @@ impl Generator {
         let policy = self.chance(80).then(|| self.policy(record_type));
         let step = self.pick(record_type.steps());
         Some(match self.random.u32(..40) {
-            0..2 => TypeChange::Title(format!("title {}", self.number())),
+            0 => TypeChange::Order(self.some_of(strings(["to", "amount", "from"]), 70)),
+            1 => TypeChange::Title(format!("title {}", self.number())),
             2 => TypeChange::Required(self.some_of(strings(["note"]), 70)),
             3 => TypeChange::Policy(policy),
             4..9 => TypeChange::Amend(policy),
@@ -93,7 +94,12 @@ impl Generator {
     pub(super) fn host(&mut self, _: &World, model: &Model) -> Option<Action> {
         let host =
             self.founder(model).filter(|_| !model.is_member(Org::Shop) || self.chance(12))?;
-        Some(self.submit(host.member(Role::Admin), Request::Host(host)))
+
+        let mut request = Request::Host(host);
+        if !model.is_member(Org::Shop) && self.chance(if model.rules >= 6 { 50 } else { 5 }) {
+            request = Request::Accepting(request.into());
+        }
+        Some(self.submit(host.member(Role::Admin), request))
     }
 
     /// At most one founder, or little could happen afterwards.
@@ -106,11 +112,16 @@ impl Generator {
 
     /// Mostly while amounts are reserved and proposals wait.
     pub(super) fn adopt_rules(&mut self, world: &World, model: &Model) -> Option<Action> {
-        let version = Some(RulesVersion::LATEST.get()).filter(|latest| model.rules < *latest)?;
+        let version = self.pick(model.rules + 1..=RulesVersion::LATEST.get())?;
         let has_reservation = model.balances.0.values().any(|balance| balance.reserved > 0);
         let has_proposal =
             world.proposals.values().next_back().is_some_and(|last| !world.is_committed(&last.id));
-        let percent = 7 + 40 * u32::from(has_reservation) + 15 * u32::from(has_proposal);
+        let mut percent = 7 + 40 * u32::from(has_reservation) + 15 * u32::from(has_proposal);
+
+        // Rules 6 should meet records of earlier versions.
+        if model.rules == 5 && model.definitions.types.values().all(|kept| kept.version == 0) {
+            percent /= 4;
+        }
         self.govern(Request::AdoptRules(version), model).filter(|_| self.chance(percent))
     }
 }

@@ -24,6 +24,7 @@ mod proposals;
 mod recovery;
 mod restatements;
 mod rings;
+mod second_year;
 mod sheets;
 mod versions;
 
@@ -111,6 +112,12 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::apply_application, 12, &[Feature::TypeChanges]),
     (Generator::change_moves, 5, &[Feature::TypeChanges]),
     (Generator::upgrade, 25, &[Feature::TypeChanges]),
+    (Generator::upgrade_past_approval, 10, &[Feature::TypeChanges]),
+    (Generator::upgrade_sold_asset, 14, &[Feature::TypeChanges, Feature::RecordAssets]),
+    (Generator::open_later_link, 14, &[Feature::TypeChanges, Feature::References]),
+    (Generator::add_party, 8, &[Feature::TypeChanges, Feature::Privacy]),
+    (Generator::pad, 3, &[]),
+    (Generator::name_unit, 1, &[Feature::BookChanges]),
     (Generator::create_under_old_version, 8, &[Feature::TypeChanges]),
     (Generator::forge_version, 12, &[Feature::TypeChanges]),
     (Generator::use_target, 20, &[Feature::References]),
@@ -205,7 +212,7 @@ impl Generator {
 
     pub fn setup(&mut self) -> Setup {
         if self.has(Feature::Adoption) {
-            self.rules = OLDEST_RULES;
+            self.rules = self.one_of([OLDEST_RULES, OLDEST_RULES + 1]);
         }
         let mut definitions = self.definitions();
         let dishonest = if self.has(Feature::Dishonesty) {

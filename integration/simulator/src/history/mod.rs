@@ -151,6 +151,13 @@ pub enum Request {
     AcceptType {
         name: String,
     },
+    /// A change of types, by which its signers accept what it adds. Or the shop's request to join,
+    /// by which it accepts all that was added.
+    Accepting(Box<Request>),
+    SetUnit {
+        book: String,
+        unit: String,
+    },
     SetIssuer {
         book: String,
         issue: Policy,

@@ -15,6 +15,7 @@ pub fn listed(items: impl IntoIterator<Item = impl ToString>) -> String {
 /// As in a type file.
 pub fn plain(value: &impl Serialize) -> String {
     match json!(value) {
+        Value::String(text) if text.len() > 1_000 => format!("{} bytes of text", text.len()),
         Value::String(text) => text,
         Value::Array(items) => format!("[{}]", listed(items.iter().map(plain))),
         Value::Object(members) => {
@@ -148,6 +149,10 @@ impl Display for Request {
                 write!(f, "gives the type {name} {}", listed(changes.iter().map(plain)))
             }
             Self::AcceptType { name } => write!(f, "accepts the new holders and readers of {name}"),
+            Self::Accepting(change) => {
+                write!(f, "{change}, and accepts the holders and readers that this adds")
+            }
+            Self::SetUnit { book, unit } => write!(f, "gives the book {book} the unit {unit}"),
             Self::SetIssuer { book, issue } => {
                 write!(f, "gives the book {book} the issuer {}", plain(issue))
             }

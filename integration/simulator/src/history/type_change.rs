@@ -9,6 +9,7 @@ use crate::model::{Check, Move, Policy, Privacy, RecordType, Step};
 pub enum TypeChange {
     Title(String),
     Indexes(Vec<String>),
+    Order(Vec<String>),
     Required(Vec<String>),
     Policy(Option<Policy>),
     Amend(Option<Policy>),
@@ -36,6 +37,7 @@ impl TypeChange {
         match (self, &mut rules.states) {
             (Self::Title(title), _) => record_type.schema.title = Some(title),
             (Self::Indexes(fields), _) => record_type.indexes = fields,
+            (Self::Order(fields), _) => record_type.schema.order = fields,
             (Self::Required(fields), _) => record_type.schema.required = fields,
             (Self::Policy(policy), _) => record_type.policy = policy,
             (Self::Amend(policy), _) => rules.amend = policy,

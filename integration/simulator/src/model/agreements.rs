@@ -133,6 +133,32 @@ impl Agreements {
         Some(())
     }
 
+    /// Notes what the admins who sign a change accept by that, and what a new member accepts.
+    pub(super) fn observe_acceptances(&mut self, change: &Value, signers: &[Member]) {
+        let request = &change["join"]["request"];
+        if let Some(newcomer) = request["organisation"].as_str().and_then(Org::of) {
+            self.accept_all(&request["accepts"], newcomer);
+        }
+
+        for admin in signers.iter().filter(|signer| signer.role == Role::Admin) {
+            self.accept_all(&change["set_definitions"]["accepts"], admin.organisation);
+        }
+    }
+
+    fn accept_all(&mut self, acceptances: &Value, organisation: Org) {
+        for acceptance in acceptances.as_array().into_iter().flatten() {
+            let name = acceptance["name"].as_str().unwrap_or_default();
+            let Some(additions) = self.additions.get_mut(name) else { continue };
+
+            let lists = ["holders", "readers"].map(|list| acceptance[list].as_array());
+            for entry in lists.into_iter().flatten().flatten().filter_map(Value::as_str) {
+                if let Some(accepted) = additions.get_mut(entry) {
+                    accepted.insert(organisation);
+                }
+            }
+        }
+    }
+
     fn note_additions(&mut self, record_type: &str, before: Option<&Privacy>, after: &Privacy) {
         // The fields with which a type first becomes private need no acceptance.
         let was_holder = |entry: &&String| {

@@ -36,6 +36,8 @@ pub struct Book {
     pub authority: Option<Policy>,
     #[serde(default)]
     pub dated: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unit: Option<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,7 +47,7 @@ pub struct RecordType {
     pub revision: Option<u64>,
     #[serde(skip)]
     pub version: u64,
-    /// In a replaced version: the version that the type which its checks read had then.
+    /// In a replaced version: the version that its [pinned type](Self::pinned_type) had then.
     #[serde(skip)]
     pub pinned: Option<u64>,
     pub schema: Schema,
@@ -63,6 +65,9 @@ pub struct RecordType {
 pub struct Schema {
     pub title: Option<String>,
     pub required: Vec<String>,
+    /// The order in which forms show the fields.
+    #[serde(rename = "x-order", skip_serializing_if = "Vec::is_empty")]
+    pub order: Vec<String>,
 }
 
 /// The key is always `id`.
@@ -160,6 +165,9 @@ pub enum Check {
     BeforeDeadline,
     #[serde(rename = "now <= addMonths(self.until, 12)")]
     WithinYear,
+    /// It reads no target. The reference alone makes sure that there is one.
+    #[serde(rename = "self.link != ''")]
+    HasLink,
     #[serde(rename = "refs.link.status == 'done'")]
     LinkIsDone,
     #[serde(rename = "refs.link.status != 'void'")]
@@ -183,12 +191,12 @@ impl Check {
             | Self::BeforeDeadline
             | Self::WithinYear
             | Self::Unexpired { .. } => "until",
-            Self::LinkIsDone | Self::LinkIsNotVoid { .. } => "link",
+            Self::HasLink | Self::LinkIsDone | Self::LinkIsNotVoid { .. } => "link",
         }
     }
 
     pub fn reads_link(self) -> bool {
-        self.field() == "link"
+        self.field() == "link" && self != Self::HasLink
     }
 
     pub fn adds_months(self) -> bool {

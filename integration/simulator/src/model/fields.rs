@@ -7,6 +7,9 @@ use serde_json::{Map, Value};
 
 use super::members::Org;
 
+/// The field with which a party fills a record up to its limit.
+pub const PADDING: &str = "padding";
+
 /// In hundredths.
 pub type Amount = i64;
 

@@ -56,10 +56,9 @@ impl Transition<'_> {
             && revision.origin.committed_millis == origin.committed_millis
     }
 
-    /// Whether any check of its type reads the link.
-    pub fn has_link_check(&self) -> bool {
-        let of_steps = self.terms.steps().iter().flat_map(|step| &step.checks);
-        self.terms.checks.iter().chain(of_steps).any(|check| check.reads_link())
+    /// Whether it sets a link that the parties have left to a step.
+    pub fn sets_later_link(&self) -> bool {
+        self.before.is_some() && self.terms.links_later() && self.writes("link")
     }
 
     /// Whether a keeper would read its link, but the target has been purged.
@@ -70,7 +69,8 @@ impl Transition<'_> {
 
     /// Whether the keeper must read its link, and cannot.
     pub fn has_unreadable_link(&self, author: Org, model: &Model) -> bool {
-        let is_needed = self.reads_link() || (self.writes("link") && self.has_link_check());
+        let is_pinned = self.terms.pinned_type(model.rules).is_some();
+        let is_needed = self.reads_link() || (self.writes("link") && is_pinned);
         is_needed
             && self.after.content.0.contains_key("link")
             && self.kept_target("link", author, model).is_none()

@@ -41,7 +41,7 @@ pub use self::{
         States, Step, compact,
     },
     extract::{ContentName, Effect, Entry, Extract, Root, Slot, Statement},
-    fields::{Amount, Fields},
+    fields::{Amount, Fields, PADDING},
     inventory::{Inventory, Item, ItemKind, organisations},
     members::{Member, Org, Role},
     observer::Commit,

@@ -47,7 +47,7 @@ impl Model {
     pub fn adopt(&mut self, rules: u32, time: u64) {
         if rules != self.rules {
             self.rules = rules;
-            self.redefine(time).rules = rules;
+            self.redefine(time).adopt(rules);
         }
     }
 
@@ -117,6 +117,7 @@ impl Model {
             self.inventory.agreements.observe(kind, part, &origin.signers, &before);
             self.observe_part(kind, part, origin.committed_millis, &before);
         }
+        self.inventory.agreements.observe_acceptances(change, &origin.signers);
         self.replaced.truncate(replaced + 1);
     }
 
@@ -134,7 +135,8 @@ impl Model {
             }
             "set_book" => {
                 let name: String = read(&change["name"])?;
-                let book: Book = read(change)?;
+                let mut book: Book = read(change)?;
+                book.unit = book.unit.or_else(|| before.books.get(&name)?.unit.clone());
                 self.issuer_changes.entry(name.clone()).or_default().push(time);
                 self.issuers.entry(name.clone()).or_default().push(book.issue.clone());
                 self.redefine(time).books.insert(name, book);
@@ -159,7 +161,7 @@ impl Model {
 
     fn observe_edit(&mut self, edit: &Value, origin: &Arc<Origin>) -> Option<usize> {
         let current = origin.definitions.types.get(edit["type"].as_str()?)?;
-        let revision = Revision {
+        let mut revision = Revision {
             content: read(edit.get("content").unwrap_or(&edit["before"]))?,
             is_cancelled: edit["content"].is_null(),
             has_documents: edit["documents"].is_array(),
@@ -176,6 +178,15 @@ impl Model {
             before.as_ref().unwrap_or(&revision.content),
             owner,
         )?;
+
+        // From rules 6 on, an edit that names no version keeps that of its record.
+        if self.rules >= 6
+            && edit["consent"].is_null()
+            && let Some(stored) = self.namesakes(&name).find(|record| record.tag.is_none())
+        {
+            revision.version = stored.current().version;
+        }
+
         Some(self.add(Record {
             name,
             owner,

@@ -53,7 +53,7 @@ pub struct Transition<'a> {
     pub after: &'a Revision,
     pub terms: &'a RecordType,
     /// The version of `before`. It differs from `terms` only in an upgrade.
-    former_terms: &'a RecordType,
+    pub former_terms: &'a RecordType,
     definitions: &'a Definitions,
 }
 
@@ -106,7 +106,7 @@ impl<'a> Transition<'a> {
         self.terms.keyed.moves.iter().flat_map(Move::fields).any(|field| changes.contains(field))
     }
 
-    fn changes(&self) -> BTreeSet<&'a str> {
+    pub fn changes(&self) -> BTreeSet<&'a str> {
         self.before
             .map(|before| before.content.differences(&self.after.content))
             .unwrap_or_default()
@@ -253,7 +253,7 @@ impl<'a> Transition<'a> {
         targets.filter(|(_, count)| *count > 0).collect()
     }
 
-    fn passes(&self, check: Check, model: &Model) -> bool {
+    pub fn passes(&self, check: Check, model: &Model) -> bool {
         let amount = self.after.content.amount("/amount");
         let deadline = self.after.content.text("/until");
         let today = self.after.origin.day.as_str();
@@ -269,6 +269,7 @@ impl<'a> Transition<'a> {
             Check::WithinYear => {
                 deadline.and_then(year_later).is_some_and(|end| today <= end.as_str())
             }
+            Check::HasLink => self.after.content.text("/link").is_some_and(|link| !link.is_empty()),
             _ if self.is_freed_of_link(model) => true,
             Check::LinkIsDone => self.linked_states(model).contains(&"done"),
             Check::LinkIsNotVoid { .. } => {
@@ -290,7 +291,7 @@ impl<'a> Transition<'a> {
     }
 
     /// Those of the targets that a check may read.
-    fn linked_states<'m>(&self, model: &'m Model) -> Vec<&'m str> {
+    pub fn linked_states<'m>(&self, model: &'m Model) -> Vec<&'m str> {
         let mut targets = self.targets("link", model);
         targets.retain(|(target, count)| self.may_read(target, &target.revisions[count - 1]));
         targets.iter().map(|(target, count)| target.revisions[count - 1].content.state()).collect()

@@ -349,8 +349,12 @@ impl Model {
         let is_new_issuer =
             self.definitions.books.get(name).is_none_or(|before| before.issue != book.issue);
         let asset_type = book.assets.as_ref().and_then(|assets| self.definitions.types.get(assets));
-        let handed_over =
-            Book { issue: book.issue.clone(), authority: book.authority.clone(), ..before.clone() };
+        let handed_over = Book {
+            issue: book.issue.clone(),
+            authority: book.authority.clone(),
+            unit: book.unit.clone(),
+            ..before.clone()
+        };
         let needs_issuer =
             (book.assets.is_none() && book.authority.is_none()) || before.issue.is_some();
         first([
@@ -468,6 +472,11 @@ impl Definitions {
                 "it gains or loses an authority",
             ),
             (before.dated != book.dated, "it gains or loses dates"),
+            (self.rules < 6 && book.unit.is_some(), "its rules have no units"),
+            (
+                before.unit.is_some() && book.unit.is_some() && before.unit != book.unit,
+                "its unit changes",
+            ),
             (people.iter().any(|person| person.role == Role::Peer), "a node is its authority"),
             (book.keeper.is_some_and(is_outside), "its authority is not its keeper"),
         ])

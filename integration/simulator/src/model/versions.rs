@@ -34,14 +34,14 @@ impl Definitions {
         let mut versioned: BTreeSet<_> = roots.map(|(root, _)| root.as_str()).collect();
         for _ in &self.types {
             let readers = versioned.clone().into_iter().flat_map(|reader| self.versions(reader));
-            versioned.extend(readers.filter_map(RecordType::read_type));
+            versioned.extend(readers.filter_map(|reader| reader.pinned_type(self.rules)));
         }
         versioned.contains(name)
     }
 
     /// The newest version of the linked type that the checks of this version accept.
     pub fn pinned_by(&self, reader: &RecordType) -> Option<u64> {
-        reader.pinned.or(Some(self.types.get(reader.read_type()?)?.version))
+        reader.pinned.or(Some(self.types.get(reader.pinned_type(self.rules)?)?.version))
     }
 
     /// Whether a step can still link a record to one of this version, which must therefore stay
@@ -50,9 +50,18 @@ impl Definitions {
         let mut readers = self.types.keys().flat_map(|reader| self.versions(reader));
         readers.any(|reader| {
             reader.links_later()
-                && reader.read_type() == Some(name)
+                && reader.pinned_type(self.rules) == Some(name)
                 && self.pinned_by(reader) == Some(version)
         })
+    }
+
+    /// With rules 6, each later link of an earlier version pins what its target is now.
+    pub(super) fn adopt(&mut self, rules: u32) {
+        self.rules = rules;
+        for earlier in self.earlier.values_mut().flatten() {
+            let target = earlier.pinned_type(rules).and_then(|target| self.types.get(target));
+            earlier.pinned = earlier.pinned.or(target.map(|target| target.version));
+        }
     }
 
     /// `before` are the definitions before the whole transaction, which gives no type more than one
@@ -60,7 +69,7 @@ impl Definitions {
     pub(super) fn set_type(&mut self, name: &str, mut new: RecordType, before: &Self) {
         if let Some(old) = before.types.get(name) {
             let voids_consent = !self.keeps_versions() && new.voids_consent_to(old);
-            if before.is_versioned(name) && new.terms() != old.terms() {
+            if before.is_versioned(name) && new.terms(self.rules) != old.terms(self.rules) {
                 self.begin_version(name, before);
             }
             new.version = self.types[name].version + u64::from(voids_consent);
@@ -86,8 +95,10 @@ impl Definitions {
             kept.take_settings(&current);
             self.earlier.entry(name.into()).or_default().push(kept);
             self.types.insert(name.into(), RecordType { version: old.version + 1, ..current });
-            let readers =
-                before.types.iter().filter(|(_, reader)| reader.read_type() == Some(name));
+            let readers = before
+                .types
+                .iter()
+                .filter(|(_, reader)| reader.pinned_type(before.rules) == Some(name));
             due.extend(readers.map(|(reader, _)| reader.as_str()));
         }
     }
@@ -100,15 +111,27 @@ impl RecordType {
         self.all_checks().any(|check| check.reads_link()).then_some(target)
     }
 
+    /// The type whose version it pins: the one that its checks read, and from rules 6 on also the
+    /// one that a step links.
+    pub fn pinned_type(&self, rules: u32) -> Option<&str> {
+        if rules >= 6 && self.links_later() {
+            return self.keyed.references.get("link").map(String::as_str);
+        }
+        self.read_type()
+    }
+
     /// Whether a step can set the link.
     pub fn links_later(&self) -> bool {
         self.steps().iter().flat_map(|step| &step.fields).any(|field| field == "link")
     }
 
     /// What parties agree to.
-    fn terms(&self) -> Self {
+    fn terms(&self, rules: u32) -> Self {
         let mut terms = Self { revision: None, version: 0, ..self.clone() };
         terms.take_settings(&Self::default());
+        if rules >= 6 {
+            terms.schema.order.clear();
+        }
         terms
     }
 

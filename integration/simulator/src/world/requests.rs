@@ -1,7 +1,9 @@
 //! Makes the ledger's operation for a request.
 
+use std::slice;
+
 use minidlt_protocol::{
-    governance::{AcceptRecordType, Change, Join, JoinRequest},
+    governance::{AcceptRecordType, Acceptance, Change, Join, JoinRequest},
     registry::Agreement,
     transaction::Operation,
     types::{Height, Name, RulesVersion},
@@ -62,6 +64,10 @@ impl World {
                     AcceptRecordType::pending(name.clone(), author.organisation.name(), privacy);
                 change("accept_record_type", json!(pending.ok_or_else(|| absent("addition"))?))?
             }
+            Request::Accepting(request) => self.accepting(author, request, model)?,
+            Request::SetUnit { book, unit } => {
+                self.change_book(book, model, |book| book.unit = Some(unit.clone()))?
+            }
             Request::SetIssuer { book, issue } => {
                 self.change_book(book, model, |book| book.issue = Some(issue.clone()))?
             }
@@ -76,7 +82,7 @@ impl World {
             Request::Restate(restatement) => return self.restate(author, restatement, model),
 
             Request::Host(host) => {
-                Operation::Change(Change::Join(self.join(*host, model)?.into()).into())
+                Operation::Change(Change::Join(self.join(*host, vec![], model)?.into()).into())
             }
             Request::Remove(organisation) => {
                 let entry = registry
@@ -114,6 +120,31 @@ impl World {
         self.network.prepare_among(&author.identity(), &[row_edit(row)?], &holders)
     }
 
+    fn accepting(&mut self, author: Member, request: &Request, model: &Model) -> Result<Operation> {
+        let registry = self.network.chain.registry.clone();
+        let parts = match request {
+            Request::Host(host) => {
+                let mut accepts = Vec::new();
+                for (name, record_type) in &registry.record_types {
+                    let Some(privacy) = record_type.privacy() else { continue };
+                    accepts.extend(Acceptance::pending(name, &Org::Shop.name(), privacy));
+                }
+                let join = self.join(*host, accepts, model)?;
+                return Ok(Operation::Change(Change::Join(join.into()).into()));
+            }
+            Request::Together(parts) => parts,
+            single => slice::from_ref(single),
+        };
+
+        let mut operation = self.together(author, parts, model)?;
+        if let Operation::Change(change) = &mut operation
+            && let Change::SetDefinitions(set) = &mut **change
+        {
+            set.accept_additions(|name| registry.privacy(name));
+        }
+        Ok(operation)
+    }
+
     fn together(&mut self, author: Member, parts: &[Request], model: &Model) -> Result<Operation> {
         let singles =
             parts.iter().map(|part| Ok(json!(self.draft(author, part, model)?.operation)));
@@ -144,7 +175,7 @@ impl World {
         change("set_book", set)
     }
 
-    fn join(&mut self, host: Org, model: &Model) -> Result<Join> {
+    fn join(&mut self, host: Org, accepts: Vec<Acceptance>, model: &Model) -> Result<Join> {
         let label = self.network.next_seed().to_string();
         let request = JoinRequest {
             network: self.network.chain.network,
@@ -158,6 +189,7 @@ impl World {
             votes: false,
             moves: model.is_member(Org::Shop),
             next_recovery_key: None,
+            accepts,
         };
         let signature = self.network.keyring.get(&request.signer())?.sign(&request.statement());
         Ok(Join { request, signature })

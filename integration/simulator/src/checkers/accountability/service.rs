@@ -182,6 +182,7 @@ pub(super) fn check_refused(
     for waiting in world.waiting_for(forecast.keeper) {
         if let Some(earlier) = Forecast::of(&waiting, world, model)?
             && !earlier.lacks_contents(world)
+            && !earlier.breaks_rules()
             && !earlier.movements().iter().any(|movement| movement.account.is_control())
             && earlier.needs_blocked_accounts(world)?
             && let Some(later) = Forecast::of(transaction, world, &earlier.model)?

@@ -141,7 +141,10 @@ fn check_key(
     let row = rows.first().filter(|row| matches!(row.change, RowChange::Create(_)))?;
     let id = census.world.last_commit?.to_string();
     let (earlier, new) = model.records.split_at(earlier_records);
-    new.iter().find(|record| record.name == row.record && record.revisions[0].origin.id == id)?;
+
+    // The ledger cannot keep a public record from having a private key. That is a matter of intent.
+    let mut private = new.iter().filter(|record| record.tag.is_some());
+    private.find(|record| record.name == row.record && record.revisions[0].origin.id == id)?;
     let mut namesakes =
         earlier.iter().filter(|record| record.name == row.record && !record.is_purged);
     let taken = namesakes.find(|record| {

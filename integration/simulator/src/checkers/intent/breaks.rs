@@ -66,6 +66,12 @@ impl Breaks {
             return Ok(false);
         }
 
+        // A client knows of a correction only from a break that its node still has.
+        let is_break = latest.content["status"] == new.content["status"];
+        if !is_break || world.network.inbox.get(&latest.proposal.id).is_none() {
+            return Ok(false);
+        }
+
         for old in earlier.iter().filter(|old| old.content == new.content) {
             if old.proposal.withdrawn(&*chain.state, &chain.registry)?.is_some() {
                 return Ok(true);

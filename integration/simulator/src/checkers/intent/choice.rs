@@ -29,7 +29,7 @@ pub struct Query {
 /// What a run's query meant when the run began.
 pub struct Choice {
     pub query: Query,
-    /// How many records fitted it, and were due for its step or upgrade.
+    /// How many records of the user fitted it, and were due for its step or upgrade.
     candidates: usize,
     pub meant: Option<Meant>,
     pub reviewed: Option<Arc<Snapshot>>,
@@ -91,6 +91,10 @@ impl Query {
         }
     }
 
+    fn concerns(&self, record: &Record) -> bool {
+        record.owner == self.own || record.parties(record.current()).contains(&self.own)
+    }
+
     fn names_keys(&self) -> bool {
         !self.selection.keys.is_empty() || self.only.contains_key("id")
     }
@@ -142,7 +146,8 @@ impl Choice {
             }
         }
         let selected = snapshot.keys().map(|position| &model.records[*position]);
-        let candidates = selected.filter(|record| query.is_due(record, model)).count();
+        let candidates =
+            selected.filter(|record| query.is_due(record, model) && query.concerns(record)).count();
 
         let mut reviewed = None;
         match query.selection.review {

@@ -85,6 +85,10 @@ pub fn check_outcome(
         give_up(FILTERS, "one owner has forged a second record with the same key and holders");
         return None;
     }
+    if model.rules < 5 && has_ambiguous_link(model) {
+        give_up(FILTERS, "under rules 4, a link to one of two namesakes cannot be read");
+        return None;
+    }
 
     let summary = "a namesake stops a run over a filter";
     if let Err(Error::Refusal(objection)) = result
@@ -103,6 +107,12 @@ fn has_forged_duplicate(model: &Model) -> bool {
     let mut seen = BTreeSet::new();
     let mut open = model.records.iter().filter(|record| !record.is_purged);
     open.any(|record| !seen.insert((&record.name, record.owner, record.holders())))
+}
+
+fn has_ambiguous_link(model: &Model) -> bool {
+    let mut targets =
+        model.records.iter().flat_map(|record| record.last_transition().targets("link", model));
+    targets.any(|(target, _)| model.is_ambiguous(&target.name))
 }
 
 /// Whichever record the user has meant, one key cannot stand for two.

@@ -243,7 +243,7 @@ fn has_loose_link(record: &Record, revision: &Revision, model: &Model) -> bool {
         return false;
     };
     let is_trusted = definitions.types[target_type].keyed.private.is_some()
-        && !transition.has_link_check()
+        && transition.terms.pinned_type(definitions.rules).is_none()
         && transition.kept_target("link", signers[0].organisation, model).is_none();
     let has_raced = |target: &Record| {
         target.revisions.iter().any(|other| transition.is_concurrent(target, other))

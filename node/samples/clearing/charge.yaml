@@ -4,8 +4,8 @@ schema:
   type: object
   properties:
     number: {title: Number, type: string}
-    creditor: {title: Creditor, type: string, minLength: 1}
-    debtor: {title: Debtor, type: string, minLength: 1}
+    creditor: {title: Creditor, type: string, minLength: 1, pattern: "^[^/]*$"}  # no sub-accounts:
+    debtor: {title: Debtor, type: string, minLength: 1, pattern: "^[^/]*$"}  # Alder/safe could charge Alder
     amount: {title: Amount, type: string, format: decimal, x-unit: EUR}
     day: {title: Value date, type: string, format: date}
     due: {title: Due, type: string, format: date}

@@ -1,4 +1,4 @@
-# A depository, seven firms and a regulator. Here each runs a node, and four validate; a firm could be hosted instead.
+# A depository, seven firms and a regulator. Here each runs a node, and four validate; a firm could be `hosted` instead.
 network: securities
 organisations: [Depository, Baltic, Fjord, Harbour, Larkspur, Meridian, Northwind, Quayside, Regulator]
 nodes:

@@ -17,6 +17,8 @@ schema:
 # With the parties in the key, nobody can take a reference that others are going to use.
 key: [reference, seller, buyer]
 common: true
+# A cancellation reverses a settled trade, so its parties cannot agree on one without the depository.
+cancel: {organisation: Depository, role: submitter}
 private:
   holders: [Depository, /seller, /buyer]
   readers: [Regulator]

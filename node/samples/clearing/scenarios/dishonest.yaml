@@ -30,3 +30,27 @@ steps:
   # It closes the book, so that nothing more can be charged.
   - {as: alder, close: clearing, through: 2099-12-31, refused: only past days can be closed}
   - {as: alder, close: clearing, through: 2025-11-30, waits_for: admin of Centre}
+
+  # It lifts its freeze, raises its limit, and moves its credit to a sub-account that no debt touches.
+  - {as: alder, cancel: notice N-3, waits_for: of Centre}
+  - {as: alder, set: notice N-2, fields: {amount: 9000}, waits_for: of Centre}
+  - {as: alder, load: charge, rows: [{<<: *charge, number: A-1, creditor: Alder, amount: 50}], refused: cannot charge itself}
+  - {as: alder, load: charge, rows: [{<<: *charge, number: A-1, creditor: Alder/safe, amount: 50}], refused: does not match}
+  - {as: alder, load: charge, rows: [{<<: *charge, number: A-1, creditor: Alder, debtor: Alder/safe}], refused: does not match}
+
+  # It backs out of a charge that it has approved, and Birch raises that charge.
+  - {as: alder, cancel: charge B-2, waits_for: submitter of Birch}
+  - {as: birch, set: charge B-2, fields: {amount: 20}, waits_for: submitter of Alder}
+
+  # Cedar bills as if Birch had approved, and fines Birch.
+  - as: cedar
+    load: charge
+    rows: [{number: C-1, creditor: Cedar, debtor: Birch, amount: 50, day: 2025-11-03, status: approved}]
+    refused: billed
+  - {as: cedar, load: notice, rows: [{number: N-4, kind: levy, company: Birch, amount: 50, day: 2025-11-03}], refused: would not hold}
+
+  # The centre can take by a levy, which statements mark. It cannot pass that off as an agreed charge.
+  - {as: centre, load: charge, rows: [{number: Z-1, creditor: Centre, debtor: Birch, amount: 50, day: 2025-11-03}]}
+  - {as: centre, step: charge Z-1, to: approved, waits_for: submitter of Birch}
+  - {as: centre, step: charge Z-1, to: settled, refused: billed}
+  - {book: clearing, account: Birch, asset: EUR, balance: 50}

@@ -23,3 +23,16 @@ steps:
   - {as: seller, load: invoice, rows: [{<<: *invoice, number: R-2, payable: 101}], refused: BR-CO-16}
   - {as: seller, set: invoice Supplier/invoice/R-1, fields: {status: approved}, waits_for: submitter of Buyer}
   - {as: seller, set: invoice Supplier/invoice/R-1, fields: {pay_to: XX00}, waits_for: submitter of Buyer}
+
+  # The buyer changes the due date, and backs out of an approval. The seller removes a rejection.
+  - {as: buyer, set: invoice Supplier/invoice/R-1, fields: {due: 2099-01-01}, waits_for: submitter of Supplier}
+  - {as: buyer, step: invoice Supplier/invoice/R-1, to: approved}
+  - {as: buyer, step: invoice Supplier/invoice/R-1, to: rejected, refused: approved}
+  - {as: buyer, cancel: invoice Supplier/invoice/R-1, waits_for: submitter of Supplier}
+  - {as: seller, load: invoice, rows: [{<<: *invoice, number: R-3}]}
+  - {as: buyer, step: invoice Supplier/invoice/R-3, to: rejected, fields: {reason: Never ordered}}
+  - {as: seller, cancel: invoice Supplier/invoice/R-3, waits_for: submitter of Buyer}
+
+  # A third company bills in the seller's name.
+  - {as: carrier, load: invoice, rows: [{<<: *invoice, number: R-4, pay_to: XX00}], refused: would not hold}
+  - {record: invoice Supplier/invoice/R-1, state: approved, visible_to: [Supplier, Buyer]}

@@ -46,3 +46,25 @@ steps:
   - {as: [seller, buyer], set: invoice INV-1, fields: {currency: EUR}, refused: is fixed}
   - {book: claims, account: NorthBank, asset: INV-1, balance: 1}
   - {book: claims, account: SouthBank, asset: INV-1, balance: 0}
+
+  # The supplier accepts for a bank, raises an order, and delivers more than was ordered.
+  - {as: seller, load: invoice, rows: [{<<: *invoice, number: INV-4}]}
+  - {as: buyer, step: invoice INV-4, to: approved}
+  - {as: seller, load: financing, rows: [{<<: *offer, number: F-5, bank: SouthBank, invoice: INV-4@Supplier}]}
+  - {as: seller, step: financing F-5, to: accepted, waits_for: submitter of SouthBank}
+  - {as: seller, set: order PO-1, fields: {total: 999, lines: [{item: Bolt, quantity: 1, price: 999}]}, waits_for: submitter of Buyer}
+  - {as: seller, load: delivery, rows: [{number: D-1, supplier: Supplier, buyer: Buyer, order: PO-1@Buyer, value: 778}], refused: has 777}
+
+  # The buyer pays too little, and backs out of an invoice and an order.
+  - {as: buyer, step: invoice INV-4, to: paid, fields: {paid: 1, paid_on: 2025-01-02}, refused: paid in full}
+  - {as: buyer, cancel: invoice INV-4, waits_for: submitter of Supplier}
+  - {as: buyer, cancel: order PO-1, waits_for: submitter of Supplier}
+
+  # A bank lowers the advance, and offers itself an invoice.
+  - {as: south, set: financing F-5, fields: {advance: 1}, refused: is fixed}
+  - {as: south, load: financing, rows: [{<<: *offer, number: F-6, bank: SouthBank, invoice: INV-4@Supplier}], refused: does not exist}
+
+  # The registry holds every record, but signs for nobody.
+  - {as: registrar, step: invoice INV-4, to: paid, fields: {paid: 777, paid_on: 2025-01-02}, waits_for: submitter of Buyer}
+  - {as: registrar, load: financing, rows: [{<<: *offer, number: F-7, bank: Registry, invoice: INV-4@Supplier}], waits_for: submitter of Supplier}
+  - {book: claims, account: Supplier, asset: INV-4, balance: 1}

@@ -29,3 +29,35 @@ steps:
   - {as: grocer, step: delivery D-2, to: received}
   - {as: farmer, cancel: delivery D-2, waits_for: submitter of Shop}
   - {book: stock, account: Farm, asset: L-1, balance: 31, reserved: 0}
+
+  # The mill grinds more than it has, uses a negative amount, and raises a lot afterwards.
+  - as: miller
+    load: lot
+    rows: [&flour {number: F-2, producer: Mill, product: flour, kg: 10, inputs: [{lot: L-1@Farm, used: 10}]}]
+    refused: Mill has 9
+  - as: miller
+    load: lot
+    rows: [{<<: *flour, kg: 1, inputs: [{lot: L-1@Farm, used: 9}, {lot: L-1@Farm, used: -8}]}]
+    refused: zero or more
+  - {as: miller, load: lot, rows: [{<<: *flour, kg: 9, inputs: [{lot: L-1@Farm, used: 9}]}]}
+  - {as: miller, set: lot F-2, fields: {kg: 90}, refused: is fixed}
+
+  # It ships the flour, and cancels the lot to get the wheat back, too.
+  - {as: miller, load: shipment, rows: [&sent {number: S-2, from: Mill, to: Bakery, lot: F-2@Mill, kg: 9}]}
+  - {as: miller, load: shipment, rows: [{<<: *sent, number: S-3, to: Shop}], refused: Mill has 0}
+  - {as: miller, cancel: lot F-2, refused: Mill has 0}
+
+  # The bakery sends itself the farm's wheat, denies what it has received, and delivers on the farm's order.
+  - {as: baker, load: shipment, rows: [{number: S-4, from: Farm, to: Bakery, lot: L-1@Farm, kg: 9}], waits_for: submitter of Farm}
+  - {as: baker, step: shipment S-2, to: received}
+  - {as: baker, set: shipment S-2, fields: {kg: 1}, waits_for: submitter of Mill}
+  - {as: grocer, load: order, rows: [{number: PO-2, buyer: Shop, supplier: Mill, product: flour, quantity: 1, item_kg: 9}]}
+  - as: baker
+    load: delivery
+    rows: [{number: D-3, supplier: Bakery, buyer: Shop, order: PO-2@Shop, lot: F-2@Mill, quantity: 1, kg: 9}]
+    refused: Bakery has 0
+
+  # The shop withdraws an order, and denies most of a delivery.
+  - {as: grocer, cancel: order PO-2, waits_for: submitter of Mill}
+  - {as: grocer, set: delivery D-2, fields: {quantity: 1, kg: 5}, waits_for: submitter of Farm}
+  - {book: stock, account: Shop, asset: L-1, balance: 50}

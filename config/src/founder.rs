@@ -20,8 +20,11 @@ use crate::{
 pub struct Founder {
     pub organisation: Name,
     pub created: Timestamp,
-    /// The certificate of its CA, in PEM.
+    /// The certificate of its CA, in PEM. Empty if it is hosted.
     pub ca: String,
+    /// Only a hosted organisation has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery_key: Option<PublicKey>,
     pub nodes: BTreeMap<Name, PublicKey>,
     pub users: BTreeMap<Name, PublicKey>,
 }

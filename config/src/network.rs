@@ -1,6 +1,8 @@
 //! The network file, which describes the network that `minidlt init` creates. For a network on one
 //! machine, no file is needed: [`Network::local`] makes N organisations with one node each.
 
+mod hosted;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
@@ -12,11 +14,12 @@ use minidlt_protocol::{
     limits::{MAX_GATEWAYS, MAX_MEMBERS, MAX_VALIDATORS},
     registry::{Book, NodeRole, Policy, Role},
     sync::Synchronise,
-    types::{Name, RulesVersion},
+    types::{Identity, Name, RulesVersion},
     vote::ConsensusMode,
 };
 use serde::Deserialize;
 
+pub use self::hosted::HostedMember;
 use crate::{
     administrators::Administrators,
     error::{ConfigError, Origin, Problem},
@@ -53,8 +56,14 @@ pub struct NetworkFile {
     /// `quorum` or `all`. With `all`, it waits until all validators are connected.
     #[serde(default)]
     synchronise: Synchronise,
-    /// The names of the organisations.
-    organisations: Vec<Name>,
+    /// The version of the rules with which the network begins, by default the newest. The flag of
+    /// `init` overrides it.
+    pub rules: Option<RulesVersion>,
+    /// The names of the organisations, including the hosted ones.
+    pub organisations: Vec<Name>,
+    /// A list of the organisations that have no node and no CA, and use those of another.
+    #[serde(default)]
+    hosted: Vec<RawHosted>,
     /// A list. Default names and ports count up in its order, also for nodes on different hosts.
     nodes: Vec<RawNode>,
     /// A list. Each organisation needs a user with the role `admin`. By default each gets one with
@@ -73,6 +82,18 @@ pub struct NetworkFile {
     /// and `policies` need admins of a majority.
     #[serde(default)]
     pub policies: BTreeMap<Name, Policy>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct RawHosted {
+    /// The hosted organisation.
+    organisation: Name,
+    /// The organisation whose nodes it uses. That one needs a `peer`.
+    host: Name,
+    /// With `true`, a `majority` counts it.
+    #[serde(default)]
+    votes: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -105,7 +126,7 @@ struct RawUser {
     /// and record types (`policyinvoker`). An admin can add these roles later, with
     /// `minidlt user change`.
     roles: BTreeSet<Role>,
-    /// The nodes through which it submits. By default those of its organisation.
+    /// The nodes through which it submits. By default those of its organisation, or of its host.
     gateways: Option<Vec<Name>>,
 }
 
@@ -122,6 +143,8 @@ pub struct Network {
     /// Whose administrators may administer the nodes. On one machine, one person runs them all.
     pub administrators: Administrators,
     pub organisations: Vec<Name>,
+    /// Those of `organisations` that use the nodes of another.
+    pub hosted: BTreeMap<Name, HostedMember>,
     pub nodes: Vec<NetworkNode>,
     pub users: Vec<NetworkUser>,
     pub record_types: BTreeMap<Name, TypeFile>,
@@ -236,7 +259,9 @@ impl Network {
             network: Some(network),
             consensus: None,
             synchronise: Synchronise::default(),
+            rules: None,
             organisations: vec![organisation],
+            hosted: Vec::new(),
             nodes: vec![node],
             users: vec![admin],
             record_types: BTreeMap::new(),
@@ -278,7 +303,9 @@ impl Network {
             network: None,
             consensus: Some(local.consensus),
             synchronise: Synchronise::default(),
+            rules: None,
             organisations,
+            hosted: Vec::new(),
             nodes,
             users: Vec::new(),
             record_types: BTreeMap::new(),
@@ -321,6 +348,21 @@ impl NetworkFile {
         parse_yaml(path, text)
     }
 
+    /// Returns the host that the file names for an organisation.
+    pub fn host_of(&self, organisation: &Name) -> Option<&Name> {
+        let entry = self.hosted.iter().find(|entry| entry.organisation == *organisation)?;
+        Some(&entry.host)
+    }
+
+    /// Returns the users that the file lists, with their roles.
+    pub fn user_roles(&self) -> BTreeMap<Identity, &BTreeSet<Role>> {
+        let mut roles = BTreeMap::new();
+        for user in &self.users {
+            roles.insert(Identity::new(user.name.clone(), user.organisation.clone()), &user.roles);
+        }
+        roles
+    }
+
     /// The network without its books and types.
     pub fn members(self, path: &Path, base_port: u16) -> Result<Network, ConfigError> {
         self.check(base_port, |key, problem| {
@@ -351,10 +393,18 @@ impl NetworkFile {
         repeated("organisations", self.organisations.iter())
             .map_err(|key| wrong(&key, Problem::Twice))?;
 
+        let rules = self.rules.unwrap_or(RulesVersion::LATEST);
+        if !(RulesVersion::FIRST..=RulesVersion::LATEST).contains(&rules) {
+            let most = RulesVersion::LATEST.get().into();
+            let problem = Problem::Bound { value: rules.get().into(), least: 1, most };
+            return Err(wrong("rules", problem));
+        }
+
         let check = Check { organisations: &self.organisations, wrong };
         let nodes = check.nodes(self.nodes, base_port)?;
+        let hosted = check.hosted(self.hosted, &nodes)?;
         let users = match self.users {
-            users if users.is_empty() => check.default_users(&nodes)?,
+            users if users.is_empty() => check.default_users(&nodes, &hosted)?,
             users => check.users(users, &nodes)?,
         };
 
@@ -363,9 +413,10 @@ impl NetworkFile {
             consensus: self.consensus.unwrap_or(ConsensusMode::Bft),
             synchronise: self.synchronise,
             keys: KeyKind::default(),
-            rules: RulesVersion::LATEST,
+            rules,
             administrators: Administrators::Own,
             organisations: self.organisations,
+            hosted,
             nodes,
             users,
             record_types: BTreeMap::new(),
@@ -483,7 +534,11 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
     }
 
     /// One admin for each organisation, and one user that may only submit, through any node.
-    fn default_users(&self, nodes: &[NetworkNode]) -> Result<Vec<NetworkUser>, ConfigError> {
+    fn default_users(
+        &self,
+        nodes: &[NetworkNode],
+        hosted: &BTreeMap<Name, HostedMember>,
+    ) -> Result<Vec<NetworkUser>, ConfigError> {
         let mut users = Vec::with_capacity(self.organisations.len() + 1);
         for (at, organisation) in self.organisations.iter().enumerate() {
             let name = if at == 0 { ADMIN.to_owned() } else { format!("{ADMIN}-{organisation}") };
@@ -498,10 +553,11 @@ impl<W: Fn(&str, Problem) -> ConfigError> Check<'_, W> {
 
         let submitter = BTreeSet::from([Role::Submitter]);
         if let Some(first) = self.organisations.first() {
+            let home = hosted.get(first).map_or(first, |member| &member.host);
             let mut gateways: Vec<usize> = (0..nodes.len()).collect();
-            // The sort is stable: first the nodes of the user's own organisation, then the others,
-            // each in order.
-            gateways.sort_by_key(|at| nodes[*at].organisation != *first);
+            // The sort is stable: first the nodes of the user's own organisation or its host, then
+            // the others, each in order.
+            gateways.sort_by_key(|at| nodes[*at].organisation != *home);
             gateways.truncate(MAX_GATEWAYS);
             users.push(self.default_user(TRADER.to_owned(), first, submitter, gateways)?);
         }
@@ -544,7 +600,8 @@ fn nth_port(base_port: u16, at: usize) -> Option<u16> {
     PORT_STRIDE.checked_mul(u16::try_from(at).ok()?)?.checked_add(base_port)
 }
 
-/// The gateways of a user for whom the file names none.
+/// The gateways of a user for whom the file names none. A hosted user gets none, because the ledger
+/// always lets it use the nodes of its host.
 fn nodes_of(organisation: &Name, nodes: &[NetworkNode]) -> Vec<usize> {
     (0..nodes.len())
         .filter(|at| nodes[*at].organisation == *organisation)

@@ -38,6 +38,9 @@ struct RawType {
     /// The path of a JSON Schema, relative to this file; or the schema itself.
     #[schemars(with = "String", extend("type" = ["string", "object"]))]
     schema: yaml_serde::Value,
+    /// With `false`, it is only a warning if the type does not fit its schema, for example if it
+    /// names a field that the schema does not list. `app export` writes that for such a type.
+    strict: Option<bool>,
     /// A list of the fields that make a record's key. Only a new type can get one, and it never
     /// changes.
     key: Option<Vec<String>>,
@@ -255,11 +258,16 @@ pub struct TypeFile {
     pub indexes: Vec<String>,
     pub tally: bool,
     pub checks: Vec<Check>,
+    /// Otherwise its [mistakes](Self::mistakes) are only warnings.
+    pub is_strict: bool,
 }
 
 impl TypeFile {
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let file = Self::parse(path, &read_file(path)?)?;
+        if !file.is_strict {
+            return Ok(file);
+        }
         file.mistakes(path).into_iter().next().map_or(Ok(file), Err)
     }
 
@@ -276,6 +284,7 @@ impl TypeFile {
 
         let RawType {
             schema,
+            strict,
             key,
             common,
             policy,
@@ -340,7 +349,15 @@ impl TypeFile {
 
         let formulas = computed::read(computed).map_err(|what| wrong("computed", what))?;
         checks.extend(computed::expand(&formulas, &schema.plain, &mut keyed));
-        Ok(Self { schema, policy, keyed, indexes, tally, checks })
+        Ok(Self {
+            schema,
+            policy,
+            keyed,
+            indexes,
+            tally,
+            checks,
+            is_strict: strict.unwrap_or(true),
+        })
     }
 
     /// Returns an error for each place where the type does not fit its own schema.
@@ -368,7 +385,7 @@ impl TypeFile {
     }
 
     pub fn under(&self, rules: RulesVersion) -> TypeDefinition {
-        let Self { schema, policy, keyed, indexes, tally, checks } = self.clone();
+        let Self { schema, policy, keyed, indexes, tally, checks, .. } = self.clone();
         TypeDefinition { schema: schema.under(rules), policy, keyed, indexes, tally, checks }
     }
 
@@ -382,6 +399,27 @@ impl TypeFile {
             privacy.retain(|part, _| part == "holders" || part == "readers");
         }
         format!("{schema:#}\n")
+    }
+
+    /// Returns the top-level fields that the type names, and its schema does not list.
+    pub fn unlisted_fields(&self) -> Vec<String> {
+        let fields = Fields::of(&self.schema.plain.to_json().unwrap_or_default());
+        let is_unlisted = |field: &str| fields.check_path(field).is_err();
+
+        let mut named: Vec<_> = self.named_fields().into_iter().map(|(_, field)| field).collect();
+        for stated in self.keyed.iter().flat_map(|rules| &rules.moves) {
+            for value in stated.values().into_iter().flatten().chain(stated.date()) {
+                // With `each`, a value may be a field of the item or of the record.
+                let candidates = stated.fields(value);
+                if candidates.iter().all(|field| is_unlisted(field)) {
+                    named.extend(candidates);
+                }
+            }
+        }
+
+        named.retain(|field| is_unlisted(field));
+        let top_level = named.iter().filter_map(|field| field.split('.').next());
+        top_level.filter(|field| is_unlisted(field)).map(String::from).collect()
     }
 
     /// Returns each field that the type names, with the key of the type file under which it

@@ -116,6 +116,22 @@ fn definitions_of_each_release_export_and_compare_as_unchanged() {
 
 #[test]
 #[ignore = "full"]
+fn export_of_each_release_can_be_explained_and_tested() {
+    let name = "applications::export_of_each_release_can_be_explained_and_tested";
+    with_each(&commits(), name, |mut cluster| {
+        renew_certificates(&cluster);
+        cluster.start_all();
+        type_in(
+            &cluster,
+            "minidlt app export copy --as network/users/admin
+            minidlt app explain copy
+            minidlt app test copy",
+        );
+    });
+}
+
+#[test]
+#[ignore = "full"]
 fn tutorial_runs_as_printed() {
     const PAGE: &str = "node/docs/build/tutorial.md";
     let directory = tempfile::tempdir().expect("a directory");

@@ -40,10 +40,16 @@ pub fn report(mistakes: Mistakes) -> Failure {
     Failure::usage(mistakes)
 }
 
+/// Prints the warnings about a folder. Fails if it has mistakes.
+pub fn conclude<T>(mistakes: Mistakes, result: Option<T>) -> Result<T, Failure> {
+    mistakes.warnings().for_each(say::warn);
+    mistakes.or(result).map_err(report)
+}
+
 /// Validates a folder, and returns the registry with which its own network would begin.
 pub fn first_registry(folder: &Path) -> Result<Arc<Registry>, Failure> {
     let mut mistakes = Mistakes::default();
     let application = Application::read(folder, &mut mistakes);
     let network = application.and_then(|application| application.found(now(), &mut mistakes));
-    Ok(mistakes.or(network).map_err(report)?.chain.registry)
+    Ok(conclude(mistakes, network)?.chain.registry)
 }

@@ -286,6 +286,8 @@ impl From<LayoutError> for Failure {
             | LayoutError::OtherBeginning(_)
             | LayoutError::OldRules { .. }
             | LayoutError::NoOrganisation(_)
+            | LayoutError::NoHosting(_)
+            | LayoutError::OtherHosting(_)
             | LayoutError::Founder(_)
             | LayoutError::NoKey(_)
             | LayoutError::Ahead(_)

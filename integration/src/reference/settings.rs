@@ -35,7 +35,12 @@ pub fn page(code: &Code) -> String {
         flags.join(", "),
         file(code, "config/src/user.rs", "UserFile", &user),
         file(code, "config/src/network.rs", "NetworkFile", &network_defaults()),
-        file(code, "config/src/type_file.rs", "RawType", &json!({ "common": false })),
+        file(
+            code,
+            "config/src/type_file.rs",
+            "RawType",
+            &json!({ "common": false, "strict": true })
+        ),
     )
 }
 

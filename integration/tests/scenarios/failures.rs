@@ -79,7 +79,7 @@ fn one_run_reports_the_mistakes_of_the_folder_and_of_all_scenarios() {
         wrong.yaml:8: unknown keyword `refuse`; here you can use: amend, as, file, load, refused, rows, waits_for
         wrong.yaml:9: refused: it is empty; give a value
         wrong.yaml:10: pool/lost.csv: there is no such file; its path begins at the application's folder
-        wrong.yaml:11: the step needs one of: load, set, cancel, step, upgrade, sign, close, apply, record, book, time
+        wrong.yaml:11: the step needs one of: load, set, cancel, step, upgrade, sign, close, apply, accept, record, book, time
         wrong.yaml:12: `waits_for` does not go with `refused`; remove one
         wrong.yaml:12: cancel: there is no record type 'chrage'; network.yaml lists: charge, notice
         wrong.yaml:13: a step for many records cannot be proposed to others; name one record by its key

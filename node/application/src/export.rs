@@ -1,14 +1,18 @@
 //! Exports a network's definitions as a folder. They are written as the ledger serialises them, so
 //! no option can be left out.
 
-use std::collections::BTreeSet;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
 
-use minidlt_config::computed;
+use minidlt_config::{TypeFile, computed};
 use minidlt_protocol::{
     governance::{SetBook, SetRecordType},
+    keyed,
     limits::MAX_VALIDATORS,
-    registry::{Control, MemberStatus, Move, Registry, default_policy, policies},
-    types::Name,
+    registry::{Control, MemberStatus, Move, Policy, Registry, default_policy, policies},
+    types::{Identity, Name, RulesVersion},
 };
 use serde::Serialize;
 use serde_json::json;
@@ -44,12 +48,15 @@ pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
     }
     let types = registry.record_types.keys().filter_map(|name| as_written(name, registry));
     for set in types.filter(|set| set.standing != Some(MemberStatus::Revoked)) {
-        add("record_types", "types", &set.name, &type_file(&set)?);
+        let mut file = type_file(&set)?;
+        if has_mistakes(&file) {
+            file.insert("strict".into(), false.into());
+        }
+        add("record_types", "types", &set.name, &file);
     }
 
     for (name, entry) in &registry.policies {
-        let is_default = policies::ALL.contains(&name.as_str()) && entry.policy == default_policy();
-        if !is_default && policies::IN_USE.contains(&name.as_str()) {
+        if is_own_policy(name, &entry.policy) {
             manifest.entry("policies".into()).or_insert(Value::Null)[name.as_str()] =
                 to_value(&entry.policy)?;
         }
@@ -59,33 +66,80 @@ pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
     Ok(files)
 }
 
-/// Describes the members for the network file. Each gets one local node, so that the folder can be
-/// tested. No address or key is copied.
+/// Whether a policy has an effect, and is not the one that every network begins with.
+pub(crate) fn is_own_policy(name: &Name, policy: &Policy) -> bool {
+    let is_default = policies::ALL.contains(&name.as_str()) && *policy == default_policy();
+    !is_default && policies::IN_USE.contains(&name.as_str())
+}
+
+/// Whether a type file has what the ledger accepts, but files are refused for.
+fn has_mistakes(file: &Mapping) -> bool {
+    let path = Path::new("");
+    TypeFile::parse(path, &yaml::write(file)).is_ok_and(|file| !file.mistakes(path).is_empty())
+}
+
+/// Describes the members for the network file. Each that is not hosted gets one local node, so that
+/// the folder can be tested. No address or key is copied.
 fn members(network: &Name, registry: &Registry) -> Result<Mapping> {
     let organisations: Vec<_> = registry.active_organisations().collect();
-    let node = |(position, name)| match position {
-        ..MAX_VALIDATORS => json!({"organisation": name}),
-        _ => json!({"organisation": name, "roles": ["peer"]}),
-    };
-    let nodes: Vec<_> = organisations.iter().enumerate().map(node).collect();
-
-    let mut taken = BTreeSet::new();
-    let mut users = Vec::new();
-    for user in registry.users.values().filter(|user| user.standing.is_active()) {
-        let numbered = (2..).map(|number| format!("{:.48}-{number}", user.name.as_str()));
-        let name = [user.name.to_string()]
-            .into_iter()
-            .chain(numbered)
-            .find(|name| taken.insert(name.clone()));
-        users.push(json!({"name": name, "organisation": user.organisation, "roles": user.roles}));
+    let mut hosted = Vec::new();
+    let mut nodes = Vec::new();
+    for name in &organisations {
+        if let Some(host) = active_host(name, registry) {
+            let votes = !registry.organisations[*name].non_voting;
+            hosted.push(json!({"organisation": name, "host": host, "votes": votes}));
+        } else if nodes.len() < MAX_VALIDATORS {
+            nodes.push(json!({"organisation": name}));
+        } else {
+            nodes.push(json!({"organisation": name, "roles": ["peer"]}));
+        }
     }
 
-    Ok(Mapping::from_iter([
-        ("network".into(), to_value(network)?),
-        ("organisations".into(), to_value(organisations)?),
-        ("nodes".into(), to_value(nodes)?),
-        ("users".into(), to_value(users)?),
-    ]))
+    let mut users = Vec::new();
+    for (identity, name) in user_names(registry) {
+        let roles = &registry.users[identity].roles;
+        users.push(json!({"name": name, "organisation": identity.organisation, "roles": roles}));
+    }
+
+    let mut manifest = Mapping::new();
+    manifest.insert("network".into(), to_value(network)?);
+    // Under the first rules, a network cannot begin with record types.
+    if (keyed::SINCE..RulesVersion::LATEST).contains(&registry.rules) {
+        manifest.insert("rules".into(), to_value(registry.rules)?);
+    }
+    manifest.insert("organisations".into(), to_value(organisations)?);
+    if !hosted.is_empty() {
+        manifest.insert("hosted".into(), to_value(hosted)?);
+    }
+    manifest.insert("nodes".into(), to_value(nodes)?);
+    manifest.insert("users".into(), to_value(users)?);
+    Ok(manifest)
+}
+
+/// Returns the host of an organisation, unless it has none or that one was removed.
+pub(crate) fn active_host<'a>(name: &Name, registry: &'a Registry) -> Option<&'a Name> {
+    let host = registry.organisations.get(name)?.host()?;
+    registry.organisations.get(host)?.standing.is_active().then_some(host)
+}
+
+/// Returns the name in the network file of each active user. Namesakes get a number.
+pub(crate) fn user_names(registry: &Registry) -> BTreeMap<&Identity, String> {
+    let mut taken = BTreeSet::new();
+    let mut names = BTreeMap::new();
+    for (identity, user) in &registry.users {
+        if !user.standing.is_active() {
+            continue;
+        }
+
+        let mut name = user.name.to_string();
+        let mut number = 1;
+        while !taken.insert(name.clone()) {
+            number += 1;
+            name = format!("{:.48}-{number}", user.name.as_str());
+        }
+        names.insert(identity, name);
+    }
+    names
 }
 
 /// Returns the fields of a change that belong in its file. The fields of `keyed` move to the top

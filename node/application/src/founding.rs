@@ -3,7 +3,7 @@
 use std::error::Error;
 
 use minidlt_config::network::{self, DEFAULT_BASE_PORT};
-use minidlt_networks::layout::assemble;
+use minidlt_networks::layout::{assemble, hosted_organisation};
 use minidlt_protocol::{
     registry::{Organisation, Registry},
     types::{RulesVersion, Timestamp},
@@ -75,11 +75,18 @@ pub(crate) fn in_memory(
     let user_keys =
         layout.users.iter().map(|user| keyring.generate(&format!("user {}", user.name)));
     let user_keys = user_keys.collect::<Result<Vec<_>, _>>()?;
-    // Nothing here speaks TLS.
-    let organisations = layout
-        .organisations
-        .iter()
-        .map(|name| Organisation::new(name.clone(), format!("the CA of {name}")));
-    let genesis = assemble(layout, organisations.collect(), &node_keys, &user_keys, created)?;
+
+    let mut organisations = Vec::new();
+    for name in &layout.organisations {
+        if let Some(member) = layout.hosted.get(name) {
+            let recovery_key = keyring.generate(&format!("recovery key {name}"))?;
+            organisations.push(hosted_organisation(name, member, recovery_key, created));
+        } else {
+            // Nothing here speaks TLS.
+            organisations.push(Organisation::new(name.clone(), format!("the CA of {name}")));
+        }
+    }
+
+    let genesis = assemble(layout, organisations, &node_keys, &user_keys, created)?;
     Ok(Network::new(genesis, keyring)?)
 }

@@ -19,7 +19,9 @@ mod folder;
 mod founding;
 mod locator;
 mod mistake;
+pub mod months;
 mod plan;
+mod remainder;
 pub mod scenario;
 mod source;
 #[cfg(test)]

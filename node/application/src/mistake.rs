@@ -18,19 +18,31 @@ impl fmt::Display for Mistake {
 
 /// In the order of files and lines.
 #[derive(Debug, Clone, Default)]
-pub struct Mistakes(BTreeSet<Mistake>);
+pub struct Mistakes {
+    errors: BTreeSet<Mistake>,
+    /// These do not make a folder invalid.
+    warnings: BTreeSet<Mistake>,
+}
 
 impl Mistakes {
     pub fn add(&mut self, mistake: Mistake) {
-        self.0.insert(mistake);
+        self.errors.insert(mistake);
+    }
+
+    pub fn warn(&mut self, warning: Mistake) {
+        self.warnings.insert(warning);
+    }
+
+    pub fn warnings(&self) -> impl Iterator<Item = &Mistake> {
+        self.warnings.iter()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.errors.is_empty()
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &Mistake> {
-        self.0.iter()
+        self.errors.iter()
     }
 
     /// The result of a stage counts only if no stage has found a mistake.
@@ -41,7 +53,7 @@ impl Mistakes {
 
 impl fmt::Display for Mistakes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0.len() {
+        match self.errors.len() {
             1 => f.write_str("the folder has 1 mistake; correct it and run this again"),
             count => write!(f, "the folder has {count} mistakes; correct them and run this again"),
         }

@@ -11,7 +11,7 @@ use minidlt_protocol::{
 };
 use minidlt_wire::{AccountBalance, BalancesQuery, NamedEntry};
 
-use super::type_impact;
+use super::{months, type_impact};
 use crate::say;
 
 /// Most balances that are shown for each book.
@@ -26,6 +26,7 @@ pub async fn show(operation: &Operation, connect: impl Fn() -> Result<Session, C
             say::note(format_args!("balances, if any, will be frozen; they are unknown: {error}"))
         });
     }
+    months::warn(change, &connect).await;
     type_impact::show(change, connect).await;
 }
 

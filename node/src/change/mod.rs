@@ -8,6 +8,7 @@ mod differences;
 pub mod impact;
 pub mod lifetime;
 pub mod member;
+mod months;
 pub mod revocation;
 #[cfg(test)]
 pub mod samples;

@@ -12,6 +12,7 @@ use crate::{
     cost::{Cost, ITEM_LOOKS, MEMBER_LOOKS, Passes},
     failure::{CompileError, Compiled, refuse, unknown},
     functions::Function::{self, *},
+    offsets::OffsetFinder,
     shape::{ANY, BOOL, Kinds, LIST, MAP, Place, Shape, TEXT, TIME},
     syntax::{Loop, Node, Op},
 };
@@ -129,6 +130,7 @@ pub struct Findings {
     pub uses: Uses,
     pub cost: Cost,
     pub ambiguity: Option<CompileError>,
+    pub adds_months_to_time: bool,
 }
 
 pub fn check(source: &str, root: &Node, shape: &Shape, refs: &[Reference]) -> Compiled<Findings> {
@@ -140,6 +142,7 @@ pub fn check(source: &str, root: &Node, shape: &Shape, refs: &[Reference]) -> Co
         uses: Uses::default(),
         cost: Cost::default(),
         ambiguities: Finder::default(),
+        offsets: OffsetFinder::default(),
     };
 
     let result = checker.check(root, root)?;
@@ -148,6 +151,7 @@ pub fn check(source: &str, root: &Node, shape: &Shape, refs: &[Reference]) -> Co
         uses: checker.uses,
         cost: checker.cost,
         ambiguity: checker.ambiguities.finish(source),
+        adds_months_to_time: checker.offsets.is_found,
     })
 }
 
@@ -161,6 +165,7 @@ struct Checker<'a> {
     uses: Uses,
     cost: Cost,
     ambiguities: Finder,
+    offsets: OffsetFinder,
 }
 
 impl<'a> Checker<'a> {
@@ -218,6 +223,7 @@ impl<'a> Checker<'a> {
         let operands: Vec<_> =
             arguments.iter().zip(&node.arguments).map(|(found, part)| found.term(part)).collect();
         self.ambiguities.visit(Term { node, kinds: result.kinds, place: result.place }, &operands);
+        self.offsets.visit(result.term(node));
         self.charge(node, &arguments, &result, passes);
         Ok(Type {
             passes: if result.kinds & (LIST | MAP) != 0 { passes } else { Passes::ONE },

@@ -15,6 +15,7 @@ mod failure;
 mod formula;
 mod functions;
 mod lexer;
+mod offsets;
 mod parser;
 mod shape;
 mod syntax;
@@ -115,4 +116,10 @@ pub fn adds_months(source: &str) -> bool {
     source.contains("addMonths")
         && parser::parse_without_patterns(source)
             .is_ok_and(|root| root.calls(functions::Function::AddMonths))
+}
+
+/// Whether a valid rule may give `addMonths` a time with an offset, and not only dates.
+pub fn adds_months_to_time(source: &str, shape: &Shape, refs: &[Reference]) -> bool {
+    let Ok(root) = parser::parse_without_patterns(source) else { return false };
+    checker::check(source, &root, shape, refs).is_ok_and(|findings| findings.adds_months_to_time)
 }

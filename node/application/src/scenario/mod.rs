@@ -11,6 +11,7 @@
 //! Values stay text until a step runs, because only then is the version of their type known.
 
 mod backend;
+mod fields;
 mod read;
 mod rows;
 mod run;

@@ -66,6 +66,14 @@ pub enum Action {
         through: Day,
     },
     Apply(Box<Application>),
+    Accept(Acceptance),
+}
+
+/// The added holders and readers of a type to accept. If it names none, it means all.
+pub struct Acceptance {
+    pub record_type: Name,
+    pub holders: Vec<String>,
+    pub readers: Vec<Name>,
 }
 
 pub enum Proposals {

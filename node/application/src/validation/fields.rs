@@ -13,6 +13,7 @@ use super::{Types, each_move};
 use crate::{
     folder::Application,
     mistake::{Mistake, Mistakes},
+    months,
     source::{Document, Source},
 };
 
@@ -38,6 +39,11 @@ pub fn check(
         let file = &application.types[&set.name];
         check_names(file, mistakes);
         check_checks(&set.name, file, &types, registry, mistakes);
+
+        let Some(record_type) = types.get(&set.name) else { continue };
+        for warning in months::warnings(record_type, &types) {
+            mistakes.warn(file.mistake_in_item(&warning.place, &warning));
+        }
     }
     types
 }
@@ -56,17 +62,19 @@ fn in_schema(source: &Source, error: &SchemaError) -> Mistake {
 
 fn check_names(file: &Document<TypeFile>, mistakes: &mut Mistakes) {
     let source = &file.source;
+    let report = if file.value.is_strict { Mistakes::add } else { Mistakes::warn };
+
     let is_of_move =
         |error: &&ConfigError| matches!(error, ConfigError::Key { key, .. } if key == "moves");
     for error in file.value.mistakes(&source.path).iter().filter(|error| !is_of_move(error)) {
-        mistakes.add(source.mistake_of(error));
+        report(mistakes, source.mistake_of(error));
     }
     for (place, rules) in file.value.keyed.iter().flat_map(each_move) {
         let errors = TypeFile { keyed: Some(rules), ..file.value.clone() }.mistakes(&source.path);
         if let Some(Problem::Wrong(cause)) =
             errors.iter().find(is_of_move).map(ConfigError::problem)
         {
-            mistakes.add(file.mistake_in_item(&place, cause));
+            report(mistakes, file.mistake_in_item(&place, cause));
         }
     }
 }

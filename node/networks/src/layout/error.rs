@@ -6,6 +6,7 @@ use minidlt_config::{ConfigError, authority::BadCa};
 use minidlt_protocol::{
     crypto::{KeyKind, NotSigned},
     genesis::GenesisError,
+    governance::JoinRequest,
     limits::CLOCK_WINDOW_MILLIS,
     types::{Identity, InvalidName, Name, RulesVersion},
 };
@@ -58,6 +59,17 @@ pub enum LayoutError {
         kind.since()
     )]
     OldRules { rules: RulesVersion, kind: KeyKind },
+    #[error(
+        "version {0} of the rules has no hosted members; use version {since} or later, or give \
+         each organisation a node",
+        since = JoinRequest::SINCE
+    )]
+    NoHosting(RulesVersion),
+    #[error(
+        "the file of {0} and the network file disagree on whether it is hosted; create its files \
+         again from this network file"
+    )]
+    OtherHosting(Name),
     #[error("{0} is not an organisation in the network file")]
     NoOrganisation(Name),
     #[error("one file per organisation is needed, and that of {0} is missing or given twice")]

@@ -18,7 +18,7 @@ use super::{
     directory::{StagingDirectory, Stop, write_public},
     error::LayoutError,
     files::{CA_FILE, GENESIS_FILE, bundle, genesis_file},
-    genesis::assemble,
+    genesis::{assemble, hosted_organisation},
     network::write_members,
 };
 
@@ -47,6 +47,7 @@ pub fn lay_out_own(
     let founder = Founder {
         organisation: organisation.clone(),
         created: now(),
+        recovery_key: own.iter().find_map(|own| Some(own.hosting.as_ref()?.recovery_key)),
         ca: own.into_iter().map(|own| own.ca).collect(),
         nodes: nodes.zip(keys.nodes).collect(),
         users: users.zip(keys.users).collect(),
@@ -96,7 +97,7 @@ fn unite(network: &Network, founders: &[Founder]) -> Result<Genesis, LayoutError
     }
     let mut organisations = Vec::with_capacity(founders.len());
     for name in &network.organisations {
-        organisations.push(Organisation::new(name.clone(), founder(name)?.ca.clone()));
+        organisations.push(entry_of(founder(name)?, network)?);
     }
     let key = |keys: &BTreeMap<Name, PublicKey>, name: &Name, organisation: &Name| {
         let missing = || LayoutError::NoKey(Identity::new(name.clone(), organisation.clone()));
@@ -115,4 +116,14 @@ fn unite(network: &Network, founders: &[Founder]) -> Result<Genesis, LayoutError
     minidlt_protocol::genesis::check(&genesis)?;
     Authority::new(&genesis.organisations)?;
     Ok(genesis)
+}
+
+/// Returns a founder's entry in the genesis.
+fn entry_of(founder: &Founder, network: &Network) -> Result<Organisation, LayoutError> {
+    let name = &founder.organisation;
+    match (network.hosted.get(name), founder.recovery_key) {
+        (None, None) => Ok(Organisation::new(name.clone(), founder.ca.clone())),
+        (Some(member), Some(key)) => Ok(hosted_organisation(name, member, key, founder.created)),
+        _ => Err(LayoutError::OtherHosting(name.clone())),
+    }
 }

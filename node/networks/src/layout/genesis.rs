@@ -2,11 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_config::{certificates::Authority, network::Network};
+use minidlt_config::{
+    certificates::Authority,
+    network::{HostedMember, Network},
+};
 use minidlt_protocol::{
     crypto::PublicKey,
     genesis::{Genesis, Timeouts},
-    registry::{Node, Organisation, Policy, User, default_policy, policies},
+    governance::JoinRequest,
+    registry::{Hosting, Node, Organisation, Policy, User, default_policy, policies},
     types::{Identity, InvalidName, Name, Timestamp},
 };
 use openssl::error::ErrorStack;
@@ -27,6 +31,10 @@ pub fn assemble(
     {
         return Err(LayoutError::OldRules { rules, kind });
     }
+    if !network.hosted.is_empty() && rules < JoinRequest::SINCE {
+        return Err(LayoutError::NoHosting(rules));
+    }
+
     let nodes: Vec<Node> = network
         .nodes
         .iter()
@@ -70,6 +78,26 @@ pub fn assemble(
 pub fn organisation(authority: &Authority) -> Result<Organisation, ErrorStack> {
     let ca = String::from_utf8_lossy(&authority.certificate_pem()?).into_owned();
     Ok(Organisation::new(authority.organisation().clone(), ca))
+}
+
+/// Returns the entry of a hosted member, as if it had asked to join at the time `created`.
+pub fn hosted_organisation(
+    name: &Name,
+    member: &HostedMember,
+    recovery_key: PublicKey,
+    created: Timestamp,
+) -> Organisation {
+    let hosting = Hosting {
+        host: Some(member.host.clone()),
+        former_host: None,
+        recovery_key,
+        requested: created,
+    };
+    Organisation {
+        non_voting: !member.votes,
+        hosting: Some(hosting),
+        ..Organisation::new(name.clone(), String::new())
+    }
 }
 
 /// The policies that every network has. They are written to the genesis so that members see them.

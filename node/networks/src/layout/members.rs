@@ -23,7 +23,7 @@ use super::{
     files::{P12_PASSWORD, ca_of},
 };
 
-/// Writes the directories of the members whose organisation has its CA here.
+/// Writes the directories of nodes and users, with certificates from the CAs that are here.
 pub struct Members<'a> {
     pub network: &'a Network,
     pub authorities: &'a [Authority],
@@ -94,10 +94,10 @@ impl Members<'_> {
         .collect()
     }
 
-    /// Returns the users' public keys, in the network's order.
-    pub fn write_users(&self) -> Result<Vec<PublicKey>, LayoutError> {
+    /// Writes the users of these organisations. Returns their public keys, in the network's order.
+    pub fn write_users(&self, organisations: &[Name]) -> Result<Vec<PublicKey>, LayoutError> {
         let own =
-            self.network.users.iter().filter(|user| self.authority(&user.organisation).is_some());
+            self.network.users.iter().filter(|user| organisations.contains(&user.organisation));
         own.map(|user| self.write_user(user)).collect()
     }
 
@@ -123,38 +123,54 @@ impl Members<'_> {
         };
         let text = [head, &yaml_serde::to_string(&config)?, end].concat();
         self.staging.public(&format!("{at}/{}", minidlt_config::NODE_FILE), text.as_bytes())?;
-        let purpose = Purpose::Node { host: &node.host };
-        self.write_member(at, config.key, &config.identity, &purpose)
+        self.write_certificate(at, &config.identity, &Purpose::Node { host: &node.host })?;
+        self.write_key(at, config.key)
     }
 
     fn write_user(&self, user: &NetworkUser) -> Result<PublicKey, LayoutError> {
         let at = format!("users/{}", user.name);
         let identity = Identity::new(user.name.clone(), user.organisation.clone());
         let ca = self.joins.then(|| Path::new("../..").join(ca_of(&user.organisation)));
-        let file = UserFile { ca, ..UserFile::new(identity.clone(), self.urls(user)) };
+        let host = self.network.hosted.get(&user.organisation).map(|member| member.host.clone());
+        let file = UserFile { ca, host, ..UserFile::new(identity.clone(), self.urls(user)) };
         self.staging.private_directory(&at)?;
         self.staging.public(&format!("{at}/{USER_FILE}"), &user_file(&file)?)?;
-        self.write_member(&at, "user.key", &identity, &Purpose::User)
+
+        // A hosted founder that makes its own keys gets its certificates from its host later.
+        if self.authority(&user.organisation).is_some() {
+            self.write_certificate(&at, &identity, &Purpose::User)?;
+        }
+        self.write_key(&at, "user.key")
     }
 
-    /// A user without gateways can still read, through any node.
+    /// A user without gateways can still read, through any node. A hosted one uses those of its host.
     fn urls(&self, user: &NetworkUser) -> Vec<String> {
         let nodes = &self.network.nodes;
         let url = |node: &NetworkNode| format!("https://{}", node.at(node.port));
         let own: Vec<String> =
             user.gateways.iter().filter_map(|at| nodes.get(*at)).map(url).collect();
-        if own.is_empty() { nodes.iter().map(url).collect() } else { own }
+        if !own.is_empty() {
+            return own;
+        }
+
+        if let Some(member) = self.network.hosted.get(&user.organisation) {
+            return nodes.iter().filter(|node| node.organisation == member.host).map(url).collect();
+        }
+        nodes.iter().map(url).collect()
     }
 
-    fn write_member(
+    fn write_key(&self, at: &str, file: &str) -> Result<PublicKey, LayoutError> {
+        let key = generate_key_of(self.network.keys)?;
+        self.staging.private(&format!("{at}/{file}"), &key.pem)?;
+        Ok(key.public_key)
+    }
+
+    fn write_certificate(
         &self,
         at: &str,
-        key_file: &str,
         identity: &Identity,
         purpose: &Purpose<'_>,
-    ) -> Result<PublicKey, LayoutError> {
-        let key = generate_key_of(self.network.keys)?;
-        self.staging.private(&format!("{at}/{key_file}"), &key.pem)?;
+    ) -> Result<(), LayoutError> {
         let missing = || GenesisError::Missing {
             list: "network",
             name: identity.to_string(),
@@ -176,10 +192,12 @@ impl Members<'_> {
             let bundle = issued.pkcs12(&identity.to_string(), P12_PASSWORD)?;
             self.staging.private(&format!("{at}/tls.p12"), &bundle)?;
         }
-        Ok(key.public_key)
+        Ok(())
     }
 
+    /// Returns the CA that issues the certificates of an organisation, if it is here.
     fn authority(&self, organisation: &Name) -> Option<&Authority> {
-        self.authorities.iter().find(|authority| authority.organisation() == organisation)
+        let host = self.network.host_of(organisation);
+        self.authorities.iter().find(|authority| authority.organisation() == host)
     }
 }

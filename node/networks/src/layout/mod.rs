@@ -7,6 +7,7 @@
 //! ```text
 //! DIR/genesis.yaml  DIR/ca.crt                        public, the same for everybody
 //! DIR/organisations/Org01/{ca.crt,ca.key}             an organisation's CA
+//! DIR/organisations/Farm/recovery.key                 a hosted member has this instead
 //! DIR/node0/{config.yaml,node.key,tls.crt,tls.key,data/{signer-0.log,signer-1.log}}
 //! DIR/users/admin/{user.yaml,user.key,tls.crt,tls.key,tls.p12}
 //! ```
@@ -26,7 +27,7 @@ pub use self::{
     error::LayoutError,
     files::P12_PASSWORD,
     founding::{found, lay_out_own},
-    genesis::assemble,
+    genesis::{assemble, hosted_organisation},
     joining::{Applicant, RECOVERY_KEY_FILE, REQUEST_FILE, Seat, lay_out_applicant, lay_out_node},
     network::{lay_out, lay_out_joining},
     user::lay_out_user,

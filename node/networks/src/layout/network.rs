@@ -3,14 +3,16 @@
 use std::path::Path;
 
 use minidlt_client_base::time::now;
-use minidlt_config::{certificates::Authority, network::Network};
+use minidlt_config::{certificates::Authority, generate_key_of, network::Network};
 use minidlt_protocol::{crypto::PublicKey, genesis::Genesis, registry::Organisation, types::Name};
 
 use super::{
     directory::{StagingDirectory, Stop},
     error::LayoutError,
     files::{CA_FILE, GENESIS_FILE, bundle, genesis_file},
-    genesis, members,
+    genesis,
+    joining::RECOVERY_KEY_FILE,
+    members,
 };
 
 /// The public keys of the new nodes and users, in the network's order.
@@ -47,26 +49,37 @@ pub fn lay_out_joining(
     Ok(keys)
 }
 
-/// Makes the CAs of these organisations, and writes all their members in this network. `joins` says
-/// that the genesis is older than the organisations.
+/// Makes the CAs or recovery keys of these organisations, and writes all their members in this
+/// network. `joins` says that the genesis is older than the organisations.
 pub fn write_members(
     network: &Network,
     organisations: &[Name],
     joins: bool,
     staging: &StagingDirectory,
 ) -> Result<(Vec<Organisation>, Keys), LayoutError> {
-    let mut authorities = Vec::with_capacity(organisations.len());
+    let mut entries = Vec::with_capacity(organisations.len());
+    let mut authorities = Vec::new();
     for organisation in organisations {
-        let authority = Authority::new(organisation)?;
         let at = format!("organisations/{organisation}");
         staging.private_directory(&at)?;
+
+        if let Some(member) = network.hosted.get(organisation) {
+            let key = generate_key_of(network.keys)?;
+            staging.private(&format!("{at}/{RECOVERY_KEY_FILE}"), &key.pem)?;
+            entries.push(genesis::hosted_organisation(organisation, member, key.public_key, now()));
+            continue;
+        }
+
+        let authority = Authority::new(organisation)?;
         staging.public(&format!("{at}/{CA_FILE}"), &authority.certificate_pem()?)?;
         staging.private(&format!("{at}/ca.key"), &authority.key_pem()?)?;
+        entries.push(genesis::organisation(&authority)?);
         authorities.push(authority);
     }
+
     let members = members::Members { network, authorities: &authorities, joins, staging };
-    let keys = Keys { nodes: members.write_nodes()?, users: members.write_users()? };
-    Ok((authorities.iter().map(genesis::organisation).collect::<Result<_, _>>()?, keys))
+    let keys = Keys { nodes: members.write_nodes()?, users: members.write_users(organisations)? };
+    Ok((entries, keys))
 }
 
 #[cfg(test)]

@@ -15,7 +15,9 @@ use minidlt_config::{
 };
 use minidlt_networks::{
     interrupt::Interrupts,
-    layout::{LayoutError, Stop, lay_out, lay_out_joining, lay_out_own, leftovers},
+    layout::{
+        LayoutError, RECOVERY_KEY_FILE, Stop, lay_out, lay_out_joining, lay_out_own, leftovers,
+    },
 };
 use minidlt_protocol::{
     crypto::KeyKind,
@@ -32,12 +34,12 @@ use crate::{
 
 /// Create the files for a new network or a joining organisation
 ///
-/// DIR will contain the public files genesis.yaml and ca.crt; each CA in organisations/NAME; a
-/// directory per node with config.yaml, the signing key node.key, tls.crt, tls.key and the vote
-/// log; and users/NAME with user.yaml, user.key, tls.crt, tls.key and, for browsers, tls.p12. The
-/// password of tls.p12 is minidlt, so only file permissions protect it. TLS keys use P-256. All
-/// keys are PKCS#8 PEM files with mode 0600. CAs are valid for 10 years, other certificates for up
-/// to 825 days.
+/// DIR will contain the public files genesis.yaml and ca.crt; each CA, or a hosted member's
+/// recovery.key, in organisations/NAME; a directory per node with config.yaml, the signing key
+/// node.key, tls.crt, tls.key and the vote log; and users/NAME with user.yaml, user.key, tls.crt,
+/// tls.key and, for browsers, tls.p12. The password of tls.p12 is minidlt, so only file permissions
+/// protect it. TLS keys use P-256. All keys are PKCS#8 PEM files with mode 0600. CAs are valid for
+/// 10 years, other certificates for up to 825 days.
 ///
 /// With --nodes, each node is a validator and endorsing peer in its own organisation: Org01, Org02
 /// and so on. Their admins are admin, admin-Org02 and so on. Each may administer all nodes, or with
@@ -90,8 +92,8 @@ pub struct Init {
     /// Signing key algorithm: secp256k1, ed25519 or p256
     #[arg(long, value_name = "KIND", default_value_t)]
     keys: KeyKind,
-    /// Initial rules version; an older one lets nodes of earlier releases take part [default: the
-    /// newest]
+    /// Initial rules version; an older one lets nodes of earlier releases take part [default: from
+    /// the network file, or the newest]
     #[arg(long, value_name = "VERSION", value_parser = known_rules, conflicts_with = "join")]
     rules: Option<RulesVersion>,
 }
@@ -139,6 +141,7 @@ impl Init {
                 node.name, node.host
             ));
         }
+        let hosted = network.hosted.get(organisation).cloned();
         let lay_out = move |stop: &Stop| lay_out_own(&network, &name, &at, stop);
         block_on(async {
             run_until_interrupted(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
@@ -150,6 +153,21 @@ impl Init {
         let dir = typed(&self.dir);
         let own = typed(&self.dir.join(format!("{organisation}.yaml")));
         writeln!(out, "2. minidlt genesis --network FILE --dir {dir} {own} OTHER.yaml …")?;
+
+        if let Some(member) = hosted {
+            let host = member.host;
+            let user = typed(&self.dir.join("users/NAME"));
+            let own_files = self.dir.join("organisations").join(organisation.as_str());
+            let key = typed(&own_files.join(RECOVERY_KEY_FILE));
+            writeln!(
+                out,
+                "3. ask {host} for each user's certificate: minidlt renew {user} --csr NAME.csr"
+            )?;
+            writeln!(
+                out,
+                "4. keep {key} offline: only with it can you leave {host}, or replace your admin"
+            )?;
+        }
         Ok(())
     }
 

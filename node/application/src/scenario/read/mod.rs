@@ -39,16 +39,13 @@ struct Folder<'a> {
 }
 
 /// In the order of their names.
-pub fn read_all(path: &Path) -> Result<Vec<Scenario>, Mistakes> {
-    let mut mistakes = Mistakes::default();
-    let application = Application::read(path, &mut mistakes);
+pub fn read_all(path: &Path, mistakes: &mut Mistakes) -> Option<Vec<Scenario>> {
+    let application = Application::read(path, mistakes);
     let mut folder =
         Folder { path, application: application.as_ref(), members: None, layout: None };
-    folder.members = folder
-        .application
-        .filter(|own| own.network.is_whole)
-        .and_then(|own| own.members(&mut mistakes));
-    folder.layout = folder.layout_with(folder.application, &mut mistakes);
+    folder.members =
+        folder.application.filter(|own| own.network.is_whole).and_then(|own| own.members(mistakes));
+    folder.layout = folder.layout_with(folder.application, mistakes);
     let directory = path.join(SCENARIOS_FOLDER);
     let files = files_in(&directory).unwrap_or_else(|error| {
         mistakes.add(Mistake {
@@ -59,11 +56,10 @@ pub fn read_all(path: &Path) -> Result<Vec<Scenario>, Mistakes> {
         vec![]
     });
     if !files.is_empty() {
-        folder.check_nodes(&mut mistakes);
+        folder.check_nodes(mistakes);
     }
-    let scenarios: Vec<_> =
-        files.into_iter().map(|file| folder.read(file, &mut mistakes)).collect();
-    mistakes.or(scenarios.into_iter().collect())
+    let scenarios: Vec<_> = files.into_iter().map(|file| folder.read(file, mistakes)).collect();
+    scenarios.into_iter().collect()
 }
 
 fn files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
@@ -99,9 +95,12 @@ impl Folder<'_> {
     fn check_nodes(&self, mistakes: &mut Mistakes) {
         let Some((own, members)) = self.application.zip(self.members.as_ref()) else { return };
         for name in &members.organisations {
-            if members.nodes.iter().all(|node| node.organisation != *name) {
-                let cause =
-                    format!("scenarios need a node for each organisation; add one for {name}");
+            let home = members.host_of(name);
+            if members.nodes.iter().all(|node| node.organisation != *home) {
+                let cause = format!(
+                    "scenarios need a node for each organisation; add one for {name}, or list it \
+                     under `hosted`"
+                );
                 mistakes.add(own.network.source.mistake("nodes", cause));
             }
         }

@@ -5,13 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use minidlt_config::{TypeFile, network::Network};
 use minidlt_import::Fields;
 use minidlt_protocol::{
-    registry::{Book, KeyRules},
+    registry::{Book, KeyRules, Privacy},
     types::{Identity, Name},
 };
 
 use crate::{
     folder::Application,
-    scenario::steps::{RecordName, listed},
+    scenario::{
+        fields::fields_of_file,
+        steps::{RecordName, listed},
+    },
 };
 
 pub struct Names<'a> {
@@ -85,6 +88,34 @@ impl<'a> Names<'a> {
         Ok(name)
     }
 
+    pub fn private_type(&self, text: &str) -> Result<Name, String> {
+        let name = self.record_type(text)?;
+        let is_known = !self.versions(Some(&name)).is_empty();
+        if is_known && self.privacy(Some(&name)).next().is_none() {
+            return Err(format!("type {name} is not private, so it has no holders to accept"));
+        }
+        Ok(name)
+    }
+
+    pub fn holder(&self, record_type: Option<&Name>, text: &str) -> Result<String, String> {
+        let all: Vec<_> = self.privacy(record_type).flat_map(|privacy| &privacy.holders).collect();
+        let is_known = !self.versions(record_type).is_empty();
+        if is_known && all.iter().all(|holder| *holder != text) {
+            return Err(unknown("holder", text, all));
+        }
+        Ok(text.into())
+    }
+
+    pub fn reader(&self, record_type: Option<&Name>, text: &str) -> Result<Name, String> {
+        let name = self.organisation(text)?;
+        let all: Vec<_> = self.privacy(record_type).flat_map(|privacy| &privacy.readers).collect();
+        let is_known = !self.versions(record_type).is_empty();
+        if is_known && !all.contains(&&name) {
+            return Err(unknown("reader", text, all));
+        }
+        Ok(name)
+    }
+
     pub fn record(&self, text: &str) -> Result<RecordName, String> {
         let (record_type, key) =
             text.split_once(' ').ok_or("expected a type and a key, such as order O-1")?;
@@ -113,9 +144,7 @@ impl<'a> Names<'a> {
     ) -> Result<(), E> {
         let mut errors = Vec::new();
         for file in self.versions(record_type) {
-            let key = file.keyed.as_ref().map(|rules| rules.key.clone()).unwrap_or_default();
-            match test(&Fields::of(&file.schema.plain.to_json().unwrap_or_default()).with_key(key))
-            {
+            match test(&fields_of_file(file)) {
                 Ok(_) => return Ok(()),
                 Err(error) => errors.push(error),
             }
@@ -125,6 +154,10 @@ impl<'a> Names<'a> {
 
     fn rules(&self, record_type: Option<&Name>) -> impl Iterator<Item = &KeyRules> {
         self.versions(record_type).into_iter().flat_map(|file| &file.keyed)
+    }
+
+    fn privacy(&self, record_type: Option<&Name>) -> impl Iterator<Item = &Privacy> {
+        self.rules(record_type).flat_map(|rules| &rules.private)
     }
 
     /// Empty unless all are known.

@@ -20,13 +20,15 @@ use crate::{
     scenario::{
         rows::{Cells, RowSource, import},
         steps::{
-            Act, Action, BalanceExpectation, Outcome, Proposals, RecordExpectation, Selection, Step,
+            Acceptance, Act, Action, BalanceExpectation, Outcome, Proposals, RecordExpectation,
+            Selection, Step,
         },
     },
 };
 
-const KINDS: [&str; 11] = [
-    "load", "set", "cancel", "step", "upgrade", "sign", "close", "apply", "record", "book", "time",
+const KINDS: [&str; 12] = [
+    "load", "set", "cancel", "step", "upgrade", "sign", "close", "apply", "accept", "record",
+    "book", "time",
 ];
 
 pub struct StepReader<'a> {
@@ -71,6 +73,7 @@ impl StepReader<'_> {
             "upgrade" => self.upgrade(step),
             "sign" => step.required("sign", proposals).map(Action::Sign),
             "close" => self.close(step),
+            "accept" => self.accept(step),
             _ => self.apply(step),
         };
 
@@ -160,6 +163,22 @@ impl StepReader<'_> {
         let application = other_folder(step, "apply", self.folder);
         self.names.add(application.as_ref());
         Some(Action::Apply(application?.into()))
+    }
+
+    fn accept(&self, step: &mut Mapping<'_>) -> Option<Action> {
+        let record_type = step.required("accept", |value| self.names.private_type(text(value)?));
+        let holders = step.optional("holder", |value| {
+            list(value, |entry| self.names.holder(record_type.as_ref(), text(entry)?))
+        });
+        let readers = step.optional("reader", |value| {
+            list(value, |entry| self.names.reader(record_type.as_ref(), text(entry)?))
+        });
+
+        Some(Action::Accept(Acceptance {
+            record_type: record_type?,
+            holders: holders.unwrap_or_default(),
+            readers: readers.unwrap_or_default(),
+        }))
     }
 
     fn record(&self, step: &mut Mapping<'_>) -> Option<RecordExpectation> {

@@ -1,7 +1,6 @@
 //! Turns each action into a task of the client core, or into a change. What needs other people is
 //! proposed.
 
-use minidlt_client_base::api::record_types::fields as fields_of;
 use minidlt_import::{OWNER, REVISION};
 use minidlt_protocol::{
     governance::{Change, CloseBook},
@@ -14,6 +13,7 @@ use minidlt_protocol::{
 use serde_json::{Value, json};
 
 use super::{
+    acceptance,
     ledger::{Ledger, Result, StepError, TaskRun, only_record},
     proposals::{self, Inbox},
 };
@@ -21,13 +21,14 @@ use crate::{
     folder::Application,
     mistake::Mistakes,
     scenario::{
+        fields::fields_of,
         rows::{Cells, RowSource, Rows, assign, path_of},
-        steps::{Action, RecordName, Selection},
+        steps::{Act, Action, RecordName, Selection},
     },
 };
 
 /// Otherwise a step with a wrong condition would pass.
-const NO_CHANGE: &str = "nothing would change";
+pub const NO_CHANGE: &str = "nothing would change";
 
 struct Author<'a, 'b> {
     ledger: &'a mut Ledger<'b>,
@@ -35,14 +36,9 @@ struct Author<'a, 'b> {
 }
 
 /// Returns the proposals that it has made or signed.
-pub fn perform(
-    ledger: &mut Ledger<'_>,
-    inbox: &Inbox,
-    user: &Identity,
-    action: &Action,
-) -> Result<Vec<Hash>> {
-    let mut author = Author { ledger, user };
-    match action {
+pub fn perform(ledger: &mut Ledger<'_>, inbox: &Inbox, act: &Act) -> Result<Vec<Hash>> {
+    let mut author = Author { ledger, user: &act.author };
+    match &act.action {
         Action::Load { record_type, rows, amend } => author.load(record_type, rows, *amend),
         Action::Set { record, state, fields } => author.set(record, state.as_deref(), fields),
         Action::Cancel(record) => author.cancel(record),
@@ -53,6 +49,7 @@ pub fn perform(
             author.change(Change::CloseBook(CloseBook::new(book.clone(), *through)))
         }
         Action::Apply(application) => author.apply(application),
+        Action::Accept(entries) => acceptance::accept(author.ledger, act, entries),
     }
 }
 

@@ -3,13 +3,13 @@
 
 use std::{collections::BTreeSet, fmt::Display};
 
-use minidlt_client_base::api::record_types::fields as fields_of;
 use minidlt_protocol::{keyed::terms_of, registry::RecordType, values::Formats};
 use minidlt_wire::AccountBalance;
 use serde_json::{Value, json};
 
 use super::ledger::{Ledger, Result, only_record};
 use crate::scenario::{
+    fields::fields_of,
     rows::path_of,
     steps::{BalanceExpectation, RecordExpectation, listed},
 };

@@ -1,5 +1,6 @@
 //! Runs the steps of a scenario, and compares what happens with what it says.
 
+mod acceptance;
 mod actions;
 mod expectations;
 mod ledger;
@@ -41,6 +42,12 @@ impl Scenario {
                 findings.add("", false, error.to_string());
             }
             let is_met = findings.0.iter().all(|finding| finding.is_met);
+            if !is_met {
+                for cause in acceptance::missing(&mut runner.ledger, step) {
+                    findings.add("", false, cause);
+                }
+            }
+
             reports.extend(findings.0.into_iter().map(|finding| StepReport {
                 place: format!("steps.{at}.{}", finding.place),
                 is_met: finding.is_met,
@@ -83,14 +90,15 @@ impl Runner<'_> {
         }
     }
 
-    fn act(&mut self, Act { author, signers, action, .. }: &Act) -> Result<Outcome> {
+    fn act(&mut self, act: &Act) -> Result<Outcome> {
+        let Act { author, signers, action, .. } = act;
         let ledger = &mut self.ledger;
-        let proposals = actions::perform(ledger, &self.inbox, author, action)?;
+        let proposals = actions::perform(ledger, &self.inbox, act)?;
         self.inbox.add(&proposals);
         for signer in signers {
             proposals::sign(ledger, signer, &proposals)?;
         }
-        if matches!(action, Action::Apply(_) | Action::Sign(_)) {
+        if matches!(action, Action::Apply(_) | Action::Accept(_) | Action::Sign(_)) {
             ledger.registry = ledger.backend.registry()?;
         }
         proposals::outcome(ledger, author, &proposals)

@@ -32,6 +32,9 @@ use crate::{
 const ENVELOPE_BYTES: usize = 1 << 10;
 
 /// Show what applying a folder would change, and what happens to open records
+///
+/// It also lists the differences that applying leaves alone, such as members, or types that the
+/// folder does not name. These do not count for --exit-code.
 #[derive(Debug, clap::Args)]
 pub struct Diff {
     #[command(flatten)]
@@ -112,9 +115,16 @@ async fn compare(
         plan.parts().next()
     };
     match &change {
-        Some(change) => comparison::show(node, &change.clone().operation()).await?,
+        Some(change) => {
+            let operation = change.clone().operation();
+            comparison::show(node, &operation).await?;
+        }
         None => writeln!(say::out(), "no changes")?,
     }
+    for difference in application.remainder(&registry) {
+        say::note(format_args!("left alone: {difference}"));
+    }
+
     if let Some(Change::SetDefinitions(set)) = &change {
         check_fit(set, registry.rules)?;
     }

@@ -2,13 +2,16 @@
 
 use std::{io::Write as _, path::PathBuf, time::Instant};
 
-use minidlt_application::scenario::{self, SCENARIOS_FOLDER, Scenario, StepReport};
+use minidlt_application::{
+    Mistakes,
+    scenario::{self, SCENARIOS_FOLDER, Scenario, StepReport},
+};
 use minidlt_client::{ClientError, counted, time::now};
 use minidlt_config::typed;
 use thiserror::Error;
 
 use super::nodes::Launcher;
-use crate::{application::report, failure::Failure, say};
+use crate::{application::conclude, failure::Failure, say};
 
 /// Validate a folder, and run the scenarios in its scenarios/ directory
 ///
@@ -47,7 +50,9 @@ struct TestFailure {
 
 impl Test {
     pub fn run(self) -> Result<(), Failure> {
-        let scenarios = self.select(scenario::read_all(&self.folder).map_err(report)?)?;
+        let mut mistakes = Mistakes::default();
+        let scenarios = scenario::read_all(&self.folder, &mut mistakes);
+        let scenarios = self.select(conclude(mistakes, scenarios)?)?;
         if scenarios.is_empty() {
             let file = typed(&self.folder.join(SCENARIOS_FOLDER).join("NAME.yaml"));
             return Ok(writeln!(

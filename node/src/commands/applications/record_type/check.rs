@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use minidlt_application::months;
 use minidlt_client::{
     ClientError, api::record_types::fields, counted, submission::input, time::now,
 };
@@ -74,6 +75,9 @@ impl TypeCheck {
         of.validate_new_checks(&name, &targets, rules).map_err(|error| invalid(path, error))?;
         of.ambiguous_checks()
             .for_each(|error| say::warn(format_args!("{}: {error}", path.display())));
+        for warning in months::warnings(&of, &targets) {
+            say::warn(format_args!("{}: {warning}", path.display()));
+        }
         check_conditions(path, &of)?;
         check_moves(path, &of, &name, rules)?;
 
@@ -154,7 +158,11 @@ fn invalid(path: &Path, what: impl ToString) -> ClientError {
 
 /// Reads a type, and checks all that needs no other type and no members.
 fn load(path: &Path) -> Result<RecordType, ClientError> {
-    let definition = TypeFile::load(path)?.under(RulesVersion::LATEST);
+    let file = TypeFile::load(path)?;
+    // Only a file that is not strict is loaded with mistakes.
+    file.mistakes(path).iter().for_each(say::warn);
+
+    let definition = file.under(RulesVersion::LATEST);
     let compiled = Schema::compile_by(&definition.schema, RulesVersion::LATEST)
         .and_then(|_| definition.compile());
     let of = compiled.map_err(|error| invalid(path, format!("the schema: {error}")))?;

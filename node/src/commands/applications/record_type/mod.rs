@@ -167,6 +167,11 @@ impl Set {
     fn run(self) -> Result<(), Failure> {
         let Self { author, name, from, schema: path, policy, tally, keep } = self;
         let file = from.as_deref().map(TypeFile::load).transpose()?;
+        if let Some((file, path)) = file.as_ref().zip(from.as_deref()) {
+            // Only a file that is not strict is loaded with mistakes.
+            file.mistakes(path).iter().for_each(say::warn);
+        }
+
         let schema = match &file {
             Some(file) => Some(file.schema.clone()),
             None => path.as_deref().map(SchemaFile::load).transpose()?,

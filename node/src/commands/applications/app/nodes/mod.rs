@@ -5,7 +5,7 @@ mod clock;
 mod network;
 mod user;
 
-use std::{io, net::Ipv4Addr, path::PathBuf, sync::Arc};
+use std::{io, mem, net::Ipv4Addr, path::PathBuf, sync::Arc};
 
 use actix_rt::{System, SystemRunner};
 use minidlt_application::scenario::{Backend, Scenario, StepReport};
@@ -78,7 +78,7 @@ impl Launcher {
 }
 
 /// The folder may name the hosts of a real network. As in memory, each user talks to one node of
-/// its own organisation.
+/// its own organisation, or of its host.
 fn on_this_machine(mut layout: Network, base_port: u16) -> Result<Network, ClientError> {
     let mut ports = (base_port..u16::MAX - PORT_STRIDE)
         .step_by(PORT_STRIDE.into())
@@ -92,14 +92,14 @@ fn on_this_machine(mut layout: Network, base_port: u16) -> Result<Network, Clien
         };
         node.port = ports.next().ok_or_else(unfit)?;
     }
-    for user in &mut layout.users {
-        user.gateways = layout
-            .nodes
-            .iter()
-            .position(|node| node.organisation == user.organisation)
-            .into_iter()
-            .collect::<Vec<_>>();
+
+    let mut users = mem::take(&mut layout.users);
+    for user in &mut users {
+        let home = layout.host_of(&user.organisation);
+        let gateway = layout.nodes.iter().position(|node| node.organisation == *home);
+        user.gateways = Vec::from_iter(gateway);
     }
+    layout.users = users;
     Ok(layout)
 }
 

@@ -2,6 +2,7 @@
 
 mod failures;
 mod nodes;
+mod second_year;
 
 use std::{
     fs,

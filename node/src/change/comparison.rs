@@ -39,7 +39,7 @@ pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
 }
 
 /// Splits a change that sets several definitions into one operation for each.
-fn parts(operation: &Operation) -> Vec<Operation> {
+pub(super) fn parts(operation: &Operation) -> Vec<Operation> {
     match operation {
         Operation::Change(change) if let Some(set) = change.definitions() => {
             set.parts().map(|part| Operation::Change(part.into())).collect()
@@ -51,14 +51,7 @@ fn parts(operation: &Operation) -> Vec<Operation> {
 /// Returns the lines that describe how an operation changes its entry on the ledger.
 async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>, ClientError> {
     let Some(key) = changed(operation) else { return Ok(Vec::new()) };
-    let now = match &key {
-        EntryKey::RecordType(name) => record_type(node, name).await?.map(|(_, value)| flat(value)),
-        EntryKey::Policy(name) if policies::ALL.contains(&name.as_str()) => {
-            node.raw_entry(&key).await?.or_else(|| Some(json!({"policy": default_policy()})))
-        }
-        _ => node.raw_entry(&key).await?,
-    };
-    let Some(now) = now else {
+    let Some(now) = current(node, &key).await? else {
         let options = differences(&Value::Null, &set_by(operation, &Value::Null));
         return Ok([vec![format!("{key} is new")], options].concat());
     };
@@ -93,8 +86,22 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
     Ok(lines)
 }
 
+/// Fetches an entry, in the form in which it is compared.
+pub(super) async fn current(
+    node: &NodeClient,
+    key: &EntryKey,
+) -> Result<Option<Value>, ClientError> {
+    Ok(match key {
+        EntryKey::RecordType(name) => record_type(node, name).await?.map(|(_, value)| flat(value)),
+        EntryKey::Policy(name) if policies::ALL.contains(&name.as_str()) => {
+            node.raw_entry(key).await?.or_else(|| Some(json!({"policy": default_policy()})))
+        }
+        _ => node.raw_entry(key).await?,
+    })
+}
+
 /// Whether the operation creates or replaces a whole entry.
-fn is_definition(operation: &Operation) -> bool {
+pub(super) fn is_definition(operation: &Operation) -> bool {
     let Operation::Change(change) = operation else { return false };
     matches!(**change, Change::SetBook(_) | Change::SetRecordType(_) | Change::SetPolicy(_))
 }
@@ -132,7 +139,7 @@ fn flat(mut record_type: Value) -> Value {
 }
 
 /// Returns the key of the entry that an operation changes, if that entry may already exist.
-fn changed(operation: &Operation) -> Option<EntryKey> {
+pub(super) fn changed(operation: &Operation) -> Option<EntryKey> {
     match operation {
         Operation::Change(change) => match &**change {
             Change::ChangeUser(change) => Some(EntryKey::User(change.user.clone())),
@@ -170,7 +177,7 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
 }
 
 /// The parts of an entry that an operation sets.
-fn set_by(operation: &Operation, now: &Value) -> Value {
+pub(super) fn set_by(operation: &Operation, now: &Value) -> Value {
     let mut told = readable(operation).unwrap_or_default();
     let set = told
         .as_object_mut()

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::say::one_line;
 
 /// The members of a change that say which entry it is about.
-const IDENTIFIERS: [&str; 6] = ["name", "node", "organisation", "proposal", "revision", "user"];
+pub const IDENTIFIERS: [&str; 6] = ["name", "node", "organisation", "proposal", "revision", "user"];
 /// Most lines about one schema.
 const MAX_SCHEMA_LINES: usize = 100;
 
@@ -120,7 +120,7 @@ impl Listing {
 
 /// The items that another list lacks, with their positions. Copies count: a repeated move pays
 /// twice.
-fn surplus<'a>(list: &'a Value, other: &Value) -> Vec<(usize, &'a Value)> {
+pub fn surplus<'a>(list: &'a Value, other: &Value) -> Vec<(usize, &'a Value)> {
     let mut rest: Vec<_> = items(list).iter().enumerate().collect();
     for common in items(other) {
         if let Some(found) = rest.iter().position(|(_, item)| *item == common) {
@@ -130,7 +130,7 @@ fn surplus<'a>(list: &'a Value, other: &Value) -> Vec<(usize, &'a Value)> {
     rest
 }
 
-fn names(object: &Value) -> impl Iterator<Item = &str> {
+pub fn names(object: &Value) -> impl Iterator<Item = &str> {
     object.as_object().into_iter().flatten().map(|(name, _)| name.as_str())
 }
 
@@ -138,7 +138,7 @@ pub fn items(list: &Value) -> &[Value] {
     list.as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
-fn step_name(step: &Value) -> String {
+pub fn step_name(step: &Value) -> String {
     format!("{} → {}", plain(&step["from"]), plain(&step["to"]))
 }
 

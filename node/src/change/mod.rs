@@ -9,6 +9,8 @@ pub mod impact;
 pub mod lifetime;
 pub mod member;
 mod months;
+pub mod overview;
+mod phrases;
 pub mod revocation;
 #[cfg(test)]
 pub mod samples;

@@ -32,7 +32,7 @@ use minidlt_protocol::{
 use thiserror::Error;
 
 use crate::{
-    change::{amendments, comparison, impact},
+    change::{amendments, comparison, impact, overview},
     failure::Failure,
     flags::{
         keys::{public_key, signature, signing_key},
@@ -153,20 +153,22 @@ impl Endorse {
 
         let moves = is_kept
             .then(|| block_on(async { Some(connect().await.ok()?.private_moves(draft).await) }));
-        show((draft, &moves.flatten().unwrap_or_default()), &user.identity.organisation, &keys)?;
 
-        // A machine with a token may reach no node.
-        if matches!(
-            &draft.body.operation,
-            Operation::Change(change) if change.definitions().is_some()
-        ) {
-            block_on(async {
-                let Ok((node, _)) = (async { open()?.first_alive().await }).await else {
-                    return Ok(());
-                };
-                comparison::show(&node, &draft.body.operation).await
-            })?;
-        }
+        let operation = &draft.body.operation;
+        block_on(async {
+            // A machine with a token may reach no node.
+            let mut node = None;
+            if is_compared(operation) {
+                node = async { open()?.first_alive().await }.await.ok().map(|(node, _)| node);
+            }
+
+            overview::show(operation, node.as_ref()).await?;
+            let moves = moves.flatten().unwrap_or_default();
+            show((draft, &moves), &user.identity.organisation, &keys)?;
+
+            let Some(node) = node else { return Ok(()) };
+            comparison::show(&node, operation).await
+        })?;
 
         block_on(impact::show(&draft.body.operation, open));
         block_on(amendments::describe(draft, connect))
@@ -221,6 +223,14 @@ impl Endorse {
         let found = node.user(&session.user.identity).await?.map(|user| user.public_key);
         found.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })
     }
+}
+
+/// Whether an operation sets several definitions, or replaces a book or a record type.
+fn is_compared(operation: &Operation) -> bool {
+    let Operation::Change(change) = operation else { return false };
+    change.definitions().is_some()
+        || change.types_set().iter().any(|set| set.revision.is_some())
+        || change.books_set().iter().any(|set| set.revision.is_some())
 }
 
 /// Fetches the current record types from a node. Also prints a notice about the authorities of the

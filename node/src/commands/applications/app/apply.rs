@@ -21,7 +21,7 @@ use crate::{
     application::report,
     change::{
         author::{Act as _, Author},
-        comparison, impact,
+        comparison, impact, overview,
     },
     failure::Failure,
     flags::connect::ConnectNode,
@@ -117,6 +117,7 @@ async fn compare(
     match &change {
         Some(change) => {
             let operation = change.clone().operation();
+            overview::show(&operation, Some(node)).await?;
             comparison::show(node, &operation).await?;
         }
         None => writeln!(say::out(), "no changes")?,

@@ -23,7 +23,7 @@ use super::{
     words::{outcome, said},
 };
 use crate::{
-    change::{amendments, commit::NotCommitted, comparison, impact},
+    change::{amendments, commit::NotCommitted, comparison, impact, overview},
     commands::{administration::policy, records::endorse},
     failure::{Failure, Interruption},
     flags::connect::ConnectNode,
@@ -164,6 +164,14 @@ pub async fn present(
             said(&signed.note, &names)
         ));
     }
+
+    // The ledger no longer shows what an ended proposal would have changed.
+    if proposal.ended.is_none()
+        && let Err(error) = overview::show(&draft.body.operation, Some(node)).await
+    {
+        return Ok(Err(error));
+    }
+
     let mut printed = endorse::show((draft, moves), &session.user.identity.organisation, &keys);
     if printed.is_ok() && proposal.ended.is_none() {
         node.note_authorities(

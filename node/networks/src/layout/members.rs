@@ -143,7 +143,8 @@ impl Members<'_> {
         self.write_key(&at, "user.key")
     }
 
-    /// A user without gateways can still read, through any node. A hosted one uses those of its host.
+    /// A user without gateways can still read, through any node. A hosted user gets the nodes of
+    /// its host.
     fn urls(&self, user: &NetworkUser) -> Vec<String> {
         let nodes = &self.network.nodes;
         let url = |node: &NetworkNode| format!("https://{}", node.at(node.port));

@@ -46,7 +46,14 @@ fn change_of_book(name: &Name, book: &Book, registry: &Registry) -> Option<SetBo
     let setting = |book: &Book| {
         SetBook::new(name.clone(), current.map(|current| current.revision), book.clone())
     };
-    Some(setting(book)).filter(|wanted| current.is_none_or(|current| setting(current) != *wanted))
+
+    // A unit stays, even if the file omits it.
+    let mut wanted = setting(book);
+    wanted.unit = wanted.unit.or_else(|| current?.unit.clone());
+    if current.is_some_and(|current| setting(current) == wanted) {
+        return None;
+    }
+    Some(wanted)
 }
 
 fn change_of_type(name: &Name, file: &TypeFile, registry: &Registry) -> Option<SetRecordType> {

@@ -1,5 +1,6 @@
 //! What the commands share that change members, policies, record types or contracts.
 
+pub mod acceptance;
 pub mod amendments;
 pub mod author;
 pub mod commit;

@@ -68,7 +68,7 @@ impl Breaks {
 
         // A client knows of a correction only from a break that its node still has.
         let is_break = latest.content["status"] == new.content["status"];
-        if !is_break || world.network.inbox.get(&latest.proposal.id).is_none() {
+        if !is_break || !world.network.inbox.contains_key(&latest.proposal.id) {
             return Ok(false);
         }
 

@@ -5,8 +5,13 @@ use std::collections::BTreeSet;
 use minidlt_core::types::RulesVersion;
 use minidlt_rules::registry::{KeyRules, PINNED_LINKS_SINCE, RecordType};
 
-/// Returns one sentence for each risk. There are none under other rules.
-pub fn risks(record_type: &RecordType, rules: RulesVersion) -> Vec<String> {
+/// Returns a warning for each risk, with the remedy. There are none under other rules.
+pub fn warnings(record_type: &RecordType, rules: RulesVersion) -> Vec<String> {
+    let risks = risks(record_type, rules).into_iter();
+    risks.map(|risk| format!("under rules 5, {risk}; run: minidlt rules adopt 6")).collect()
+}
+
+fn risks(record_type: &RecordType, rules: RulesVersion) -> Vec<String> {
     let Some(keyed) = &record_type.keyed else { return Vec::new() };
     if rules != RulesVersion::FIFTH || keyed.moves.is_empty() {
         return Vec::new();

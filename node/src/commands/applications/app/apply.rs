@@ -6,13 +6,14 @@ use std::{
 };
 
 use minidlt_application::{Application, Mistakes};
-use minidlt_client::{ClientError, NodeClient, Session, block_on, counted};
+use minidlt_client::{ClientError, NodeClient, Session, block_on, counted, time::now};
+use minidlt_client_core::type_review::rules_5;
 use minidlt_config::typed;
 use minidlt_protocol::{
     codec,
-    governance::{Change, MAX_DEFINITIONS, SetDefinitions},
+    governance::{self, Change, MAX_DEFINITIONS, SetDefinitions},
     limits::MAX_TRANSACTION_BYTES,
-    registry::OptionError,
+    registry::{Entry, OptionError, Registry},
     types::RulesVersion,
 };
 use thiserror::Error;
@@ -20,6 +21,7 @@ use thiserror::Error;
 use crate::{
     application::report,
     change::{
+        acceptance::AcceptFlag,
         author::{Act as _, Author},
         comparison, impact, overview,
     },
@@ -45,6 +47,8 @@ pub struct Diff {
     /// Exit with 1 if there is a difference
     #[arg(long)]
     exit_code: bool,
+    #[command(flatten)]
+    accept: AcceptFlag,
 }
 
 /// Set all definitions that differ from a folder's, in one transaction
@@ -58,6 +62,8 @@ pub struct Apply {
     /// The application's folder
     #[arg(value_name = "DIR")]
     folder: PathBuf,
+    #[command(flatten)]
+    accept: AcceptFlag,
 }
 
 #[derive(Debug, Error)]
@@ -69,7 +75,9 @@ impl Diff {
         block_on(async {
             let session = self.connect.session()?;
             let (node, _) = session.first_to_sign_for().await?;
-            let Some(change) = compare(&self.folder, &session, &node).await? else { return Ok(()) };
+            let Some(change) = compare(&self.folder, &self.accept, &session, &node).await? else {
+                return Ok(());
+            };
             let count =
                 counted(change.definitions().map_or(1, |set| set.keys().count()), "definition");
             impact::show(&change.operation(), || Ok(session.clone())).await;
@@ -88,7 +96,9 @@ impl Apply {
         block_on(async {
             let session = self.author.connect.session()?;
             let (node, _) = session.first_to_sign_for().await?;
-            let Some(change) = compare(&self.folder, &session, &node).await? else { return Ok(()) };
+            let Some(change) = compare(&self.folder, &self.accept, &session, &node).await? else {
+                return Ok(());
+            };
             node.check_change(&change).await?;
             self.author.how.carry_out(session, &node, change.operation()).await
         })
@@ -98,6 +108,7 @@ impl Apply {
 /// Prints the difference, and returns the change that removes it.
 async fn compare(
     folder: &Path,
+    accept: &AcceptFlag,
     session: &Session,
     node: &NodeClient,
 ) -> Result<Option<Change>, Failure> {
@@ -108,12 +119,7 @@ async fn compare(
     let registry = node.registry(session.user.genesis.consensus).await?;
     let plan = application.plan(&registry, &mut mistakes);
     let plan = mistakes.or(Some(plan)).map_err(report)?;
-    // Earlier rules and clients know only single changes.
-    let change = if plan.keys().count() > 1 {
-        Some(Change::SetDefinitions(plan))
-    } else {
-        plan.parts().next()
-    };
+    let change = accept.change(plan, node).await?;
     match &change {
         Some(change) => {
             let operation = change.clone().operation();
@@ -125,11 +131,30 @@ async fn compare(
     for difference in application.remainder(&registry) {
         say::note(format_args!("left alone: {difference}"));
     }
+    warn_of_risks(change.as_ref(), &registry);
 
     if let Some(Change::SetDefinitions(set)) = &change {
         check_fit(set, registry.rules)?;
     }
     Ok(change)
+}
+
+/// Names the types that are at risk until the network adopts rules 6, as the change leaves them.
+fn warn_of_risks(change: Option<&Change>, registry: &Registry) {
+    let mut types = registry.record_types.clone();
+    if let Some(change) = change {
+        for entry in governance::entries(change, registry, now()).unwrap_or_default() {
+            if let Entry::RecordType(name, record_type) = entry {
+                types.insert(name, record_type);
+            }
+        }
+    }
+
+    for (name, record_type) in &types {
+        for warning in rules_5::warnings(record_type, registry.rules) {
+            say::warn(format_args!("record type {name}: {warning}"));
+        }
+    }
 }
 
 /// Whether one transaction can set them all.

@@ -10,7 +10,7 @@ use minidlt_application::months;
 use minidlt_client::{
     ClientError, api::record_types::fields, counted, submission::input, time::now,
 };
-use minidlt_client_core::type_review::keeper_targets::veto_warning;
+use minidlt_client_core::type_review::{keeper_targets::veto_warning, rules_5};
 use minidlt_client_core::{
     move_fields::locate, move_options, sheet::InputRow, states::with_first_state,
 };
@@ -76,6 +76,9 @@ impl TypeCheck {
         of.ambiguous_checks()
             .for_each(|error| say::warn(format_args!("{}: {error}", path.display())));
         for warning in months::warnings(&of, &targets) {
+            say::warn(format_args!("{}: {warning}", path.display()));
+        }
+        for warning in rules_5::warnings(&of, rules) {
             say::warn(format_args!("{}: {warning}", path.display()));
         }
         check_conditions(path, &of)?;

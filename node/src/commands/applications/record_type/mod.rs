@@ -14,7 +14,7 @@ use minidlt_client::{
 };
 use minidlt_config::{SchemaFile, TypeFile};
 use minidlt_protocol::{
-    governance::{AcceptRecordType, Change, SetRecordType},
+    governance::{AcceptRecordType, Change, SetDefinitions, SetRecordType},
     record_type::Schema,
     registry::{KeyRules, MemberStatus, Move, Privacy, States, Step},
     types::Name,
@@ -28,7 +28,10 @@ use self::{
     template::Template,
 };
 use crate::{
-    change::author::{Act as _, Author},
+    change::{
+        acceptance::AcceptFlag,
+        author::{Act as _, Author},
+    },
     entries::{self, EntryAction, Kind},
     failure::Failure,
     flags::policy,
@@ -110,6 +113,8 @@ struct Set {
     /// states, moves, checks and suspension
     #[arg(long)]
     keep: bool,
+    #[command(flatten)]
+    accept: AcceptFlag,
 }
 
 #[derive(Debug, clap::Args)]
@@ -165,7 +170,7 @@ impl Show {
 
 impl Set {
     fn run(self) -> Result<(), Failure> {
-        let Self { author, name, from, schema: path, policy, tally, keep } = self;
+        let Self { author, name, from, schema: path, policy, tally, keep, accept } = self;
         let file = from.as_deref().map(TypeFile::load).transpose()?;
         if let Some((file, path)) = file.as_ref().zip(from.as_deref()) {
             // Only a file that is not strict is loaded with mistakes.
@@ -185,7 +190,7 @@ impl Set {
                 Some(ClientError::Content { path, what: error.to_string() })
             });
 
-        author.make(async |node| {
+        author.make_if_needed(async |node| {
             let rules = node.status().await?.rules.version;
             let given = |schema| {
                 let set = match file {
@@ -230,7 +235,9 @@ impl Set {
                 node.check_change(&Change::SetRecordType(set.clone())).await.map_err(content)?;
             }
 
-            Ok(Change::SetRecordType(set))
+            let mut definitions = SetDefinitions::default();
+            definitions.record_types.push(set);
+            accept.change(definitions, node).await
         })
     }
 }

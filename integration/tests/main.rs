@@ -83,6 +83,7 @@ mod rotation;
 mod rules;
 mod rust_client;
 mod scenarios;
+mod second_year;
 mod security;
 mod service;
 mod sheets;

@@ -14,7 +14,7 @@ use minidlt_simulator::{
     search::Search,
     shrink::shrink,
     simulation::Simulation,
-    violation::KnownFault,
+    violation::{FaultOfRules5, KnownFault},
 };
 
 const EVERYDAY_SEEDS: u64 = 150;
@@ -131,6 +131,41 @@ fn saved_faults_end_whenever_rules_5_are_adopted() {
             }
         }
     }
+}
+
+#[test]
+fn faults_of_rules_5_end_whenever_rules_6_are_adopted() {
+    let adoption =
+        Action::Submit(Transaction::new(Org::Bank.member(Role::Admin), Request::AdoptRules(6)));
+    for fault in FaultOfRules5::value_variants().iter().copied().map(KnownFault::from) {
+        let shows_fault = |history: &History| {
+            replay(history).violations().iter().any(|found| found.fault == Some(fault))
+        };
+        let original = saved(format!("histories/known/{fault}.json"));
+        assert!(original.setup.rules == 5 && shows_fault(&original), "{fault}");
+
+        for position in 0..original.actions.len() {
+            let mut history = original.clone();
+            history.actions.insert(position, adoption.clone());
+            assert!(!shows_fault(&history) || position > 0, "{fault}");
+        }
+    }
+}
+
+/// Rules 5 never change either.
+#[test]
+#[ignore = "long"]
+fn random_search_finds_the_faults_of_rules_5() {
+    let mut wanted = FaultOfRules5::value_variants().to_vec();
+    let mut search = Search { rules: Some(5), ..Search::default() };
+    for seed in 1..=1_000 {
+        run(&mut search, seed);
+        wanted.retain(|fault| !search.known_faults.contains_key(&KnownFault::from(*fault)));
+        if wanted.is_empty() {
+            return;
+        }
+    }
+    panic!("not found: {wanted:?}");
 }
 
 #[test]

@@ -112,6 +112,7 @@ fn commands_agree_to_pay_only_what_was_named_or_reviewed() {
     only_a_named_payment_is_returned(&office);
     match_lists_the_terms_that_its_row_lacks(&office);
     old_sheet_without_states_undoes_nothing(&office);
+    late_consent_is_not_ignored(&office);
 }
 
 fn key_means_one_record(office: &Office) {
@@ -160,6 +161,10 @@ fn review_skips_what_has_changed(office: &Office) {
     office.bill(BIRCH, "Birch", "B-5", 50);
     let parts = ["1 record approved", "B-4@Birch: it has changed since revision 1 was reviewed"];
     office.run(ALDER, &format!("{approve} --reviewed due.jsonl"), 1, &parts);
+
+    // What it has approved itself is no error.
+    let again = office.run(ALDER, &format!("{approve} --reviewed due.jsonl"), 1, &["B-4@Birch"]);
+    assert!(!again.contains("B-3"), "{again}");
     office.run(BANK, "record step bill paid", 0, &["1 record paid"]);
     office.assert_alder_has(9_870);
 
@@ -232,4 +237,12 @@ fn old_sheet_without_states_undoes_nothing(office: &Office) {
 
     office.run(BIRCH, "record step bill billed B-4", 0, &["1 record billed"]);
     office.run(BIRCH, amend, 2, &["1 record as in an earlier revision"]);
+}
+
+fn late_consent_is_not_ignored(office: &Office) {
+    office.bill(BIRCH, "Birch", "L-1", 10);
+    office.run(ALDER, "record step bill approved L-1 --no-consent", 0, &["1 record approved"]);
+
+    let parts = ["it is approved already, without your consent", "--propose"];
+    office.run(ALDER, "record step bill approved L-1 --consent", 1, &parts);
 }

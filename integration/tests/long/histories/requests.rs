@@ -51,6 +51,8 @@ pub fn command(
         | Request::Upgrade(_)
         | Request::CreateUnder { .. }
         | Request::Restate(_)
+        | Request::Accepting(_)
+        | Request::SetUnit { .. }
         | Request::SetAuthority { .. }
         | Request::Together(_)
         | Request::CloseBook { .. } => {

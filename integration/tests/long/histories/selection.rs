@@ -187,6 +187,8 @@ fn has_command(
         Request::AddType { name, .. } => !model.definitions.types.contains_key(name),
         Request::Upgrade(_)
         | Request::CreateUnder { .. }
+        | Request::Accepting(_)
+        | Request::SetUnit { .. }
         | Request::SetAuthority { .. }
         | Request::Together(_)
         | Request::CloseBook { .. } => false,

@@ -9,6 +9,7 @@ mod matching;
 mod model;
 mod offers;
 mod old_clients;
+mod rules_6;
 mod self_transfers;
 mod versions;
 

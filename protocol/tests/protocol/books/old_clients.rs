@@ -84,3 +84,34 @@ fn old_client_creates_no_record_whose_moves_have_options() {
     says(verdict_on(&market, &new, false), "upgrade the library");
     assert_eq!(verdict_on(&market, &new, true), "New");
 }
+
+#[test]
+fn old_client_is_not_stopped_by_what_this_record_does_not_pay() {
+    let mut market = Market::adopted();
+    let states = &market.0.ledger.registry.record_types[&name("trade")].states().unwrap();
+    let mut steps = json!(states.steps);
+    steps.as_array_mut().unwrap().push(json!({"from": "matched", "to": "disputed"}));
+    market.redefine("trade", "/keyed/states", json!({"steps": steps}));
+    assert_eq!(verdict(&market, "settled", false), "Changed");
+
+    let mut moves = json!(market.0.ledger.registry.record_types[&name("trade")].moves());
+    let fees =
+        json!({"book": "cash", "each": "/fees", "asset": "EUR", "from": "/to", "amount": "/fee"});
+    moves.as_array_mut().unwrap().push(fees);
+    market.redefine("trade", "/keyed", json!({"moves": moves}));
+    assert_eq!(verdict(&market, "settled", false), "Changed");
+
+    let with_fee = with(report(), json!({"status": "matched", "fees": [{"fee": 1}]}));
+    says(verdict_on(&market, &with_fee, false), "upgrade the library");
+}
+
+#[test]
+fn higher_amount_upgrades_its_record_only_if_that_costs_nothing() {
+    let raised = with(report(), json!({"status": "matched", "quantity": 101}));
+    let mut market = Market::adopted();
+    market.redefine("trade", "", json!({"schema": {"properties": {"remark": {}}}}));
+    assert_eq!(verdict_on(&market, &raised, false), "Changed");
+
+    market.redefine("trade", "/keyed/states/steps/1", json!({"policy": admin_of(OTHER)}));
+    says(verdict_on(&market, &raised, true), "minidlt record upgrade");
+}

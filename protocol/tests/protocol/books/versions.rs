@@ -14,7 +14,7 @@ impl Market {
         Self::matched().with_rules_5()
     }
 
-    fn with_rules_5(mut self) -> Self {
+    pub(super) fn with_rules_5(mut self) -> Self {
         self.0.network.genesis.rules = RulesVersion::FIFTH;
         Arc::make_mut(&mut self.0.ledger.registry).rules = RulesVersion::FIFTH;
         self.0.network.registry = self.0.ledger.registry.clone();
@@ -64,7 +64,7 @@ impl Market {
         market
     }
 
-    fn add_type(&mut self, name: &str, rules: Value) {
+    pub(super) fn add_type(&mut self, name: &str, rules: Value) {
         let keyed = with(json!({"key": ["id"], "common": true}), rules);
         assert_eq!(
             self.govern(json!({"set_record_type": {"name": name, "schema": true, "keyed": keyed}})),
@@ -77,12 +77,18 @@ impl Market {
         assert_eq!(self.change_type(of, pointer, fields), "ok");
     }
 
-    fn versions(&self, of: &str) -> Vec<u64> {
+    pub(super) fn versions(&self, of: &str) -> Vec<u64> {
         self.0.ledger.registry.type_versions(&name(of)).collect()
     }
 
     /// Like `send`, with this version after the edit.
-    fn under(&mut self, terms: u64, signers: &[Signer], edit: Edit, parties: &[Signer]) -> String {
+    pub(super) fn under(
+        &mut self,
+        terms: u64,
+        signers: &[Signer],
+        edit: Edit,
+        parties: &[Signer],
+    ) -> String {
         let key = edit
             .before
             .as_ref()

@@ -15,7 +15,7 @@ use crate::common::{NOW, identity, key, name, node};
 
 const RECOVERY: u8 = 99;
 
-fn hosted(organisation: &str, seed: u8) -> JoinRequest {
+pub(super) fn hosted(organisation: &str, seed: u8) -> JoinRequest {
     let request = json!({
         "network": NETWORK.id,
         "created": NOW,
@@ -27,7 +27,7 @@ fn hosted(organisation: &str, seed: u8) -> JoinRequest {
     serde_json::from_value(request).unwrap()
 }
 
-fn signed(request: JoinRequest, seed: u8) -> Change {
+pub(super) fn signed(request: JoinRequest, seed: u8) -> Change {
     Change::Join(Join { signature: key(seed).sign(&request.statement()), request }.into())
 }
 

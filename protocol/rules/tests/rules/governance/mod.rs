@@ -6,6 +6,7 @@ mod cas;
 mod causes;
 mod joining;
 mod revocation;
+mod rules_6;
 mod rules_version;
 mod validators;
 

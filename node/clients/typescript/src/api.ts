@@ -2027,7 +2027,16 @@ export interface components {
             /** @description Entries of the type's `readers`. */
             readers?: components["schemas"]["Name"][];
         };
+        /** @description Holders and readers of a private type that a signature accepts. From version 6 of the rules on. */
         Acceptance: {
+            /** @description Entries of its `holders`. */
+            holders?: string[];
+            /** @description The type. */
+            name: components["schemas"]["Name"];
+            /** @description Entries of its `readers`. */
+            readers?: components["schemas"]["Name"][];
+        };
+        Acceptance2: {
             /** @description For the invitation of an organisation: its request. */
             join?: components["schemas"]["Join"];
             login: components["schemas"]["NewLogin"];
@@ -2252,6 +2261,8 @@ export interface components {
             revision: number;
             /** @description The role that signs for a payer. Never changes. */
             spend: components["schemas"]["UserRole"];
+            /** @description What its amounts count, such as `t`, for display. It can be added, and then never changes. From version 6 of the rules on. */
+            unit?: string;
         };
         /** @description An entry of the state, as the last header certifies it. */
         BookAtHeight: {
@@ -3192,6 +3203,8 @@ export interface components {
             organisation: components["schemas"]["Name"];
         };
         Inbox: {
+            /** @description For an admin: the added holders and readers that its organisation has not accepted. `count` leaves them out, because an organisation may refuse them for ever. */
+            acceptances?: components["schemas"]["Acceptance"][];
             /** @description Proposals, breaks and records together. */
             count: number;
             /** @description Left out if there are none. Pages may repeat them. */
@@ -3317,6 +3330,8 @@ export interface components {
         };
         /** @description It has either `host` and `recovery_key`, or `first_node`. */
         JoinRequest: {
+            /** @description The added holders and readers of private types that a new member accepts. From version 6 of the rules on. */
+            accepts?: components["schemas"]["Acceptance"][];
             /** @description The name of its admin. */
             admin: components["schemas"]["Name"];
             admin_key: components["schemas"]["PublicKey"];
@@ -4386,9 +4401,13 @@ export interface components {
             /** @description The current revision of the book. Left out if the book is new. */
             revision?: number;
             spend: components["schemas"]["UserRole"];
+            /** @description What its amounts count, such as `t`, for display. It can be added, and then never changes. From version 6 of the rules on. */
+            unit?: string;
         };
         /** @description Sets several books, record types and policies, all or none. Each needs the signatures that it would need alone, and they may refer to each other. From version 5 of the rules on. */
         SetDefinitions: {
+            /** @description The holders and readers that it adds, and that each admin accepts by signing it. From version 6 of the rules on. */
+            accepts?: components["schemas"]["Acceptance"][];
             books?: components["schemas"]["SetBook"][];
             policies?: components["schemas"]["SetPolicy"][];
             record_types?: components["schemas"]["SetRecordType"][];
@@ -5096,6 +5115,7 @@ export interface components {
 }
 export type AcceptRecordType = components['schemas']['AcceptRecordType'];
 export type Acceptance = components['schemas']['Acceptance'];
+export type Acceptance2 = components['schemas']['Acceptance2'];
 export type AccountBalance = components['schemas']['AccountBalance'];
 export type AccountMovement = components['schemas']['AccountMovement'];
 export type Activity = components['schemas']['Activity'];
@@ -9025,7 +9045,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["Acceptance"];
+                "application/json": components["schemas"]["Acceptance2"];
             };
         };
         responses: {

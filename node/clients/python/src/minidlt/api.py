@@ -683,6 +683,17 @@ class AcceptRecordType(TypedDict):
     """Entries of the type's `readers`."""
 
 
+class Acceptance(TypedDict):
+    """Holders and readers of a private type that a signature accepts. From version 6 of the rules on."""
+
+    holders: NotRequired[list[str]]
+    """Entries of its `holders`."""
+    name: Name
+    """The type."""
+    readers: NotRequired[list[Name]]
+    """Entries of its `readers`."""
+
+
 class AccountMovement(TypedDict):
     """A line of an account's statement."""
 
@@ -1064,6 +1075,8 @@ class InventoryPage(TypedDict):
 class JoinRequest(TypedDict):
     """It has either `host` and `recovery_key`, or `first_node`."""
 
+    accepts: NotRequired[list[Acceptance]]
+    """The added holders and readers of private types that a new member accepts. From version 6 of the rules on."""
     admin: Name
     """The name of its admin."""
     admin_key: PublicKey
@@ -1712,6 +1725,8 @@ class SetBook(TypedDict):
     revision: NotRequired[int]
     """The current revision of the book. Left out if the book is new."""
     spend: UserRole
+    unit: NotRequired[str]
+    """What its amounts count, such as `t`, for display. It can be added, and then never changes. From version 6 of the rules on."""
 
 
 class SetPolicy(TypedDict):
@@ -2015,6 +2030,8 @@ class Book(TypedDict):
     revision: int
     spend: UserRole
     """The role that signs for a payer. Never changes."""
+    unit: NotRequired[str]
+    """What its amounts count, such as `t`, for display. It can be added, and then never changes. From version 6 of the rules on."""
 
 
 class BookAtHeight(TypedDict):
@@ -2505,6 +2522,8 @@ class HistoricRecord(TypedDict):
 
 
 class Inbox(TypedDict):
+    acceptances: NotRequired[list[Acceptance]]
+    """For an admin: the added holders and readers that its organisation has not accepted. `count` leaves them out, because an organisation may refuse them for ever."""
     count: int
     """Proposals, breaks and records together."""
     gaps: NotRequired[Gaps]
@@ -2696,7 +2715,7 @@ class WithdrawOperation(TypedDict):
     withdraw: Withdrawal
 
 
-class Acceptance(TypedDict):
+class Acceptance2(TypedDict):
     join: NotRequired[Join]
     """For the invitation of an organisation: its request."""
     login: NewLogin
@@ -3015,6 +3034,8 @@ class RecordProof(TypedDict):
 class SetDefinitions(TypedDict):
     """Sets several books, record types and policies, all or none. Each needs the signatures that it would need alone, and they may refer to each other. From version 5 of the rules on."""
 
+    accepts: NotRequired[list[Acceptance]]
+    """The holders and readers that it adds, and that each admin accepts by signing it. From version 6 of the rules on."""
     books: NotRequired[list[SetBook]]
     policies: NotRequired[list[SetPolicy]]
     record_types: NotRequired[list[SetRecordType]]

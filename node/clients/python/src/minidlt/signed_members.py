@@ -41,6 +41,7 @@ NULLABLE = frozenset(["polka_round", "vote.block"])
 OMITTED_IF_EMPTY = frozenset(
     [
         "accept_record_type.readers",
+        "accepts",
         "books",
         "checks",
         "documents",
@@ -62,6 +63,7 @@ OMITTED_IF_FALSE = frozenset(["always", "dated", "forced", "signed", "tally"])
 OMITTED_IF_NULL = frozenset(
     [
         "accepted",
+        "accepts",
         "always",
         "authority",
         "books",
@@ -104,6 +106,7 @@ OMITTED_IF_NULL = frozenset(
         "signed",
         "spend",
         "tally",
+        "unit",
         "validator",
         "votes",
         "when",

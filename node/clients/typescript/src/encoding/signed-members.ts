@@ -46,6 +46,7 @@ export const NULLABLE = [
 
 export const OMITTED_IF_EMPTY = [
   "accept_record_type.readers",
+  "accepts",
   "books",
   "checks",
   "documents",
@@ -73,6 +74,7 @@ export const OMITTED_IF_FALSE = [
 
 export const OMITTED_IF_NULL = [
   "accepted",
+  "accepts",
   "always",
   "authority",
   "books",
@@ -115,6 +117,7 @@ export const OMITTED_IF_NULL = [
   "signed",
   "spend",
   "tally",
+  "unit",
   "validator",
   "votes",
   "when"

@@ -287,6 +287,10 @@ fn is_promised(record: &Record, signers: &BTreeSet<Org>, model: &Model) -> bool 
     let is_allowed =
         transition.check_terms(model).and(transition.check_dates(&model.definitions)).is_ok();
     let Some(&author) = signers.first().filter(|_| is_allowed) else { return false };
+    if record.lacks_field_to_move(transition.after) {
+        return false;
+    }
+
     let flows = record.last_change();
     let mut balances = model.balances.clone();
     balances.apply(&flows);

@@ -4,7 +4,8 @@
 use crate::{
     coverage::{give_up, judge},
     model::{
-        Account, Check, Fields, Model, Policy, Record, RecordType, Revision, Step, Transition,
+        Account, Amount, Check, Fields, Model, Policy, Record, RecordType, Revision, Step,
+        Transition,
     },
     violation::{FaultOfRules5, Promise::Consent, Violation},
 };
@@ -31,30 +32,53 @@ pub fn check(record: &Record, model: &Model) -> Option<Violation> {
 
 /// Checks that each asset that a transaction upgrades was whole before it.
 pub fn check_assets(records: &[&Record], model: &Model) -> Option<Violation> {
-    let upgraded = records.iter().filter(|record| record.last_transition().is_upgrade());
-    for record in upgraded {
-        for (route, flow) in record.flows(record.previous()?) {
-            if !route.is_issue() || model.definitions.books[&route.book].assets.is_none() {
-                continue;
-            }
-            if model.decisions.is_misstated(&route.book) {
-                give_up(ASSETS, "a false restatement may have changed the balance");
-                continue;
-            }
+    for asset in UpgradedAsset::all(records, model) {
+        if model.decisions.is_misstated(&asset.account.book) {
+            give_up(ASSETS, "a false restatement may have changed the balance");
+            continue;
+        }
 
-            judge(ASSETS);
-            let account = Account { book: route.book, name: route.to?, asset: route.asset };
-            if available_before(&account, records, model) < flow.posted {
-                let violation = Consent.violation("a sold asset is upgraded", &record.name);
-                let fault = FaultOfRules5::UpgradeRewritesSoldAsset;
-                return Some(violation.caused_by(Some(fault.into()), model.rules));
-            }
+        judge(ASSETS);
+        if asset.was_sold(records, model) {
+            let violation = Consent.violation("a sold asset is upgraded", &asset.record.name);
+            let fault = FaultOfRules5::UpgradeRewritesSoldAsset;
+            return Some(violation.caused_by(Some(fault.into()), model.rules));
         }
     }
     None
 }
 
-fn available_before(account: &Account, records: &[&Record], model: &Model) -> i64 {
+/// What a record had issued of itself before its upgrade.
+pub struct UpgradedAsset<'a> {
+    record: &'a Record,
+    pub account: Account,
+    amount: Amount,
+}
+
+impl<'a> UpgradedAsset<'a> {
+    /// `records` are those of one transaction.
+    pub fn all(records: &[&'a Record], model: &Model) -> Vec<Self> {
+        let mut assets = Vec::new();
+        for record in records.iter().filter(|record| record.last_transition().is_upgrade()) {
+            let Some(before) = record.previous() else { continue };
+            for (route, flow) in record.flows(before) {
+                let has_records = model.definitions.books[&route.book].assets.is_some();
+                let issues_record = route.is_issue() && has_records;
+                if issues_record && let Some(name) = route.to {
+                    let account = Account { book: route.book, name, asset: route.asset };
+                    assets.push(Self { record, account, amount: flow.posted });
+                }
+            }
+        }
+        assets
+    }
+
+    pub fn was_sold(&self, records: &[&Record], model: &Model) -> bool {
+        available_before(&self.account, records, model) < self.amount
+    }
+}
+
+fn available_before(account: &Account, records: &[&Record], model: &Model) -> Amount {
     let mut available = model.balances.of(account).available();
     for (route, flow) in records.iter().flat_map(|record| record.last_change()) {
         for (side, change) in route.sides(flow) {

@@ -174,6 +174,15 @@ impl Record {
         self.applicable_moves(revision).contains(&None)
     }
 
+    /// Whether a revision is in a state that posts or reserves, but does not say what.
+    pub fn lacks_field_to_move(&self, revision: &Revision) -> bool {
+        let state = revision.content.state().to_owned();
+        let states = self.type_of(revision).keyed.states.as_ref();
+        let moves_now = states
+            .is_none_or(|states| states.posted.contains(&state) || states.pending.contains(&state));
+        moves_now && !revision.is_cancelled && self.has_incomplete_move(revision)
+    }
+
     /// `None` for one that lacks a field.
     fn applicable_moves(&self, revision: &Revision) -> Vec<Option<(Route, Amount)>> {
         let content = &revision.content;

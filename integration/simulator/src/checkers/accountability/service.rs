@@ -4,6 +4,7 @@ use minidlt_protocol::{netting::GroupLabel, transaction::Transaction};
 use minidlt_sandbox::{CommittedBlock, Result};
 
 use crate::{
+    checkers::upgrades::UpgradedAsset,
     coverage::{give_up, judge},
     model::{Entry, ItemKind, Model, Movement, Org, Record, is_circular},
     violation::{Promise::Accountability, Violation},
@@ -57,6 +58,21 @@ impl Forecast {
         is_circular(self.entries.iter().map(|entry| &entry.flows), &model.definitions)
             || !model.balances.cover(&self.movements(), &model.definitions)
             || self.entries.iter().any(repeats_asset)
+            || self.upgrades_sold_asset()
+    }
+
+    /// Those that a keeper must look at, from rules 6 on.
+    fn upgraded_assets(&self) -> Vec<UpgradedAsset<'_>> {
+        if self.model.rules < 6 {
+            return Vec::new();
+        }
+        let records: Vec<_> = self.records().collect();
+        UpgradedAsset::all(&records, &self.model)
+    }
+
+    fn upgrades_sold_asset(&self) -> bool {
+        let records: Vec<_> = self.records().collect();
+        self.upgraded_assets().iter().any(|asset| asset.was_sold(&records, &self.model))
     }
 
     fn shares_record_with(&self, other: &Self) -> bool {
@@ -135,6 +151,13 @@ impl Forecast {
 
     /// Before rules 5, it is enough that their owner holds a record.
     fn needs_blocked_accounts(&self, world: &World) -> Result<bool> {
+        for UpgradedAsset { account, .. } in self.upgraded_assets() {
+            let blocked = world.blocked(&account.book, self.keeper)?;
+            if Org::of(&account.name).is_some_and(|owner| blocked.contains(&owner)) {
+                return Ok(true);
+            }
+        }
+
         for entry in &self.entries {
             let record = &self.model.records[entry.record];
             for book in record.books() {
@@ -221,6 +244,7 @@ pub fn check_netting(
         if alone.fails_recheck()
             || in_turn.fails_recheck()
             || movements.iter().any(Movement::prevents_netting)
+            || !alone.upgraded_assets().is_empty()
             || alone.model.balances.excessive_release(&movements).is_some()
             || ring.as_ref().is_some_and(|ring| ring.shares_record_with(&in_turn))
         {

@@ -1,6 +1,6 @@
 //! What waits for a user, and mail about it.
 
-use minidlt_protocol::{governance::Acceptance, types::Hash};
+use minidlt_protocol::{governance::TypeAcceptance, types::Hash};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -59,7 +59,7 @@ pub struct Inbox {
     /// For an admin: the added holders and readers that its organisation has not accepted. `count`
     /// leaves them out, because an organisation may refuse them for ever.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub acceptances: Vec<Acceptance>,
+    pub acceptances: Vec<TypeAcceptance>,
 }
 
 /// A record for which the user can take or propose a step. Checks and balances are judged only

@@ -3,7 +3,7 @@
 
 use minidlt_client::{ClientError, NodeClient};
 use minidlt_protocol::{
-    governance::{Acceptance, Change, SetDefinitions, SetRecordType},
+    governance::{Change, SetDefinitions, SetRecordType, TypeAcceptance},
     registry::OptionError,
 };
 
@@ -32,10 +32,10 @@ impl AcceptFlag {
 
         if !set.accepts.is_empty() {
             let rules = node.status().await?.rules.version;
-            if self.accept && rules < Acceptance::SINCE {
+            if self.accept && rules < TypeAcceptance::SINCE {
                 return Err(ClientError::Usage(OptionError::SixthRules(rules).to_string()));
             }
-            if !self.accept && rules >= Acceptance::SINCE {
+            if !self.accept && rules >= TypeAcceptance::SINCE {
                 say::note("with --accept, each admin who signs this would accept its new parties");
             }
         }

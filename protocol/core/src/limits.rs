@@ -68,8 +68,8 @@ pub const PROPOSAL_LIFETIME_MILLIS: u64 = 14 * MAX_LIFETIME_MILLIS;
 /// Most organisations, most nodes and most users, each. From version 2 of the rules on, revoked
 /// ones do not count.
 pub const MAX_MEMBERS: usize = 10_000;
-/// Most users of one organisation, revoked ones included. So no organisation can use up the members
-/// that a network may have. A genesis may have more.
+/// Most users of one organisation, so that it cannot use up the members that a network may have.
+/// Before version 6 of the rules, revoked ones count. A genesis may have more.
 pub const MAX_USERS_PER_ORGANISATION: usize = 2_500;
 /// The same for nodes.
 pub const MAX_NODES_PER_ORGANISATION: usize = 250;

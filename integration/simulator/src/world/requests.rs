@@ -3,7 +3,7 @@
 use std::slice;
 
 use minidlt_protocol::{
-    governance::{AcceptRecordType, Acceptance, Change, Join, JoinRequest},
+    governance::{AcceptRecordType, Change, Join, JoinRequest, TypeAcceptance},
     registry::Agreement,
     transaction::Operation,
     types::{Height, Name, RulesVersion},
@@ -127,7 +127,7 @@ impl World {
                 let mut accepts = Vec::new();
                 for (name, record_type) in &registry.record_types {
                     let Some(privacy) = record_type.privacy() else { continue };
-                    accepts.extend(Acceptance::pending(name, &Org::Shop.name(), privacy));
+                    accepts.extend(TypeAcceptance::pending(name, &Org::Shop.name(), privacy));
                 }
                 let join = self.join(*host, accepts, model)?;
                 return Ok(Operation::Change(Change::Join(join.into()).into()));
@@ -175,7 +175,7 @@ impl World {
         change("set_book", set)
     }
 
-    fn join(&mut self, host: Org, accepts: Vec<Acceptance>, model: &Model) -> Result<Join> {
+    fn join(&mut self, host: Org, accepts: Vec<TypeAcceptance>, model: &Model) -> Result<Join> {
         let label = self.network.next_seed().to_string();
         let request = JoinRequest {
             network: self.network.chain.network,

@@ -13,7 +13,7 @@ use minidlt_config::{
 use minidlt_protocol::{
     crypto::{PublicKey, SecretKey},
     genesis::Genesis,
-    governance::{Acceptance, FirstNode, Join, JoinRequest},
+    governance::{FirstNode, Join, JoinRequest, TypeAcceptance},
     types::{Identity, Name},
 };
 
@@ -35,7 +35,7 @@ pub struct Applicant {
     pub votes: bool,
     /// The recovery key of a hosted member that moves.
     pub recovery_key: Option<SecretKey>,
-    pub accepts: Vec<Acceptance>,
+    pub accepts: Vec<TypeAcceptance>,
 }
 
 /// Where an organisation's records will be.

@@ -15,7 +15,7 @@ use minidlt_networks::{
 };
 use minidlt_protocol::{
     crypto::KeyKind,
-    governance::{Acceptance, check_new_name},
+    governance::{TypeAcceptance, check_new_name},
     types::Name,
 };
 
@@ -114,17 +114,17 @@ fn type_entry(text: &str) -> Result<TypeEntry, String> {
 }
 
 impl Join {
-    fn acceptances(&self) -> Result<Vec<Acceptance>, Failure> {
+    fn acceptances(&self) -> Result<Vec<TypeAcceptance>, Failure> {
         let mut by_type = BTreeMap::new();
         for TypeEntry { record_type, entry } in &self.accept_holder {
             let acceptance =
-                by_type.entry(record_type).or_insert(Acceptance::new(record_type.clone()));
+                by_type.entry(record_type).or_insert(TypeAcceptance::new(record_type.clone()));
             acceptance.holders.push(entry.clone());
         }
 
         for TypeEntry { record_type, entry } in &self.accept_reader {
             let acceptance =
-                by_type.entry(record_type).or_insert(Acceptance::new(record_type.clone()));
+                by_type.entry(record_type).or_insert(TypeAcceptance::new(record_type.clone()));
             acceptance.readers.push(entry.parse().map_err(Failure::usage)?);
         }
         Ok(by_type.into_values().collect())

@@ -27,7 +27,7 @@ use minidlt_core::{
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct Acceptance {
+pub struct TypeAcceptance {
     /// The type.
     pub name: Name,
     /// Entries of its `holders`.
@@ -38,7 +38,7 @@ pub struct Acceptance {
     pub readers: Vec<Name>,
 }
 
-impl Acceptance {
+impl TypeAcceptance {
     pub const SINCE: RulesVersion = RulesVersion::SIXTH;
 
     /// Returns one that accepts nothing yet.
@@ -131,7 +131,7 @@ pub(super) fn accept_record_type(
     check_changeable(key, before.standing, (before.revision, before.revision))?;
 
     let mut after = before.clone();
-    Acceptance { name, holders, readers }.apply(&mut after, &organisation)?;
+    TypeAcceptance { name, holders, readers }.apply(&mut after, &organisation)?;
     if after == *before {
         return Err(ChangeRefused::Nothing(key()));
     }
@@ -167,7 +167,7 @@ pub(super) fn accept_with_change(
         // A signer sees only what the change adds.
         let added = after.privacy().and_then(|privacy| {
             let before = registry.record_types.get(name)?;
-            Acceptance::of_additions(name, before.privacy(), privacy)
+            TypeAcceptance::of_additions(name, before.privacy(), privacy)
         });
         let outside = match &added {
             Some(added) => acceptance.first_outside(&added.holders, &added.readers),

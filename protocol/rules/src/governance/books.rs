@@ -1,6 +1,6 @@
 //! The changes and options that came with versions 5 and 6 of the rules.
 
-use super::{Acceptance, Change, ChangeRefused, CloseBook};
+use super::{Change, ChangeRefused, CloseBook, TypeAcceptance};
 use crate::{
     day::Day,
     registry::{Book, Entry, EntryKey, Move, OptionError, Registry},
@@ -11,7 +11,7 @@ impl Change {
     /// Programs of earlier rules cannot decode these options, so a block with them must be invalid
     /// for all.
     pub(crate) fn check_options_known(&self, rules: RulesVersion) -> Result<(), ChangeRefused> {
-        if rules < Acceptance::SINCE && self.needs_sixth_rules() {
+        if rules < TypeAcceptance::SINCE && self.needs_sixth_rules() {
             return Err(ChangeRefused::TooNew(OptionError::SixthRules(rules)));
         }
 

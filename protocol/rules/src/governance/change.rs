@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, slice};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
-use super::{acceptance::Acceptance, new_admin::ReplaceAdmin, request::Join};
+use super::{acceptance::TypeAcceptance, new_admin::ReplaceAdmin, request::Join};
 use crate::{
     day::Day,
     registry::{
@@ -584,7 +584,7 @@ pub struct SetDefinitions {
         skip_serializing_if = "Vec::is_empty",
         deserialize_with = "crate::optional::filled_if_signed"
     )]
-    pub accepts: Vec<Acceptance>,
+    pub accepts: Vec<TypeAcceptance>,
 }
 
 fn not_false<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {

@@ -6,7 +6,7 @@
 //! ```
 
 use super::{
-    Acceptance, Change, ChangeRefused, SetDefinitions,
+    Change, ChangeRefused, SetDefinitions, TypeAcceptance,
     definitions::{advance_dependents, book_entry, set_policy, type_entry, validate},
 };
 use crate::registry::{Agreement, Entry, EntryKey, Privacy, Registry};
@@ -33,7 +33,11 @@ impl SetDefinitions {
             let Some(after) = set.keyed.as_ref().and_then(|rules| rules.private.as_ref()) else {
                 continue;
             };
-            self.accepts.extend(Acceptance::of_additions(&set.name, privacy_of(&set.name), after));
+            self.accepts.extend(TypeAcceptance::of_additions(
+                &set.name,
+                privacy_of(&set.name),
+                after,
+            ));
         }
     }
 

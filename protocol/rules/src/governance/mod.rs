@@ -28,7 +28,7 @@ mod request;
 mod rules;
 
 pub use self::{
-    acceptance::Acceptance,
+    acceptance::TypeAcceptance,
     change::{
         AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser,
         CloseBook, EnrolNode, EnrolUser, FirstAdmin, FormerKeyFor, RemoveOrganisation,

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::Acceptance;
+use super::TypeAcceptance;
 use crate::{detail::coded, unstable::if_unstable};
 use minidlt_core::{
     crypto::{Domain, PublicKey, Signature, Statement},
@@ -62,7 +62,7 @@ pub struct JoinRequest {
         skip_serializing_if = "Vec::is_empty",
         deserialize_with = "crate::optional::filled_if_signed"
     )]
-    pub accepts: Vec<Acceptance>,
+    pub accepts: Vec<TypeAcceptance>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -112,7 +112,7 @@ impl JoinRequest {
         digits.chunks(4).map(String::from_iter).collect::<Vec<_>>().join(" ")
     }
 
-    pub fn accepts(&self) -> &[Acceptance] {
+    pub fn accepts(&self) -> &[TypeAcceptance] {
         if_unstable!(self.accepts.as_slice())
     }
 

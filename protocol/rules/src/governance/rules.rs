@@ -50,7 +50,8 @@ const CALLS: &str = "the contract's policy, and what the call itself says that i
                      author meets what the contract asks of who invokes it, `contractinvoker` \
                      where it says nothing";
 const ADMINS_ALONE: &str = "nobody; where the user has or gets another role than `submitter` and \
-                            `auditor`, its author is an admin";
+                            `auditor`, its author is an admin. Policy `organisations`, if the \
+                            limit of users is reached with revoked ones";
 const OR_OWN_KEY: &str = "nobody; where the user has or gets another role than `submitter` and \
                           `auditor`, its author is an admin. From version 2 of the rules on, all \
                           users may replace their own key";
@@ -83,8 +84,9 @@ const OR_MANY_KEYS: &str = "policy `orderers`, where the node becomes or ceases 
                             orderer. From version 2 of the rules on, also where an orderer gets \
                             another key, and at least 32 of the last 63 changes of the validators \
                             were in its organisation";
-const ORDERERS: &str =
-    "policy `orderers`, where the node becomes or ceases to be an active orderer";
+const ORDERERS: &str = "policy `orderers`, where the node becomes or ceases to be an active \
+                        orderer; policy `organisations`, if the limit of nodes is reached with \
+                        revoked ones";
 
 /// The rules for all operations.
 pub const RULES: &[Rule] = &[

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use minidlt_protocol::{
     books::{Moves, Transfer, organisation_of},
-    governance::Acceptance,
+    governance::TypeAcceptance,
     keyed::{RecordId, terms_of},
     registry::{KeyRules, Policy, RecordType, Registry, Role, SignerRole, Step},
     types::{Identity, Name},
@@ -38,7 +38,7 @@ enum Scope<'a> {
 
 impl<'a> Duties<'a> {
     /// Returns what an admin has still to accept, in the types that its organisation may hold.
-    pub fn acceptances(&self) -> Vec<Acceptance> {
+    pub fn acceptances(&self) -> Vec<TypeAcceptance> {
         let user = self.registry.active_user(self.user);
         if !user.is_some_and(|user| user.roles.contains(&Role::Admin)) {
             return Vec::new();
@@ -51,7 +51,7 @@ impl<'a> Duties<'a> {
             let may_hold = privacy.pointers().next().is_some()
                 || privacy.holders.iter().any(|holder| holder == own.as_str());
             if may_hold && record_type.standing.is_active() {
-                acceptances.extend(Acceptance::pending(name, own, privacy));
+                acceptances.extend(TypeAcceptance::pending(name, own, privacy));
             }
         }
         acceptances

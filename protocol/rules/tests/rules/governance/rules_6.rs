@@ -1,7 +1,7 @@
 //! Rules 6: one signature accepts new holders, and revoked members leave room for others.
 
 use minidlt_protocol::{
-    governance::{Acceptance, Change, JoinRequest, apply_signed},
+    governance::{Change, JoinRequest, TypeAcceptance, apply_signed},
     limits::MAX_NODES_PER_ORGANISATION,
     registry::{Entry, MemberStatus, Node, NodeRole, Registry},
     types::{Identity, RulesVersion},
@@ -64,7 +64,7 @@ fn change_accepts_what_it_adds_and_names_for_the_admins_who_sign() {
 #[test]
 fn new_member_accepts_the_entries_that_its_request_names() {
     let mut registry = with_agent();
-    let mut acceptance = Acceptance::new(name("order"));
+    let mut acceptance = TypeAcceptance::new(name("order"));
     acceptance.holders = vec!["/agent".into(), "/gone".into()];
     let request = JoinRequest { accepts: vec![acceptance], ..hosted("Farm", 80) };
 

@@ -6,8 +6,8 @@ use minidlt_client_core::{authority::powers, move_options};
 use minidlt_protocol::{
     contract::{ContractChange, PendingProposal},
     governance::{
-        Acceptance, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser,
-        JoinRequest, RemoveOrganisation, SetBook, SetRecordType,
+        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, JoinRequest,
+        RemoveOrganisation, SetBook, SetRecordType, TypeAcceptance,
     },
     keyed::Edit,
     private::{CustodyChange, PrivateEdit, PrivateRecord},
@@ -139,7 +139,7 @@ pub fn advice(operation: &Operation) -> Option<String> {
     }
 }
 
-fn added_parties(acceptance: &Acceptance) -> String {
+fn added_parties(acceptance: &TypeAcceptance) -> String {
     acceptance.entries().collect::<Vec<_>>().join(", ")
 }
 

@@ -414,7 +414,7 @@ coded! { BookRefusal:
         "a record with a limit or a freeze cannot also move an amount; make two records, with \
          'when' or another type";
     LineOverride { line, pointer } => "line-overrides-record",
-        "{line}{pointer} differs from the record's {pointer}, and the schema gives lines no such \
+        "the line {line} has another {pointer} than the record, and the schema gives lines no such \
          field; leave it out, or have it added to the schema of the lines";
     Date(pointer) => "bad-value-date",
         "{pointer} must be a date from 1970 on, without a time, such as 2026-11-30";

@@ -128,6 +128,7 @@ pub fn check_lines(record_type: &RecordType, content: &Content) -> Result<(), Ed
 
 /// Refuses an item of a list that names another account or asset than its record, in a field that
 /// the schema does not give to items. Checks, lists and the named payee would see only the record's.
+/// An item may pay a sub-account of the record's payee, who still gets what the record says.
 pub(crate) fn check_line_overrides(
     record_type: &RecordType,
     content: &Content,
@@ -144,8 +145,12 @@ pub(crate) fn check_line_overrides(
                 continue;
             }
 
+            let is_payee = definition.to.as_ref() == Some(pointer);
+            let sub_accounts = format!("{stated}/");
             let overrides = |item: &Json<'_>| {
-                find(*item, pointer).and_then(read_name).is_some_and(|own| own != stated)
+                let Some(own) = find(*item, pointer).and_then(read_name) else { return false };
+                let pays_sub_account = is_payee && own.starts_with(&sub_accounts);
+                own != stated && !pays_sub_account
             };
             if let Some(position) = items.iter().position(overrides) {
                 let line = format!("{each}/{position}");

@@ -235,6 +235,7 @@ fn line_overrides_an_account_only_in_a_declared_field() {
         };
 
         market.must(&[SELLER], bill("A", "Org02"), &[SELLER]);
+        market.must(&[SELLER], bill("S", "Org02/savings"), &[SELLER]);
         assert_eq!(market.send(&[SELLER], bill("B", "Org03"), &[SELLER]), expected);
 
         let lines = json!({"items": {"properties": {"payee": {"type": "string"}}}});

@@ -53,6 +53,7 @@ fn has_same_future(old: TypeVersion<'_>, new: TypeVersion<'_>) -> bool {
 
     holders(old) == holders(new)
         && old.rules.moves == new.rules.moves
+        && old.rules.fixed == new.rules.fixed
         && old.rules.amend == new.rules.amend
         && old.rules.cancel == new.rules.cancel
         && old.record_type.policy == new.record_type.policy

@@ -4,7 +4,11 @@
 use std::slice;
 
 use super::request::Request;
-use crate::keyed::{self, EditVersions, RowOutcome, TypeVersion, Verdict};
+use crate::{
+    keyed::{self, Edit, EditVersions, RowOutcome, TypeVersion, Verdict},
+    registry::Registry,
+    types::Name,
+};
 
 pub(super) fn needs_upgrade(outcome: &RowOutcome) -> bool {
     let Verdict::Refused(refusal) = &outcome.comparison.verdict else { return false };
@@ -12,10 +16,11 @@ pub(super) fn needs_upgrade(outcome: &RowOutcome) -> bool {
 }
 
 /// `refused` is the outcome of a row under its record's version, and `upgrade` that under the
-/// current one.
+/// current one. `holders` are those of the record, if it is private.
 pub(super) fn is_free_upgrade(
     refused: &RowOutcome,
     upgrade: &RowOutcome,
+    holders: &[Name],
     request: &Request<'_>,
 ) -> bool {
     let Verdict::Changed(demands) = &upgrade.comparison.verdict else { return false };
@@ -30,7 +35,10 @@ pub(super) fn is_free_upgrade(
     if edit.content != amendment.content {
         return false;
     }
-    if !has_same_future(old, new) {
+    if !has_same_future(old, new, request.registry) {
+        return false;
+    }
+    if adds_holder(edit, new, holders, request.registry) {
         return false;
     }
 
@@ -46,16 +54,26 @@ pub(super) fn is_free_upgrade(
     })
 }
 
-/// Returns whether the record pays the same, and the same organisations get it, and can later
-/// settle, change or cancel it. The user has not asked for an upgrade, and must give up nothing.
-fn has_same_future(old: TypeVersion<'_>, new: TypeVersion<'_>) -> bool {
-    let holders = |version: TypeVersion<'_>| version.rules.private.clone().map(|it| it.holders);
+/// Returns whether the record pays the same, and can later be settled, changed or cancelled in the
+/// same ways. The user has not asked for an upgrade, and must give up nothing.
+fn has_same_future(old: TypeVersion<'_>, new: TypeVersion<'_>, registry: &Registry) -> bool {
+    if !old.record_type.differs_only_outside_steps(new.record_type) {
+        return false;
+    }
 
-    holders(old) == holders(new)
-        && old.rules.moves == new.rules.moves
-        && old.rules.fixed == new.rules.fixed
-        && old.rules.amend == new.rules.amend
-        && old.rules.cancel == new.rules.cancel
-        && old.record_type.policy == new.record_type.policy
-        && old.record_type.has_steps_of(new.record_type)
+    // A type also gets a new version when one that it reads has changed.
+    old.record_type.pinned_references(registry.rules).all(|(_, target)| {
+        let pinned =
+            |reader: TypeVersion<'_>| registry.pinned_version(reader.name, reader.number(), target);
+        pinned(old) == pinned(new)
+    })
+}
+
+/// An upgrade gives a record to the holders that were accepted after its creation.
+fn adds_holder(edit: &Edit, new: TypeVersion<'_>, holders: &[Name], registry: &Registry) -> bool {
+    let Some(privacy) = &new.rules.private else { return false };
+    let Some(content) = &edit.content else { return false };
+
+    let named = privacy.named(&content.to_json().unwrap_or_default(), holders, registry);
+    named.iter().any(|organisation| !holders.contains(organisation))
 }

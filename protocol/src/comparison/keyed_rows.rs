@@ -176,10 +176,6 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         row: &mut RowToCompare,
         node: &impl ComparingNode,
     ) -> Result<ComparedRow, HoldingsError> {
-        let members = &self.request.registry.organisations;
-        let owner = row.owner.as_ref().and_then(|owner| members.get_key_value(owner));
-        self.context.table.owner = owner.map(|(name, _)| name);
-
         let id = match self.context.id_of(row) {
             Ok(id) => id,
             Err(refusal) => return Ok(refused_row(edit_objection(&refusal))),
@@ -189,15 +185,17 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             Ok(Ok(judgement)) => self.answer(row, &id, judgement, node),
             Ok(Err(objection)) => Ok(refused_row(objection)),
             // The holders may never send the missing revision, so it must not fail the other rows.
-            Err(HoldingsError::Refused(cause)) if self.is_held_by_others(&id)? => {
+            Err(HoldingsError::Refused(cause)) if self.is_held_by_others(row, &id)? => {
                 Ok(refused_row(private_objection(cause)))
             }
             Err(error) => Err(error),
         }
     }
 
-    fn is_held_by_others(&self, id: &RecordId) -> Result<bool, HoldingsError> {
-        let Some(record) = self.context.table.held(id)? else { return Ok(false) };
+    fn is_held_by_others(&self, row: &RowToCompare, id: &RecordId) -> Result<bool, HoldingsError> {
+        let Some(record) = self.context.table.held_of(id, row.owner.as_ref())? else {
+            return Ok(false);
+        };
         Ok(!record.holders().contains(self.context.author))
     }
 
@@ -210,7 +208,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
     ) -> Result<Judgement, HoldingsError> {
         let mut current = None;
         let mut private = None;
-        if let Some(record) = self.context.table.get(id)? {
+        if let Some(record) = self.context.table.get_of(id, row.owner.as_ref())? {
             node.log_read(&record);
             current = Some(record.revision);
             private = record.private;
@@ -218,7 +216,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
 
         let version = self.version_for(current.as_ref());
         let outcome = self.compare_under(version, row, id, current)?;
-        let outcome = self.upgrade_if_free(outcome, row, id)?;
+        let outcome = self.upgrade_if_free(outcome, row, id, private.as_ref())?;
         Ok(Judgement { outcome, private })
     }
 
@@ -229,6 +227,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         outcome: RowOutcome,
         row: &mut RowToCompare,
         id: &RecordId,
+        private: Option<&PrivateRevision>,
     ) -> Result<RowOutcome, HoldingsError> {
         if self.request.version.is_some() || !needs_upgrade(&outcome) {
             return Ok(outcome);
@@ -238,7 +237,8 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         let own_version = self.version_for(current.as_ref());
         let mut upgrade = self.compare_under(self.version_for(None), row, id, current)?;
         upgrade.comparison.read += outcome.comparison.read;
-        if is_free_upgrade(&outcome, &upgrade, self.request) {
+        let holders = private.map_or(&[][..], |revision| revision.record.holders());
+        if is_free_upgrade(&outcome, &upgrade, holders, self.request) {
             return Ok(upgrade);
         }
 

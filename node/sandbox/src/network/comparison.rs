@@ -121,7 +121,6 @@ impl Network {
             moment: Moment::LATEST,
             private: (*gateway == Gateway::Own).then_some(&holdings),
             holders: &[],
-            owner: None,
         })
     }
 }

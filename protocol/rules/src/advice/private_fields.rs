@@ -204,7 +204,8 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
             return Ok(false);
         };
 
-        let Some(held) = self.table.held(id)? else { return Ok(false) };
+        let owner = compared.current.as_ref().map(|current| &current.owner);
+        let Some(held) = self.table.held_of(id, owner)? else { return Ok(false) };
         let is_legacy = holdings.table().is_legacy(
             &held.scope,
             &held.tag,

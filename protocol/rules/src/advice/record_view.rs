@@ -37,8 +37,6 @@ pub struct RecordView<'a, R: ?Sized> {
     /// A sorted list of holders. Unless it is empty, names find only private records with these
     /// holders, as in [`Holdings::namesakes`].
     pub holders: &'a [Name],
-    /// Whose private record an id means if several have it, as records with a common key can.
-    pub owner: Option<&'a Name>,
 }
 
 /// One revision of a public or a private record.
@@ -125,6 +123,15 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
 
     /// The private record that an id means. No content is read.
     pub fn held(&self, id: &RecordId) -> Result<Option<HeldRecord>, HoldingsError> {
+        self.held_of(id, None)
+    }
+
+    /// The same. If several records have the id, as those with a common key can, `owner` decides.
+    pub fn held_of(
+        &self,
+        id: &RecordId,
+        owner: Option<&Name>,
+    ) -> Result<Option<HeldRecord>, HoldingsError> {
         let Some(holdings) = self.private else { return Ok(None) };
         if self.holders.is_empty() && self.public().standing(id)?.is_some() {
             return Ok(None);
@@ -133,7 +140,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         let mut records = self.namesakes(id)?;
         records.retain(|held| held.id == *id);
 
-        Ok(holdings.choose(records, self.owner)?)
+        Ok(holdings.choose(records, owner)?)
     }
 
     /// Returns the latest revision of a private record that this organisation receives. `None` if
@@ -155,7 +162,16 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
     }
 
     pub fn get(&self, id: &RecordId) -> Result<Option<ViewedRecord>, HoldingsError> {
-        match self.held(id)? {
+        self.get_of(id, None)
+    }
+
+    /// The same, with an owner as in [`Self::held_of`].
+    pub fn get_of(
+        &self,
+        id: &RecordId,
+        owner: Option<&Name>,
+    ) -> Result<Option<ViewedRecord>, HoldingsError> {
+        match self.held_of(id, owner)? {
             Some(held) => self.latest(&held),
             None if self.holders.is_empty() => {
                 Ok(self.public().get(id)?.map(|it| ViewedRecord::public(id.clone(), it)))
@@ -209,7 +225,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             Lookup::Ambiguous(_) => false,
         };
         if is_private {
-            return private.try_map(|_, all| Ok(holdings.choose(all, self.owner)?));
+            return private.try_map(|_, all| Ok(holdings.choose(all, None)?));
         }
 
         let candidates: BTreeSet<_> = ids_of(public).into_iter().chain(ids_of(private)).collect();

@@ -1,7 +1,7 @@
 //! The parts of a record type that its parties sign. A change of any other part makes no new
 //! version.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{Check, KeyRules, Privacy, RecordType, Step};
 use minidlt_core::types::{Name, RulesVersion};
@@ -45,12 +45,19 @@ impl RecordType {
 
     /// Whether a change from one to the other makes no version under these rules.
     pub fn has_terms_under(&self, other: &Self, rules: RulesVersion) -> bool {
+        self.has_rules_of(other)
+            && (self.schema == other.schema
+                || self.binding_schema(rules) == other.binding_schema(rules))
+    }
+
+    /// Whether both have the same terms, apart from their schemas.
+    fn has_rules_of(&self, other: &Self) -> bool {
         // Every field is named, so that a new one must be put on either side.
         let Self {
             policy,
             checks,
             keyed,
-            schema,
+            schema: _,
             indexes: _,
             tally_since: _,
             standing: _,
@@ -61,14 +68,36 @@ impl RecordType {
         *policy == other.policy
             && without_messages(checks) == without_messages(&other.checks)
             && keyed.as_ref().map(binding_rules) == other.keyed.as_ref().map(binding_rules)
-            && (*schema == other.schema
-                || self.binding_schema(rules) == other.binding_schema(rules))
     }
 
-    /// Whether both have the same states, and the same steps with the same signers and checks.
-    pub fn has_steps_of(&self, other: &Self) -> bool {
-        let states = |record_type: &Self| binding_rules(record_type.keyed.as_ref()?).states;
-        states(self) == states(other)
+    /// Whether both have the same terms, except for the schemas of fields that no step sets.
+    pub fn differs_only_outside_steps(&self, other: &Self) -> bool {
+        self.has_rules_of(other) && self.schema_of_steps() == other.schema_of_steps()
+    }
+
+    /// Returns the part of the schema that can allow or refuse a step.
+    fn schema_of_steps(&self) -> Value {
+        let mut schema = self.binding_schema(FREE_ORDER_SINCE);
+        if schema == true {
+            schema = json!({});
+        }
+        let Value::Object(keywords) = &mut schema else { return schema };
+
+        let properties = keywords.remove("properties").unwrap_or_default();
+        let required = keywords.remove("required").unwrap_or_default();
+        let required = required.as_array().map_or(&[][..], Vec::as_slice);
+
+        let mut fields = Vec::new();
+        if let Some(states) = self.states() {
+            fields.push(states.field.as_str());
+            let paths = states.steps.iter().flat_map(|step| &step.fields);
+            fields.extend(paths.map(|path| outer_field(path)));
+        }
+
+        let fields = fields.into_iter().map(|field| {
+            json!({"schema": properties[field], "required": required.contains(&json!(field))})
+        });
+        json!({"keywords": keywords, "fields": Value::from_iter(fields)})
     }
 
     fn binding_schema(&self, rules: RulesVersion) -> Value {

@@ -32,11 +32,21 @@ fn verdict(market: &Market, status: &str, knows_versions: bool) -> String {
 }
 
 fn verdict_on(market: &Market, content: &Value, knows_versions: bool) -> String {
+    verdict_for(market, "admin@Org04", "trade", content, knows_versions)
+}
+
+pub(super) fn verdict_for(
+    market: &Market,
+    caller: &str,
+    record_type: &str,
+    content: &Value,
+    knows_versions: bool,
+) -> String {
     let ledger = &market.0.ledger;
     let registry = &*ledger.registry;
     let request = Request {
-        caller: &"admin@Org04".parse().unwrap(),
-        record_type: &name("trade"),
+        caller: &caller.parse().unwrap(),
+        record_type: &name(record_type),
         asked: serde_json::from_value(json!({"rows": [{"content": content}]})).unwrap(),
         check_keys: None,
         version: None,
@@ -51,7 +61,6 @@ fn verdict_on(market: &Market, content: &Value, knows_versions: bool) -> String 
         moment: Moment::LATEST,
         private: None,
         holders: &[],
-        owner: None,
     };
     let (definition, rules) = keyed_type(request.record_type, registry).unwrap();
     let row =

@@ -207,7 +207,6 @@ impl Depot {
             moment: Moment::LATEST,
             private: Some(&holdings),
             holders: &[],
-            owner: None,
         };
         let (found, rules) = keyed_type(&of, registry).unwrap();
         let record_type = (&of, found, rules);

@@ -144,7 +144,6 @@ impl Consortium {
             moment: Moment::LATEST,
             private: Some(&holdings),
             holders: &[],
-            owner: None,
         })
     }
 

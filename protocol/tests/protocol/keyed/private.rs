@@ -172,7 +172,6 @@ fn private_key_is_taken_once_and_a_purge_ends_its_record() {
             moment: *moment,
             private: Some(&holdings),
             holders: &both,
-            owner: None,
         };
         let found = view.current(&id("lot", "P-1@Org01")).unwrap().unwrap();
         assert_eq!(

@@ -117,14 +117,8 @@ impl Selection {
         let holdings = own.zip(contents.as_ref()).map(|(own, contents)| {
             Holdings::new(reader, contents, own, registry).with_books(&state.api.vault.books)
         });
-        let view = View {
-            reader,
-            registry,
-            moment,
-            private: holdings.as_ref(),
-            holders: &self.holders,
-            owner: None,
-        };
+        let view =
+            View { reader, registry, moment, private: holdings.as_ref(), holders: &self.holders };
         let mut answer = read(&view, contents.as_ref());
         if let Err(problem) = &mut answer
             && problem.body.detail == PrivateRefused::NotHere.to_string()

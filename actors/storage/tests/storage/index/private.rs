@@ -92,7 +92,6 @@ fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) ->
         moment: Moment::LATEST,
         private: Some(&holdings),
         holders: &[],
-        owner: None,
     };
     let private = PrivateSource::new(&view, &contents);
     let as_of = AsOf { moment: view.moment, height: world.reader.head().height };

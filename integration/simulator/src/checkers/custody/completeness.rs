@@ -122,7 +122,6 @@ impl Reading<'_> {
             moment: Moment::LATEST,
             private: Some(&holdings),
             holders: &[],
-            owner: None,
         };
         let history =
             (0..revisions.len()).map(|index| (index, view.revision_of(held, index as u64 + 1)));

@@ -89,7 +89,8 @@ fn application_changes_in_its_second_year() {
     firms.run(ALDER, "record show order O-1 --json", 0, &[r#""terms":1"#]);
 
     let risk = "under rules 5, no check reads refs.receipt";
-    firms.run(BANK, "record-type check order.yaml --rules 5", 0, &[risk]);
+    let checked = firms.0.minidlt(&["record-type", "check", "order.yaml", "--rules", "5"]);
+    assert!(String::from_utf8_lossy(&checked.stderr).contains(risk), "{checked:?}");
     adopt_rules_6(&mut firms);
     add_holder(&firms, order);
 }

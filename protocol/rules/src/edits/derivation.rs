@@ -120,7 +120,7 @@ impl<'a> Derivation<'a> {
         !after.missing.is_empty() && self.changes_move_field()
     }
 
-    fn changes_move_field(&self) -> bool {
+    pub(super) fn changes_move_field(&self) -> bool {
         let definitions = &self.versions.after.rules.moves;
         let mut fields = self.difference.changed.iter();
         fields.any(|field| definitions.iter().any(|definition| definition.reads(field)))

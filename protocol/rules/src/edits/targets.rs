@@ -78,7 +78,13 @@ impl Target {
         registry: &Registry,
     ) -> Option<ErrorDetail> {
         let name = &self.id.record_type;
-        let pinned = registry.pinned_version(reader.name, reader.number(), name)?;
+        let mut pinned = registry.pinned_version(reader.name, reader.number(), name)?;
+        if let Some(adopted) = registry.adopted_pin(reader.name, reader.number(), name)
+            && reader.record_type.checked_references().all(|(checked, _)| checked != field)
+        {
+            pinned = adopted;
+        }
+
         let first = registry.type_versions(name).find(|number| *number >= self.first_terms)?;
         let target = || self.id.to_string();
         if self.is_cancelled {

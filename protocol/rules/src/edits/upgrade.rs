@@ -148,7 +148,13 @@ impl<'a> Derivation<'a> {
             Phase::Pending => before.phase == Phase::Idle,
             Phase::Posted => before.phase != Phase::Posted,
         };
-        Ok(binds_more || after.exceed(before))
+        if binds_more || after.exceed(before) {
+            return Ok(true);
+        }
+
+        // What an incomplete move will pay is not known yet.
+        let has_other_moves = self.versions.before.rules.moves != self.versions.after.rules.moves;
+        Ok(!after.missing.is_empty() && (has_other_moves || self.changes_move_field()))
     }
 
     /// Returns the demands that the signers of any one of these routes meet.

@@ -289,13 +289,16 @@ impl Registry {
 
     /// The newest version of `target` that the checks of a version of `reader` accept.
     pub fn pinned_version(&self, reader: &Name, terms: u64, target: &Name) -> Option<u64> {
-        let Some((number, earlier)) = self.earlier_versions.since(reader, terms).next() else {
+        let Some((_, earlier)) = self.earlier_versions.since(reader, terms).next() else {
             return self.record_types.get(target).map(|current| current.terms);
         };
-        if let Some(pinned) = earlier.reads.get(target) {
-            return Some(*pinned);
-        }
+        earlier.reads.get(target).copied().or_else(|| self.adopted_pin(reader, terms, target))
+    }
 
+    /// The version of `target` that the adoption of rules 6 has pinned for the later links that no
+    /// check reads. A check may pin an older one, through another reference.
+    pub fn adopted_pin(&self, reader: &Name, terms: u64, target: &Name) -> Option<u64> {
+        let (number, _) = self.earlier_versions.since(reader, terms).next()?;
         let adopted = self.earlier_versions.adopted_links.get(&(reader.clone(), number))?;
         adopted.get(target).copied()
     }
@@ -341,10 +344,7 @@ impl Registry {
                     continue;
                 }
                 let Some(current) = self.record_types.get(target) else { continue };
-
-                // A check may have pinned the type already, through another reference.
-                let pinned = earlier.reads.get(target).copied().unwrap_or(current.terms);
-                adopted_links.entry(id.clone()).or_default().insert(target.clone(), pinned);
+                adopted_links.entry(id.clone()).or_default().insert(target.clone(), current.terms);
             }
         }
         self.earlier_versions.adopted_links = adopted_links.into();

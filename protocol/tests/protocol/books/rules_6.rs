@@ -129,6 +129,30 @@ fn upgrade_repeats_unchanged_steps_only_if_it_moves_more() {
 }
 
 #[test]
+fn upgrade_repeats_the_steps_if_it_changes_an_incomplete_move() {
+    let mut market = Market::under_rules(SIXTH);
+    let steps = json!([
+        {"from": "entered", "to": "approved", "policy": admin_of(OTHER)},
+        {"from": "approved", "to": "paid", "fields": ["payee"]},
+    ]);
+    let states =
+        json!({"field": "status", "first": ["entered"], "posted": ["paid"], "steps": steps});
+    let moves = [with(bonds_for_buyer(), json!({"to": "/payee"}))];
+    market.add_type("payment", json!({"moves": moves, "states": states}));
+
+    let payment = json!({"id": "P", "quantity": 1, "status": "entered"});
+    market.must(&[SELLER], create("payment", payment), &[]);
+    market.must(&[OTHER], market.0.set("payment", "P", json!({"status": "approved"})), &[]);
+    market.redefine("payment", "/keyed/moves/0", json!({"amount": "/total"}));
+
+    let mut upgrade = |signers: &[Signer]| {
+        market.send(signers, market.0.set("payment", "P", json!({"total": 90})), &[])
+    };
+    assert_eq!(upgrade(&[SELLER]), "unsigned");
+    assert_eq!(upgrade(&[SELLER, OTHER]), "ok");
+}
+
+#[test]
 fn upgrade_passes_the_new_checks_of_earlier_steps_and_the_new_policy() {
     let mut market = Market::with_payment(SIXTH);
     let checks = json!([{"rule": "has(self.approved) && oldSelf.approved"}]);
@@ -209,8 +233,46 @@ fn adoption_pins_the_later_links_of_stored_versions_in_new_rows() {
 }
 
 #[test]
+fn adoption_reopens_no_version_that_a_check_has_pinned() {
+    let mut market = Market::with_unchecked_link(FIFTH);
+    let references = json!({"receipt": "receipt", "order": "receipt"});
+    market.redefine("escrow", "/keyed", json!({"references": references}));
+    let checks = json!([{"rule": "!has(self.order) || refs.order.id != ''"}]);
+    market.redefine("escrow", "", json!({"checks": checks}));
+    market.must(&[SELLER], create("escrow", escrow("F")), &[SELLER]);
+
+    market.redefine("receipt", "", json!({"policy": admin_of(OTHER)}));
+    market.adopt(SIXTH);
+    assert!(!market.0.ledger.registry.is_open_version(&name("receipt"), 0));
+
+    assert_eq!(market.send(&[OTHER], create("receipt", json!({"id": "R"})), &[]), "ok");
+    let collect = market.0.set("escrow", "F", json!({"status": "collected", "receipt": "R"}));
+    assert_eq!(market.under(2, &[BUYER], collect, &[SELLER]), "ok");
+}
+
+#[test]
+fn row_upgrades_its_record_only_if_that_opens_and_blocks_no_step() {
+    let optional = json!({"schema": {"properties": {"remark": {"type": "string"}}}});
+    let changes = [
+        ("escrow", optional, true),
+        ("receipt", json!({"policy": admin_of(BUYER)}), false),
+        ("escrow", json!({"schema": {"properties": {"receipt": false}}}), false),
+        ("escrow", json!({"checks": [{"rule": "self.status == 'held'", "always": true}]}), false),
+    ];
+
+    for (of, change, is_free) in changes {
+        let mut market = Market::with_unchecked_link(SIXTH);
+        market.redefine(of, "", change);
+
+        let row = with(escrow("E"), json!({"quantity": 10}));
+        let verdict = old_clients::verdict_for(&market, "admin@Org01", "escrow", &row, true);
+        assert_eq!(verdict == "Changed", is_free, "{verdict}");
+    }
+}
+
+#[test]
 fn step_has_room_in_a_record_that_is_full() {
-    for (rules, expected) in [(FIFTH, "record-does-not-fit"), (SIXTH, "ok")] {
+    for (rules, expected) in [(FIFTH, "unfit-record"), (SIXTH, "ok")] {
         let mut market = Market::with_unchecked_link(rules);
         let padded = |length: usize| with(escrow("F"), json!({"terms": "x".repeat(length)}));
         let size = Content::from_json(&padded(1_000)).as_bytes().len();
@@ -218,7 +280,7 @@ fn step_has_room_in_a_record_that_is_full() {
         market.must(&[SELLER], create("escrow", padded(length)), &[SELLER]);
 
         let longer = market.0.set("escrow", "F", json!({"terms": "x".repeat(length + 40)}));
-        assert_eq!(market.send(&[SELLER], longer, &[SELLER]), "record-does-not-fit");
+        assert_eq!(market.send(&[SELLER], longer, &[SELLER]), "unfit-record");
         assert_eq!(market.collect_with("F", json!({})), expected);
     }
 }

@@ -4,7 +4,7 @@
 use std::io::{self, Write as _};
 
 use minidlt_client::{NodeClient, changes::Summary, counted};
-use minidlt_protocol::{registry::EntryKey, transaction::Operation};
+use minidlt_protocol::{governance::Change, registry::EntryKey, transaction::Operation};
 use serde_json::Value;
 
 use super::{
@@ -44,9 +44,23 @@ pub async fn show(operation: &Operation, node: Option<&NodeClient>) -> io::Resul
         let Summary { whom, what } = operation.into();
         writeln!(out, "summary: {whom}: to be {what}")?;
     } else {
-        fit_to_screen(items).iter().try_for_each(|line| writeln!(out, "{line}"))?;
+        fit_to_screen(acceptances(operation), items)
+            .iter()
+            .try_for_each(|line| writeln!(out, "{line}"))?;
     }
     writeln!(out, "details:")
+}
+
+/// Returns a line for each type whose records a signature gives to further parties.
+fn acceptances(operation: &Operation) -> Vec<String> {
+    let Operation::Change(change) = operation else { return vec![] };
+    let Change::SetDefinitions(set) = &**change else { return vec![] };
+
+    let lines = set.accepts.iter().map(|acceptance| {
+        let parties = acceptance.entries().collect::<Vec<_>>().join(", ");
+        format!("  your signature lets {parties} see your records of type {}", acceptance.name)
+    });
+    lines.collect()
 }
 
 async fn describe(key: &EntryKey, operation: &Operation, node: Option<&NodeClient>) -> Item {
@@ -73,8 +87,9 @@ async fn describe(key: &EntryKey, operation: &Operation, node: Option<&NodeClien
     Item { line: format!("  {whom}: {}", phrases.join("; ")), is_new }
 }
 
-/// Lists the changed definitions before the new ones, because records may depend on them.
-fn fit_to_screen(mut items: Vec<Item>) -> Vec<String> {
+/// Lists the changed definitions before the new ones, because records may depend on them. The
+/// acceptances come first, and are never left out.
+fn fit_to_screen(acceptances: Vec<String>, mut items: Vec<Item>) -> Vec<String> {
     items.sort_by_key(|item| item.is_new);
     let new = items.iter().filter(|item| item.is_new).count();
     let mut lines = vec![format!(
@@ -83,7 +98,8 @@ fn fit_to_screen(mut items: Vec<Item>) -> Vec<String> {
         items.len() - new
     )];
 
-    let mut rows = 0;
+    let mut rows = acceptances.len();
+    lines.extend(acceptances);
     for (at, item) in items.iter().enumerate() {
         rows += item.line.chars().count().div_ceil(SCREEN_COLUMNS);
         if rows > MAX_ROWS {
@@ -106,7 +122,7 @@ mod tests {
             items.push(Item { line: format!("{number:-<100}"), is_new: number < 60 });
         }
 
-        let lines = fit_to_screen(items);
+        let lines = fit_to_screen(vec![], items);
         assert_eq!(lines[0], "summary: this sets 64 definitions: 4 existing, 60 new");
         assert!(lines[1].starts_with("60-"));
         assert_eq!(lines[10..], ["  and 55 more, which only the details show"]);

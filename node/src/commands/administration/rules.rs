@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_client::{ClientError, NodeClient};
+use minidlt_client::{ClientError, NodeClient, api::record_types::earlier_versions};
 use minidlt_client_core::type_review::keeper_targets::link_warnings;
 use minidlt_protocol::{
     governance::{Change, SetPolicy},
@@ -127,8 +127,8 @@ async fn note_pinned_types(node: &NodeClient) -> Result<(), ClientError> {
     for (target, reader) in links {
         if before.awaiting_type(target).is_none() {
             say::note(format_args!(
-                "type {target} can then no longer be suspended or made private, because a step of \
-                 {reader} links its records"
+                "type {target} can then no longer be suspended or made private, and its present \
+                 and later versions take new records for ever, because a step of {reader} links them"
             ));
         }
     }
@@ -137,7 +137,14 @@ async fn note_pinned_types(node: &NodeClient) -> Result<(), ClientError> {
         before.books.iter().filter_map(|(name, book)| Some((name.clone(), book.keeper.clone()?)));
     let keepers = keepers.collect();
     for name in before.record_types.keys() {
-        for warning in link_warnings(name, &before.record_types, &keepers) {
+        let mut types = before.record_types.clone();
+        let mut warnings = BTreeSet::from_iter(link_warnings(name, &types, &keepers));
+        for earlier in earlier_versions(node, name).await? {
+            types.insert(name.clone(), earlier);
+            warnings.extend(link_warnings(name, &types, &keepers));
+        }
+
+        for warning in warnings {
             say::warn(format_args!("record type {name}: {warning}"));
         }
     }

@@ -77,8 +77,8 @@ pub fn link_warnings(
         if !privacy.holders.contains(&keeper.to_string()) && !privacy.readers.contains(keeper) {
             warnings.push(format!(
                 "a step links records of type {target}, which its keeper may not have. From \
-                 version 6 of the rules on, it refuses such steps; add {keeper} to that type's \
-                 holders"
+                 version 6 of the rules on, it refuses such steps; first add {keeper} to that \
+                 type's readers, and have its holders accept that"
             ));
         }
     }

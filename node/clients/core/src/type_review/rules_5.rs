@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use minidlt_core::types::RulesVersion;
-use minidlt_rules::registry::{KeyRules, PINNED_LINKS_SINCE, RecordType};
+use minidlt_rules::registry::{KeyRules, PINNED_LINKS_SINCE, RecordType, Step};
 
 /// Returns a warning for each risk, with the remedy. There are none under other rules.
 pub fn warnings(record_type: &RecordType, rules: RulesVersion) -> Vec<String> {
@@ -36,8 +36,8 @@ fn risks(record_type: &RecordType, rules: RulesVersion) -> Vec<String> {
     if keyed.moves.iter().any(|stated| stated.asset.is_none() && stated.control().is_none()) {
         risks.push("an upgrade can rewrite a record after it was sold as an asset".into());
     }
-    if has_approvals(keyed) && record_type.terms > 0 {
-        risks.push("an upgrade skips the approvals and fixed fields of this version".into());
+    if record_type.policy.is_some() || has_approvals(keyed) {
+        risks.push("the upgrade of an older record skips approvals and fixed fields".into());
     }
     if can_be_padded(record_type, keyed) {
         risks.push(
@@ -49,8 +49,9 @@ fn risks(record_type: &RecordType, rules: RulesVersion) -> Vec<String> {
 }
 
 fn has_approvals(keyed: &KeyRules) -> bool {
-    !keyed.fixed.is_empty()
-        || keyed.steps().any(|step| step.policy.is_some() || !step.checks.is_empty())
+    let is_guarded =
+        |step: &Step| step.policy.is_some() || step.is_match() || !step.checks.is_empty();
+    !keyed.fixed.is_empty() || keyed.steps().any(is_guarded)
 }
 
 /// A step makes a record larger if it sets a field, or if its state has a longer name.

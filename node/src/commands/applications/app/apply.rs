@@ -1,12 +1,16 @@
 //! `minidlt app diff` and `apply`: the one change that gives a network the definitions of a folder.
 
 use std::{
+    collections::BTreeSet,
     io::Write as _,
     path::{Path, PathBuf},
 };
 
 use minidlt_application::{Application, Mistakes};
-use minidlt_client::{ClientError, NodeClient, Session, block_on, counted, time::now};
+use minidlt_client::{
+    ClientError, NodeClient, Session, api::record_types::earlier_versions, block_on, counted,
+    time::now,
+};
 use minidlt_client_core::type_review::rules_5;
 use minidlt_config::typed;
 use minidlt_protocol::{
@@ -131,7 +135,7 @@ async fn compare(
     for difference in application.remainder(&registry) {
         say::note(format_args!("left alone: {difference}"));
     }
-    warn_of_risks(change.as_ref(), &registry);
+    warn_of_risks(change.as_ref(), &registry, node).await?;
 
     if let Some(Change::SetDefinitions(set)) = &change {
         check_fit(set, registry.rules)?;
@@ -140,7 +144,15 @@ async fn compare(
 }
 
 /// Names the types that are at risk until the network adopts rules 6, as the change leaves them.
-fn warn_of_risks(change: Option<&Change>, registry: &Registry) {
+async fn warn_of_risks(
+    change: Option<&Change>,
+    registry: &Registry,
+    node: &NodeClient,
+) -> Result<(), ClientError> {
+    if registry.rules != RulesVersion::FIFTH {
+        return Ok(());
+    }
+
     let mut types = registry.record_types.clone();
     if let Some(change) = change {
         for entry in governance::entries(change, registry, now()).unwrap_or_default() {
@@ -150,11 +162,19 @@ fn warn_of_risks(change: Option<&Change>, registry: &Registry) {
         }
     }
 
-    for (name, record_type) in &types {
-        for warning in rules_5::warnings(record_type, registry.rules) {
+    for (name, record_type) in types {
+        // Open records keep the risks of their versions.
+        let mut versions = earlier_versions(node, &name).await?;
+        versions.extend(registry.record_types.get(&name).cloned());
+        versions.push(record_type);
+
+        let warnings =
+            versions.iter().flat_map(|version| rules_5::warnings(version, registry.rules));
+        for warning in warnings.collect::<BTreeSet<_>>() {
             say::warn(format_args!("record type {name}: {warning}"));
         }
     }
+    Ok(())
 }
 
 /// Whether one transaction can set them all.

@@ -72,6 +72,21 @@ pub async fn type_version(
     node.get(&format!("/v1/record-types/{name}/versions/{version}")).await
 }
 
+/// The versions of a type that have been replaced, the oldest first.
+pub async fn earlier_versions(
+    node: &NodeClient,
+    name: &Name,
+) -> Result<Vec<RecordType>, ClientError> {
+    let catalog = node.type_catalog().await?;
+    let Some(versions) = catalog.versions(name) else { return Ok(vec![]) };
+
+    let mut definitions = Vec::new();
+    for version in versions.first..versions.current {
+        definitions.push(type_version(node, name, version).await?);
+    }
+    Ok(definitions)
+}
+
 /// The definition under which a record lives.
 pub async fn type_of(node: &NodeClient, record: &Record) -> Result<RecordType, ClientError> {
     let name = &record.record_type;

@@ -7,12 +7,13 @@ use minidlt_protocol::{
     contract::{ContractChange, PendingProposal},
     governance::{
         AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, JoinRequest,
-        RemoveOrganisation, SetBook, SetRecordType, TypeAcceptance,
+        RemoveOrganisation, SetBook, SetPolicy, SetRecordType, TypeAcceptance,
     },
     keyed::Edit,
     private::{CustodyChange, PrivateEdit, PrivateRecord},
     registry::{Agreement, MemberStatus},
     transaction::Operation,
+    types::RulesVersion,
 };
 
 /// The entry or other thing that an operation was about, and what happened to it.
@@ -95,6 +96,11 @@ pub fn advice(operation: &Operation) -> Option<String> {
                 "beside the new CA, {organisation} keeps only the one that it has now: its nodes \
                  and users that still have a certificate of an earlier one are cut off"
             )),
+            Change::SetPolicy(set) if adopts_rules_6(set) => Some(
+                "this cannot be undone; a type whose records a step can link can then never be \
+                 suspended, and each of its versions takes new records for ever"
+                    .into(),
+            ),
             Change::SetBook(set) => joined(&book_terms(set)),
             #[cfg(feature = "unstable-types")]
             Change::CloseBook(close) => Some(format!(
@@ -141,6 +147,11 @@ pub fn advice(operation: &Operation) -> Option<String> {
 
 fn added_parties(acceptance: &TypeAcceptance) -> String {
     acceptance.entries().collect::<Vec<_>>().join(", ")
+}
+
+fn adopts_rules_6(set: &SetPolicy) -> bool {
+    let Some(agreement) = Agreement::of_policy(&set.name) else { return false };
+    agreement.version == RulesVersion::SIXTH && set.policy != Agreement::withdrawn()
 }
 
 fn joined(parts: &[String]) -> Option<String> {

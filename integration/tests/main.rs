@@ -30,6 +30,7 @@ mod dumped;
 mod e_invoices;
 mod endorsement;
 mod equivocation;
+mod examples;
 mod failures;
 mod fault_points;
 mod fifth_organisation;

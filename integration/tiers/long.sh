@@ -4,7 +4,7 @@
 # Each part is a function, `long_` and the part's name, and should take less than an hour on two cores. It is in one area.
 
 declare -A areas=(
-    [random]="promises histories scenarios simulation fuzzing"
+    [random]="promises examples histories scenarios simulation fuzzing"
     [resilience]="faults fault_points modes race balances private webhooks limits security sizes console"
     [compatibility]="builds upgrade old_clients older_clients python_versions typescript_versions"
     [outside]="cel schemas peppol e_invoices workbooks hledger keycloak mirror advisories"
@@ -64,6 +64,8 @@ long_e_invoices() {
     PYTHONPATH="$PWD/node/clients/python/src" "$TEST_PYTHON" integration/tests/long/e_invoices.py \
         "$(program)" ${TEST_E_INVOICES:+"$TEST_E_INVOICES"}
 }
+
+long_examples() { TEST_LONG=1 tests --test everyday examples::variations_ -- --nocapture; }
 
 # These tests measure how fast a network recovers, so no more of them run at once than there are cores.
 long_faults() {

@@ -4,6 +4,7 @@
 
 pub mod checkers;
 pub mod coverage;
+pub mod examples;
 pub mod feature;
 pub mod generator;
 pub mod history;

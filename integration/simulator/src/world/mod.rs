@@ -26,6 +26,7 @@ use serde_json::Value;
 
 pub use self::clients::ClientLog;
 pub use self::names::convert;
+pub(crate) use self::reveal::with_content;
 use crate::{
     history::{Action, Setup, Timing, Transaction},
     model::{Model, Org, Role},

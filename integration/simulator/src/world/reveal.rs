@@ -7,7 +7,7 @@ use minidlt_protocol::{
     transaction::{Effect, Transaction},
     types::{Hash, Timestamp},
 };
-use minidlt_sandbox::Result;
+use minidlt_sandbox::{Network, Result};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -38,7 +38,7 @@ impl World {
             operation: json!(transaction.body()?.operation),
             private: transaction
                 .private_ids()
-                .map(|(id, record)| self.with_content(record, id, &record.root))
+                .map(|(id, record)| with_content(&self.network, record, id, &record.root))
                 .collect(),
             extracts: self.listed_extracts(transaction)?,
         })
@@ -51,16 +51,17 @@ impl World {
             .iter()
             .zip(decision.records(transaction.id, &transaction.author.organisation));
         extracts
-            .map(|(roots, (id, _))| convert(self.with_content(roots, id, &roots.root)))
+            .map(|(roots, (id, _))| convert(with_content(&self.network, roots, id, &roots.root)))
             .collect()
     }
+}
 
-    fn with_content(&self, public: &impl Serialize, id: Hash, root: &Hash) -> Value {
-        let mut shown = json!(public);
-        shown["id"] = json!(id);
-        let content = self.network.transcript.get(root);
-        shown["content"] = json!(content.map(|content| &content.record));
-        shown["has_files"] = json!(content.is_some_and(|content| !content.attachments.is_empty()));
-        shown
-    }
+pub fn with_content(network: &Network, public: &impl Serialize, id: Hash, root: &Hash) -> Value {
+    let content = network.transcript.get(root);
+
+    let mut shown = json!(public);
+    shown["id"] = json!(id);
+    shown["content"] = json!(content.map(|content| &content.record));
+    shown["has_files"] = json!(content.is_some_and(|content| !content.attachments.is_empty()));
+    shown
 }

@@ -8,6 +8,8 @@ use crate::{
     world::World,
 };
 
+const SPARE_BOOK: &str = "bonds";
+
 impl Generator {
     /// The book that was kept back with all its types, and some changes of the others. Rules 4 must
     /// refuse it.
@@ -19,11 +21,14 @@ impl Generator {
         if !parts.is_empty() && self.chance(15) {
             parts.remove(self.random.usize(..parts.len()));
         }
-        let sources: [(Source, Feature, u32); 5] = [
+        let sources: [(Source, Feature, u32); 8] = [
             (Self::change_type, Feature::TypeChanges, 80),
             (Self::change_type, Feature::TypeChanges, 80),
             (Self::change_moves, Feature::TypeChanges, 30),
+            (Self::add_spare_book, Feature::BookChanges, 30),
             (Self::set_issuer, Feature::BookChanges, 30),
+            (Self::set_issuer, Feature::BookChanges, 30),
+            (Self::set_authority, Feature::BookChanges, 20),
             (Self::purge_policy, Feature::PurgePolicy, 80),
         ];
         for (source, feature, percent) in sources {
@@ -40,12 +45,23 @@ impl Generator {
         let parts = Some(parts).filter(|parts| parts.len() > 1)?;
         self.govern(Request::Together(parts), model)
     }
+
+    /// No type uses it. It lets the change of another book be the second of its set.
+    fn add_spare_book(&mut self, _: &World, model: &Model) -> Option<Action> {
+        if model.definitions.books.contains_key(SPARE_BOOK) {
+            return None;
+        }
+
+        let book = self.book(None);
+        self.govern(Request::AddBook { name: SPARE_BOOK.into(), book }, model)
+    }
 }
 
 /// `None` if it changes no definition.
 fn subject(request: &Request) -> Option<&str> {
     match request {
-        Request::ChangeType { name, .. } | Request::SetIssuer { book: name, .. } => Some(name),
+        Request::ChangeType { name, .. } | Request::AddBook { name, .. } => Some(name),
+        Request::SetIssuer { book, .. } | Request::SetAuthority { book, .. } => Some(book),
         Request::Custody(CustodyRequest::SetPurgePolicy(_)) => Some("private.purge"),
         _ => None,
     }

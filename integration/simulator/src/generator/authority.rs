@@ -154,7 +154,7 @@ impl Generator {
             .keeper_of("payment")
             .filter(|keeper| model.dishonest.contains(keeper))
         else {
-            return self.overtaken(payment, freeze);
+            return self.race(payment, freeze);
         };
         freeze.timing = Timing::NextBlock;
         payment.timing = Timing::NextBlock;
@@ -177,19 +177,6 @@ impl Generator {
             });
             moves.then(|| (Transaction::new(self.person(author), row.into()), content))
         })
-    }
-
-    /// `edit` is prepared before `act` takes effect, and comes after it: in the same block, or in
-    /// the next.
-    pub(super) fn overtaken(&mut self, edit: Transaction, act: Transaction) -> Option<Action> {
-        if self.chance(40) {
-            return self.plan(
-                [Transaction { timing: Timing::NextBlock, ..act }, edit].map(Action::Submit),
-            );
-        }
-        let number = self.number();
-        let proposal = Transaction { timing: Timing::Proposal(number), ..edit };
-        self.plan([Action::Submit(proposal), Action::Submit(act), Action::Send(number)])
     }
 
     /// A handover. A majority also tries to add, remove or replace an authority.

@@ -47,7 +47,7 @@ impl Generator {
             .find(|rule| rule.date.is_some())?;
         let (payment, content) = self.next_payment(model)?;
         let closing = self.closing(&dated.book, content.text("/day")?.into(), model)?;
-        self.overtaken(payment, closing)
+        self.race(payment, closing)
     }
 
     /// Rarely one that the book does not allow.

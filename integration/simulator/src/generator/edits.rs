@@ -16,6 +16,14 @@ use crate::{
 impl Generator {
     pub(super) fn edit(&mut self, _: &World, model: &Model) -> Option<Action> {
         let (author, first) = self.row(model)?;
+        let rows = self.batch(author, first, model);
+
+        let author = self.person(author);
+        Some(self.submit(author, Request::Edit { rows, forgeries: vec![] }))
+    }
+
+    /// Returns this row, and sometimes further ones that fit into the same transaction.
+    pub(super) fn batch(&mut self, author: Org, first: Row, model: &Model) -> Vec<Row> {
         let mut rows = vec![first];
         // Few rows have the same author and holders.
         for _ in 0..if self.sometimes(Feature::Batches, 30) { 12 } else { 0 } {
@@ -28,8 +36,7 @@ impl Generator {
             }
         }
         rows.truncate(3);
-        let author = self.person(author);
-        Some(self.submit(author, Request::Edit { rows, forgeries: vec![] }))
+        rows
     }
 
     /// An edit, and who might make it.

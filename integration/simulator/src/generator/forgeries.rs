@@ -27,8 +27,14 @@ impl Generator {
             forgeries.truncate(self.random.usize(..2));
             forgeries.push(Forgery::Endorsers([keeper, author].into()));
         }
+
+        let rows = self.batch(author, row, model);
+        if rows.len() > 1 {
+            forgeries.push(Forgery::Reversal);
+        }
+
         let author = self.person(author);
-        Some(self.submit(author, Request::Edit { rows: vec![row], forgeries }))
+        Some(self.submit(author, Request::Edit { rows, forgeries }))
     }
 
     fn any_forgery(&mut self, row: &Row, model: &Model) -> Forgery {

@@ -1,6 +1,7 @@
 //! Makes a history from a seed. It looks at the model, so that most actions make sense, but follows
 //! no scenario.
 
+mod acceptances;
 mod additions;
 mod applications;
 mod authority;
@@ -21,6 +22,7 @@ mod parties;
 mod payments;
 mod proofs;
 mod proposals;
+mod races;
 mod recovery;
 mod restatements;
 mod rings;
@@ -64,6 +66,10 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::pass_day, 6, &[Feature::ValueDates]),
     (Generator::spend_credit, 20, &[Feature::Authority]),
     (Generator::pay_on_closed_day, 12, &[Feature::ValueDates]),
+    (Generator::pay_from_neighbour, 10, &[]),
+    (Generator::pay_fee, 8, &[]),
+    (Generator::race_with_act, 30, &[Feature::Races]),
+    (Generator::race_for_record, 5, &[Feature::Races]),
     (Generator::create_ring, 18, &[Feature::Races]),
     (Generator::settle_ring, 600, &[Feature::Races]),
     //
@@ -116,6 +122,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::upgrade_sold_asset, 14, &[Feature::TypeChanges, Feature::RecordAssets]),
     (Generator::open_later_link, 14, &[Feature::TypeChanges, Feature::References]),
     (Generator::add_party, 8, &[Feature::TypeChanges, Feature::Privacy]),
+    (Generator::add_party_again, 3, &[Feature::TypeChanges, Feature::Privacy]),
     (Generator::pad, 3, &[]),
     (Generator::name_unit, 1, &[Feature::BookChanges]),
     (Generator::create_under_old_version, 8, &[Feature::TypeChanges]),
@@ -150,6 +157,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::purge, 6, &[Feature::Purges, Feature::Privacy]),
     (Generator::purge_item, 9, &[Feature::Purges, Feature::Privacy]),
     (Generator::purge_policy, 18, &[Feature::Purges, Feature::PurgePolicy, Feature::Privacy]),
+    (Generator::purge_by_later_policy, 3, &[Feature::PurgePolicy, Feature::Privacy]),
     (Generator::change_holder, 12, &[Feature::PartyChanges, Feature::Privacy]),
     (Generator::memo, 4, &[Feature::Shares, Feature::Privacy]),
     (Generator::share, 10, &[Feature::Shares, Feature::Privacy]),

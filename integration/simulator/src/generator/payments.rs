@@ -1,14 +1,17 @@
-//! Payments that take all their steps at once. Random steps seldom reach a credit limit or a closed
-//! day.
+//! Payments that take all their steps at once. Random steps seldom reach a credit limit, a fee or a
+//! closed day.
 
 use serde_json::json;
 
 use super::Generator;
 use crate::{
     history::{Action, Row, RowChange, Transaction},
-    model::{Account, Fields, LIMIT, Model, RecordType, Role},
+    model::{Account, Fields, LIMIT, Model, Org, RecordType, Role},
     world::World,
 };
+
+/// What an account gets so that it can pay.
+const DEPOSIT: i64 = 30;
 
 impl Generator {
     /// An account pays a little more than it has, all that its limit allows, or more than that.
@@ -39,12 +42,72 @@ impl Generator {
         )
     }
 
-    fn pay(&mut self, given: &Fields, model: &Model) -> Option<Action> {
+    /// An account pays beside one that has a limit, a freeze or a reservation: its parent, its
+    /// sub-account, or one whose name begins alike.
+    pub(super) fn pay_from_neighbour(&mut self, _: &World, model: &Model) -> Option<Action> {
         let record_type = &model.definitions.types["payment"];
-        let fields = self.timely_content("payment", model)?.merged(&given.0);
+        let book = &record_type.keyed.moves.first()?.book;
+        let is_bound = |account: &&Account| {
+            let has_reservation = model.balances.of(account).reserved > 0;
+            account.book == *book && (account.is_control() || has_reservation)
+        };
+        let bound = self.pick(model.balances.0.keys().filter(is_bound))?;
+
+        let owner = Org::of(&bound.name)?;
+        let name = if bound.name == owner.as_str() {
+            format!("{owner}/savings")
+        } else {
+            self.one_of([owner.to_string(), owner.to_string(), format!("{}2", bound.name)])
+        };
+        let neighbour = Account { book: book.clone(), name, asset: "EUR".into() };
+
+        let mut funds = model.balances.of(&neighbour).available() / 100;
+        let mut actions = Vec::new();
+        if funds <= 0 {
+            actions = self.deposit(&neighbour.name, model)?;
+            funds += DEPOSIT;
+        }
+
+        let amount = funds + self.one_of([-1, 0, 0, 1, 1]);
+        let fields = amount_fields(amount.max(1), record_type)
+            .with("from", neighbour.name)
+            .with("asset", neighbour.asset);
+        actions.extend(self.posting("payment", &fields, model)?);
+        self.plan(actions)
+    }
+
+    /// The receiver of a payment or a trade pays a fee, mostly with funds for it.
+    pub(super) fn pay_fee(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let name = self.one_of(["payment", "trade"]);
+        let fee = model.definitions.types.get(name)?.keyed.moves.get(1)?;
+        let fields = self.timely_content(name, model)?.with("fee", self.one_of([1, 2, 20]));
+        let payer = fields.text(fee.from.as_ref()?)?;
+
+        let mut actions = Vec::new();
+        if self.chance(70) {
+            actions = self.deposit(payer, model)?;
+        }
+        actions.extend(self.posting(name, &fields, model)?);
+        self.plan(actions)
+    }
+
+    fn deposit(&mut self, account: &str, model: &Model) -> Option<Vec<Action>> {
+        let fields = Fields::default().with("to", account).with("amount", DEPOSIT);
+        self.posting("deposit", &fields.with("asset", "EUR"), model)
+    }
+
+    fn pay(&mut self, given: &Fields, model: &Model) -> Option<Action> {
+        let actions = self.posting("payment", given, model)?;
+        self.plan(actions)
+    }
+
+    /// Returns the creation of a record, and its steps until it is done.
+    fn posting(&mut self, name: &str, given: &Fields, model: &Model) -> Option<Vec<Action>> {
+        let record_type = &model.definitions.types[name];
+        let fields = self.timely_content(name, model)?.merged(&given.0);
         let payer = fields.party("/from")?;
         let record = model.name_of(
-            "payment",
+            name,
             &Fields::default().with("id", format!("P{}", self.number())),
             payer,
         )?;
@@ -59,9 +122,9 @@ impl Generator {
             .into_iter()
             .chain(steps)
             .map(|change| Row { record: record.clone(), change });
-        self.plan(
-            rows.map(|row| Action::Submit(Transaction::new(payer.member(Role::Admin), row.into()))),
-        )
+
+        let author = payer.member(Role::Admin);
+        Some(rows.map(|row| Action::Submit(Transaction::new(author, row.into()))).collect())
     }
 
     /// That of a new record which no deadline or closing stops.

@@ -30,9 +30,17 @@ impl Generator {
         self.random.shuffle(&mut members);
         members.truncate(self.one_of([2, 3, 3]));
 
+        // The netting of a ring must not cover a payment that follows it.
+        let mut receivers = members.clone();
+        receivers.rotate_left(1);
+        if self.chance(25) {
+            members.push(self.pick(members.clone())?);
+            receivers.push(self.organisation(model));
+        }
+
         let usual = if record_type.checks.contains(&Check::SmallAmount) { 90 } else { 400 };
         let mut creations = Vec::new();
-        for (&payer, receiver) in members.iter().zip(members.iter().cycle().skip(1)) {
+        for (payer, receiver) in members.into_iter().zip(receivers) {
             let discount = if self.chance(15) { self.one_of([1, 5, 80]) } else { 0 };
             let owed = amount_fields(usual - discount, record_type);
             let first = if has_states {

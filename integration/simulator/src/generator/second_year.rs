@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::{Generator, definitions::strings, edits::next_steps};
 use crate::{
     history::{Action, Request, Row, RowChange, Transaction, TypeChange},
-    model::{Check, Fields, Model, Org, PADDING, Policy, Record, Role, Step},
+    model::{Check, Fields, Model, PADDING, Policy, Record, Role, Step},
     world::World,
 };
 
@@ -64,19 +64,10 @@ impl Generator {
     pub(super) fn add_party(&mut self, _: &World, model: &Model) -> Option<Action> {
         let record = self.record(model, |record| record.tag.is_some())?;
         let name = record.name.record_type.clone();
-        let mut privacy = model.definitions.types[&name].keyed.private.clone()?;
+        let privacy = model.definitions.types[&name].keyed.private.as_ref()?;
+        let newcomer = self.newcomer(privacy, model)?;
 
-        let is_new = |member: &Org| {
-            !privacy.holders.contains(&member.to_string()) && !privacy.readers.contains(member)
-        };
-        let newcomer = self.pick(model.hosts.keys().copied().filter(is_new))?;
-        if self.chance(70) {
-            privacy.holders.push(newcomer.to_string());
-        } else {
-            privacy.readers.push(newcomer);
-        }
-
-        let changes = vec![TypeChange::Private(Some(privacy))];
+        let changes = vec![TypeChange::Private(Some(self.widened(privacy, newcomer)))];
         let mut request = Request::ChangeType { name: name.clone(), changes };
         if self.chance(if model.rules >= 6 { 80 } else { 5 }) {
             request = Request::Accepting(request.into());
@@ -174,7 +165,7 @@ impl Generator {
         self.plan([change, upgrade])
     }
 
-    fn upgrade_of(&mut self, record: &Record, fields: Fields) -> Action {
+    pub(super) fn upgrade_of(&mut self, record: &Record, fields: Fields) -> Action {
         let row = Row { record: record.name.clone(), change: RowChange::Set(fields) };
         self.submit(record.owner.member(Role::Admin), Request::Upgrade(vec![row]))
     }

@@ -217,6 +217,8 @@ pub enum Forgery {
     Replaces(u64),
     /// Has the row twice.
     Repetition,
+    /// Reverses the rows, so that the altered one is the last.
+    Reversal,
     /// Claims that a private record needs no further signatures.
     NoNeeds,
     /// Claims that a private record needs only the nodes of these.

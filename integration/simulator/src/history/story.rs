@@ -201,6 +201,7 @@ impl Display for Forgery {
             Self::Owner(owner) => write!(f, "names {owner} as its owner"),
             Self::Replaces(revision) => write!(f, "replaces revision {revision}"),
             Self::Repetition => f.write_str("has that row twice"),
+            Self::Reversal => f.write_str("reverses the rows"),
             Self::NoNeeds => f.write_str("claims that nobody else must sign"),
             Self::Endorsers(nodes) => {
                 write!(f, "claims that it needs only the nodes of {}", plain(nodes))

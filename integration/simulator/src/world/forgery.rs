@@ -24,6 +24,10 @@ pub(super) fn forge(mut draft: Draft, forgery: &Forgery) -> Result<Draft> {
         edits.extend(edits.first().cloned());
         records.extend(records.first().cloned());
         draft.contents.extend(draft.contents.first().cloned());
+    } else if *forgery == Forgery::Reversal {
+        edits.reverse();
+        records.reverse();
+        draft.contents.reverse();
     } else if let Some((record, content)) = records.first_mut().zip(draft.contents.first_mut()) {
         forge_private(record, content, forgery);
         record.root = content.root().map_err(Error::fault)?;

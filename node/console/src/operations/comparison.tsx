@@ -21,7 +21,7 @@ import { addedRows, memberRows, removedRows, replacedCaRows, requestRows } from 
 import { otherRows } from "./other-options.js";
 import { Records } from "./records.js";
 import { type FieldComparison, RowTable } from "./rows.js";
-import { KeptKeyRules, bookRows, policyRow, recordTypeRows } from "./rules.js";
+import { KeptKeyRules, acceptanceRows, bookRows, policyRow, recordTypeRows } from "./rules.js";
 import { titleOf } from "./titles.js";
 import { TypeReviews } from "./type-reviews.js";
 
@@ -154,7 +154,11 @@ function compareChange(change: api.Change, registry: Registry): Difference {
 
 function compareParts(change: api.Change, registry: Registry): Difference {
   const parts = partsOf(change).map((part) => ({ ...compareChange(part, registry), title: titleOf({ change: part }) }));
-  return { note: "These changes take effect together, or not at all.", rows: [], parts };
+  const rows = acceptanceRows(change.set_definitions?.accepts);
+
+  const notes = ["These changes take effect together, or not at all."];
+  if (rows.length > 0) notes.push("Each admin who signs lets the accepted parties get their organisation’s records.");
+  return { note: notes.join(" "), rows, parts };
 }
 
 function compareInWords(change: api.Change, registry: Registry): Difference {

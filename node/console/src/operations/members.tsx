@@ -8,6 +8,7 @@ import { KeyView, Roles } from "../registry/members.js";
 import { type Registry, lostMembers } from "../registry/registry.js";
 import { Fingerprint } from "../ui/key-code.js";
 import type { FieldComparison } from "./rows.js";
+import { acceptanceRows } from "./rules.js";
 import { replacesRecoveryKey } from "./titles.js";
 
 /** What a user or a node has. */
@@ -65,6 +66,7 @@ export function requestRows(request: api.JoinRequest): readonly FieldComparison[
           { what: "Certificate authority", then: <CertificateView pem={node.ca} /> },
         ]
       : []),
+    ...acceptanceRows(request.accepts),
   ];
 }
 

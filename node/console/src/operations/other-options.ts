@@ -24,6 +24,7 @@ const keyed = {
   private: whole("accepted", "converted", "holders", "readers"),
   states: { ...whole("field", "first", "pending", "posted"), steps },
 };
+const accepts = whole("holders", "name", "readers");
 const member = whole("address", "gateways", "node", "public_key", "revision", "roles", "standing", "user");
 
 /** A new option needs no entry here. Add it only together with its words. */
@@ -42,6 +43,7 @@ const COVERAGE: Coverage = {
       ...whole("admin", "host", "moves", "organisation", "votes"),
       // The fingerprint stands for these.
       ...whole("admin_key", "created", "network", "next_recovery_key", "recovery_key"),
+      accepts,
       first_node: whole("address", "ca", "name", "public_key", "validator"),
     },
   },
@@ -49,11 +51,11 @@ const COVERAGE: Coverage = {
   replace_admin: { certificate: true, request: whole("admin", "network", "public_key", "revision") },
   revoke_certificates: whole("issued_before", "member", "serials"),
   set_book: {
-    ...whole("assets", "dated", "decimals", "keeper", "name", "revision", "spend"),
+    ...whole("assets", "dated", "decimals", "keeper", "name", "revision", "spend", "unit"),
     authority: policy,
     issue: policy,
   },
-  set_definitions: whole("books", "policies", "record_types"),
+  set_definitions: { ...whole("books", "policies", "record_types"), accepts },
   set_policy: { ...whole("name", "revision"), policy },
   set_record_type: { ...whole("indexes", "name", "revision", "schema", "standing", "tally"), checks, keyed, policy },
   set_vote: whole("organisation", "revision", "votes"),

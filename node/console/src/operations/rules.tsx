@@ -1,9 +1,9 @@
 /** What changes of policies, books and record types set. */
 
-import { type api, writeJson } from "minidlt/browser";
+import { type api, visible, writeJson } from "minidlt/browser";
 
 import { counted } from "../formats/words.js";
-import { type KeyedType, KeyFacts, keyFacts } from "../registry/key-rules.js";
+import { type KeyedType, KeyFacts, entriesInWords, keyFacts } from "../registry/key-rules.js";
 import { PolicyTree } from "../registry/policy-tree.js";
 import { hasTally } from "../registry/record-type.js";
 import { aRole } from "../registry/roles.js";
@@ -27,7 +27,20 @@ export function policyRow(
 
 export function bookRows(set: api.SetBook | api.Book, now?: api.Book): readonly FieldComparison[] {
   const before = now && bookFacts(now, ", now");
-  return bookFacts(set, "").map(([what, then], at) => ({ what, then, now: before?.[at]?.[1] }));
+  const rows = bookFacts(set, "").map(([what, then], at) => ({ what, then, now: before?.[at]?.[1] }));
+
+  // A change that omits the unit keeps it.
+  const unit = set.unit ?? now?.unit;
+  if (unit === undefined) return rows;
+  return [...rows, { what: "Unit", then: visible(unit), now: now && visible(now.unit ?? "none") }];
+}
+
+/** The holders and readers that a signature accepts, with a row for each type. */
+export function acceptanceRows(acceptances: readonly api.TypeAcceptance[] = []): readonly FieldComparison[] {
+  return acceptances.map(({ name, holders = [], readers = [] }) => ({
+    what: `Accepted for ${name}`,
+    then: entriesInWords([...holders, ...readers]),
+  }));
 }
 
 function bookFacts(book: api.SetBook | api.Book, when: string) {

@@ -7,6 +7,7 @@ import { useSession } from "../../ledger/session.js";
 import { Mark, ResourceView } from "../../ui/notice.js";
 import { usePage } from "../../ui/pager.js";
 import { InboxLimits, StepItem } from "../inbox/step-item.js";
+import { AcceptanceRequest } from "../record-types/acceptance.js";
 import { ProposalItem, SHOWN } from "./proposals.js";
 
 /** Limit: how many records are shown at once. */
@@ -21,7 +22,9 @@ export function Waiting({ isQuiet }: { readonly isQuiet: boolean }) {
     [],
   );
   const [steps, pager] = usePage(useWaitingSteps(), PAGE);
-  if (isQuiet && !count) return null;
+  const acceptances = inbox.state === "ready" ? (inbox.value.acceptances ?? []) : [];
+  const isEmpty = inbox.state === "ready" && !inbox.value.more && acceptances.length === 0;
+  if (isQuiet && !count && acceptances.length === 0) return null;
   return (
     <section class="card" aria-label="Waiting for you">
       <div class="row">
@@ -45,11 +48,14 @@ export function Waiting({ isQuiet }: { readonly isQuiet: boolean }) {
               ))}
             </ul>
           ) : (
-            inbox.state === "ready" && !inbox.value.more && <p class="quiet">Nothing is waiting for you.</p>
+            isEmpty && <p class="quiet">Nothing is waiting for you.</p>
           )
         }
       </ResourceView>
       {pager}
+      {acceptances.map((acceptance) => (
+        <AcceptanceRequest key={acceptance.name} of={acceptance} />
+      ))}
       <InboxLimits />
     </section>
   );

@@ -15,8 +15,8 @@ import { type Opener, useEditor } from "../../ui/editor.js";
 import { ResourceView, Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { Json } from "../../ui/values.js";
+import { Acceptance } from "./acceptance.js";
 import { SetRecordType } from "./form.js";
-import { Acceptance } from "./privacy.js";
 
 export function RecordTypeEntry({ name }: { readonly name: string }) {
   const listed = useRegistry().recordTypes.find((type) => type.name === name);

@@ -1,15 +1,12 @@
-/** Chooses the holders and readers of a private type, and accepts those that were added later. */
+/** Chooses the holders and readers of a private type. */
 
 import type { api } from "minidlt/browser";
 
 import { pointerTo } from "../../formats/pointer.js";
-import { hasRole, useSession } from "../../ledger/session.js";
 import { entriesInWords } from "../../registry/key-rules.js";
 import { activeOrganisations, useRegistry } from "../../registry/registry.js";
 import { Choices } from "../../signing/form.js";
-import { useSigning } from "../../signing/provider.js";
 import { Checkbox } from "../../ui/inputs.js";
-import { Notice } from "../../ui/notice.js";
 import type { Field } from "./fields.js";
 import { partyFields } from "./key-fields.js";
 
@@ -55,40 +52,6 @@ export function PrivacyFields({ fields, before, privacy, set }: PrivacyFieldsPro
             <p class="quiet small">Holders and readers that you add may need each organisation’s acceptance.</p>
           )}
         </>
-      )}
-    </>
-  );
-}
-
-export function Acceptance({ name, privacy }: { readonly name: string; readonly privacy: api.Privacy }) {
-  const session = useSession();
-  const sign = useSigning();
-  const { organisation } = session.me.identity;
-  const added = new Map(Object.entries(privacy.accepted ?? {}));
-  const isPending = (entry: string) => entry !== organisation && added.get(entry)?.includes(organisation) === false;
-  const [holders, readers] = [privacy.holders.filter(isPending), privacy.readers?.filter(isPending) ?? []];
-  const accept_record_type = {
-    name,
-    organisation,
-    ...(holders.length > 0 && { holders }),
-    ...(readers.length > 0 && { readers }),
-  };
-  return (
-    <>
-      {privacy.converted && <p>Public records from before the type became private stay public.</p>}
-      {[...added].map(([entry, by]) => (
-        <p key={entry}>
-          Added later: {entriesInWords([entry])}, accepted by {entriesInWords(by) || "nobody"}.
-        </p>
-      ))}
-      {holders.length + readers.length > 0 && (
-        <Notice tone="warn">
-          Records that {organisation} holds do not go to {entriesInWords([...holders, ...readers])} until one of its
-          admins accepts.{" "}
-          {hasRole(session, "admin") && (
-            <button onClick={() => void sign({ what: { change: { accept_record_type } } })}>Accept</button>
-          )}
-        </Notice>
       )}
     </>
   );

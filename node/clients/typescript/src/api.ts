@@ -2027,16 +2027,7 @@ export interface components {
             /** @description Entries of the type's `readers`. */
             readers?: components["schemas"]["Name"][];
         };
-        /** @description Holders and readers of a private type that a signature accepts. From version 6 of the rules on. */
         Acceptance: {
-            /** @description Entries of its `holders`. */
-            holders?: string[];
-            /** @description The type. */
-            name: components["schemas"]["Name"];
-            /** @description Entries of its `readers`. */
-            readers?: components["schemas"]["Name"][];
-        };
-        Acceptance2: {
             /** @description For the invitation of an organisation: its request. */
             join?: components["schemas"]["Join"];
             login: components["schemas"]["NewLogin"];
@@ -3204,7 +3195,7 @@ export interface components {
         };
         Inbox: {
             /** @description For an admin: the added holders and readers that its organisation has not accepted. `count` leaves them out, because an organisation may refuse them for ever. */
-            acceptances?: components["schemas"]["Acceptance"][];
+            acceptances?: components["schemas"]["TypeAcceptance"][];
             /** @description Proposals, breaks and records together. */
             count: number;
             /** @description Left out if there are none. Pages may repeat them. */
@@ -3331,7 +3322,7 @@ export interface components {
         /** @description It has either `host` and `recovery_key`, or `first_node`. */
         JoinRequest: {
             /** @description The added holders and readers of private types that a new member accepts. From version 6 of the rules on. */
-            accepts?: components["schemas"]["Acceptance"][];
+            accepts?: components["schemas"]["TypeAcceptance"][];
             /** @description The name of its admin. */
             admin: components["schemas"]["Name"];
             admin_key: components["schemas"]["PublicKey"];
@@ -4407,7 +4398,7 @@ export interface components {
         /** @description Sets several books, record types and policies, all or none. Each needs the signatures that it would need alone, and they may refer to each other. From version 5 of the rules on. */
         SetDefinitions: {
             /** @description The holders and readers that it adds, and that each admin accepts by signing it. From version 6 of the rules on. */
-            accepts?: components["schemas"]["Acceptance"][];
+            accepts?: components["schemas"]["TypeAcceptance"][];
             books?: components["schemas"]["SetBook"][];
             policies?: components["schemas"]["SetPolicy"][];
             record_types?: components["schemas"]["SetRecordType"][];
@@ -4812,6 +4803,15 @@ export interface components {
             first: components["schemas"]["SignedVote"];
             second: components["schemas"]["SignedVote"];
         };
+        /** @description Holders and readers of a private type that a signature accepts. From version 6 of the rules on. */
+        TypeAcceptance: {
+            /** @description Entries of its `holders`. */
+            holders?: string[];
+            /** @description The type. */
+            name: components["schemas"]["Name"];
+            /** @description Entries of its `readers`. */
+            readers?: components["schemas"]["Name"][];
+        };
         /** @description A record type in a genesis. The fields are those of `set_record_type`. */
         TypeDefinition: {
             checks?: components["schemas"]["Check"][];
@@ -5115,7 +5115,6 @@ export interface components {
 }
 export type AcceptRecordType = components['schemas']['AcceptRecordType'];
 export type Acceptance = components['schemas']['Acceptance'];
-export type Acceptance2 = components['schemas']['Acceptance2'];
 export type AccountBalance = components['schemas']['AccountBalance'];
 export type AccountMovement = components['schemas']['AccountMovement'];
 export type Activity = components['schemas']['Activity'];
@@ -5376,6 +5375,7 @@ export type Transaction = components['schemas']['Transaction'];
 export type Transfer = components['schemas']['Transfer'];
 export type TwoProposals = components['schemas']['TwoProposals'];
 export type TwoVotes = components['schemas']['TwoVotes'];
+export type TypeAcceptance = components['schemas']['TypeAcceptance'];
 export type TypeDefinition = components['schemas']['TypeDefinition'];
 export type TypeVersions = components['schemas']['TypeVersions'];
 export type UncheckedDecision = components['schemas']['UncheckedDecision'];
@@ -9045,7 +9045,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["Acceptance2"];
+                "application/json": components["schemas"]["Acceptance"];
             };
         };
         responses: {

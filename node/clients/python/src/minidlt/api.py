@@ -600,6 +600,17 @@ Transfer = TypedDict(
 )
 
 
+class TypeAcceptance(TypedDict):
+    """Holders and readers of a private type that a signature accepts. From version 6 of the rules on."""
+
+    holders: NotRequired[list[str]]
+    """Entries of its `holders`."""
+    name: Name
+    """The type."""
+    readers: NotRequired[list[Name]]
+    """Entries of its `readers`."""
+
+
 class UncheckedDecision(TypedDict):
     """A decision that a node could not check in full."""
 
@@ -681,17 +692,6 @@ class AcceptRecordType(TypedDict):
     organisation: Name
     readers: NotRequired[list[Name]]
     """Entries of the type's `readers`."""
-
-
-class Acceptance(TypedDict):
-    """Holders and readers of a private type that a signature accepts. From version 6 of the rules on."""
-
-    holders: NotRequired[list[str]]
-    """Entries of its `holders`."""
-    name: Name
-    """The type."""
-    readers: NotRequired[list[Name]]
-    """Entries of its `readers`."""
 
 
 class AccountMovement(TypedDict):
@@ -1075,7 +1075,7 @@ class InventoryPage(TypedDict):
 class JoinRequest(TypedDict):
     """It has either `host` and `recovery_key`, or `first_node`."""
 
-    accepts: NotRequired[list[Acceptance]]
+    accepts: NotRequired[list[TypeAcceptance]]
     """The added holders and readers of private types that a new member accepts. From version 6 of the rules on."""
     admin: Name
     """The name of its admin."""
@@ -2522,7 +2522,7 @@ class HistoricRecord(TypedDict):
 
 
 class Inbox(TypedDict):
-    acceptances: NotRequired[list[Acceptance]]
+    acceptances: NotRequired[list[TypeAcceptance]]
     """For an admin: the added holders and readers that its organisation has not accepted. `count` leaves them out, because an organisation may refuse them for ever."""
     count: int
     """Proposals, breaks and records together."""
@@ -2715,7 +2715,7 @@ class WithdrawOperation(TypedDict):
     withdraw: Withdrawal
 
 
-class Acceptance2(TypedDict):
+class Acceptance(TypedDict):
     join: NotRequired[Join]
     """For the invitation of an organisation: its request."""
     login: NewLogin
@@ -3034,7 +3034,7 @@ class RecordProof(TypedDict):
 class SetDefinitions(TypedDict):
     """Sets several books, record types and policies, all or none. Each needs the signatures that it would need alone, and they may refer to each other. From version 5 of the rules on."""
 
-    accepts: NotRequired[list[Acceptance]]
+    accepts: NotRequired[list[TypeAcceptance]]
     """The holders and readers that it adds, and that each admin accepts by signing it. From version 6 of the rules on."""
     books: NotRequired[list[SetBook]]
     policies: NotRequired[list[SetPolicy]]

@@ -76,7 +76,9 @@ fn overlooked_flaw(
         && let Err(Error::Refusal(refusal)) = network.verify(&submission)
     {
         // Another amount can also be the first to touch a closed or a future day.
-        let is_cause = |found: &str| [code, "date-closed", "date-in-future"].contains(&found);
+        // And it makes a step an amendment, for which the lines of an older record are judged.
+        let causes = [code, "date-closed", "date-in-future", "line-overrides-record"];
+        let is_cause = |found: &str| causes.contains(&found);
         let is_other =
             refusal.kind == "bad-move" && !refusal.errors.iter().any(|error| is_cause(&error.code));
         return is_other.then_some("its refusal names another cause");

@@ -96,7 +96,12 @@ impl Generator {
         Some(Action::Submit(transaction))
     }
 
-    fn measure(&mut self, name: &str, given: &Fields, model: &Model) -> Option<Transaction> {
+    pub(super) fn measure(
+        &mut self,
+        name: &str,
+        given: &Fields,
+        model: &Model,
+    ) -> Option<Transaction> {
         let (anybody, Row { mut record, change: RowChange::Create(fields) }) =
             self.creation(name, model)?
         else {
@@ -158,7 +163,10 @@ impl Generator {
         };
         freeze.timing = Timing::NextBlock;
         payment.timing = Timing::NextBlock;
-        Some(Action::Lie { liar, transactions: vec![freeze, payment], lies: vec![Lie::AcceptAll] })
+
+        let sequel = self.harmless_sequel(account, model);
+        let transactions = [freeze, payment].into_iter().chain(sequel).collect();
+        Some(Action::Lie { liar, transactions, lies: vec![Lie::AcceptAll] })
     }
 
     /// An edit that probably pays or reserves, and the content after it.

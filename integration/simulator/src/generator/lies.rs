@@ -7,7 +7,7 @@ use serde_json::json;
 use super::{Generator, edits::holders};
 use crate::{
     history::{Action, BlockFlaw, Forgery, Lie, Request, Row, RowChange, Timing, Transaction},
-    model::{Definitions, Fields, Model, Org, Record},
+    model::{Definitions, Fields, Model, Org, Record, RecordName},
     world::World,
 };
 
@@ -60,11 +60,11 @@ impl Generator {
             };
             let liar =
                 keeper_of(&transaction, model).filter(|keeper| model.dishonest.contains(keeper))?;
-            return Some(Action::Lie {
-                liar,
-                transactions: vec![transaction],
-                lies: vec![Lie::AcceptAll],
-            });
+            let record = model.record(&first_row(&transaction)?.record);
+            let payer = record.and_then(|record| record.current().content.text("/from"));
+            let sequel = payer.and_then(|account| self.harmless_sequel(account, model));
+            let transactions = [transaction].into_iter().chain(sequel).collect();
+            return Some(Action::Lie { liar, transactions, lies: vec![Lie::AcceptAll] });
         }
         let count = self.one_of([1, 1, 2]);
         let transactions = self.kept_edits(count, model);
@@ -93,6 +93,18 @@ impl Generator {
         };
         lies.extend(self.chance(15).then_some(Lie::Withhold));
         Some(Action::Lie { liar, transactions, lies })
+    }
+
+    /// Sometimes returns a valid transaction on an account, so that a lie about that is not the last
+    /// entry of its extract.
+    pub(super) fn harmless_sequel(&mut self, account: &str, model: &Model) -> Option<Transaction> {
+        if self.chance(25) {
+            return None;
+        }
+
+        let fields = Fields::default().with("to", account).with("amount", 1);
+        let sequel = self.measure("measure", &fields.with("kind", "freeze"), model)?;
+        Some(Transaction { timing: Timing::NextBlock, ..sequel })
     }
 
     pub(super) fn flawed_block(&mut self, _: &World, model: &Model) -> Option<Action> {
@@ -183,7 +195,7 @@ impl Generator {
         let mut edit = || {
             let (author, row) = self.row(model).filter(|(_, row)| moves(row))?;
             model.definitions.keeper_of(&row.record.record_type)?;
-            Some(self.undecided(author, row, vec![]))
+            Some(self.undecided(author, row))
         };
         (0..5 * count).filter_map(|_| edit()).take(count).collect()
     }
@@ -200,7 +212,7 @@ impl Generator {
             let (author, row) = (0..8).find_map(|_| {
                 self.creation("lot", model).filter(|(_, row)| row.record.owner == asset.name.owner)
             })?;
-            return Some(self.undecided(author, Row { record: asset.name.clone(), ..row }, vec![]));
+            return Some(self.undecided(author, Row { record: asset.name.clone(), ..row }));
         }
         let pays = |record: &Record| {
             record.flows(record.current()).keys().any(|route| route.from.is_some())
@@ -212,11 +224,12 @@ impl Generator {
             Fields::default().with("amount", self.one_of([90, 500]))
         };
         let author = self.pick(record.holders())?;
-        Some(self.undecided(
-            author,
-            Row { record: record.name.clone(), change: RowChange::Set(fields) },
-            vec![],
-        ))
+        Some(
+            self.undecided(
+                author,
+                Row { record: record.name.clone(), change: RowChange::Set(fields) },
+            ),
+        )
     }
 
     /// A forged edit of a record whose keeper and other holders are all dishonest, so that only
@@ -257,10 +270,23 @@ impl Generator {
                     .map(|record| ("id".into(), json!(record.name.key))),
             );
         }
-        let forgeries = [Forgery::Content(slipped)]
-            .into_iter()
-            .chain(self.chance(50).then_some(Forgery::NoNeeds));
-        Some(self.undecided(author, row, forgeries.collect()))
+
+        let mut forgeries = vec![Forgery::Content(slipped)];
+        forgeries.extend(self.chance(50).then_some(Forgery::NoNeeds));
+
+        let mut rows = vec![row];
+        if let RowChange::Create(fields) = &rows[0].change
+            && self.chance(50)
+        {
+            // A harmless record comes first.
+            let key = format!("H{}", self.number());
+            let record = RecordName { key, ..rows[0].record.clone() };
+            rows.push(Row { record, change: RowChange::Create(fields.clone()) });
+            forgeries.push(Forgery::Reversal);
+        }
+
+        let transaction = Transaction::new(self.person(author), Request::Edit { rows, forgeries });
+        Some(Transaction { timing: Timing::NextBlock, ..transaction })
     }
 
     fn inside_creation(&mut self, model: &Model) -> Option<(Org, Row)> {
@@ -284,9 +310,11 @@ impl Generator {
         Some((author, Row { record, change: RowChange::Create(fields) }))
     }
 
-    fn undecided(&mut self, author: Org, row: Row, forgeries: Vec<Forgery>) -> Transaction {
-        let request = Request::Edit { rows: vec![row], forgeries };
-        Transaction { timing: Timing::NextBlock, ..Transaction::new(self.person(author), request) }
+    fn undecided(&mut self, author: Org, row: Row) -> Transaction {
+        Transaction {
+            timing: Timing::NextBlock,
+            ..Transaction::new(self.person(author), row.into())
+        }
     }
 }
 

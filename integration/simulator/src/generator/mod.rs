@@ -58,7 +58,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     //
     (Generator::take_measure, 30, &[Feature::Authority]),
     (Generator::overrule, 14, &[Feature::Authority]),
-    (Generator::freeze_payer, 6, &[Feature::Authority]),
+    (Generator::freeze_payer, 10, &[Feature::Authority]),
     (Generator::set_authority, 3, &[Feature::Authority, Feature::BookChanges]),
     (Generator::introduce_credit, 120, &[Feature::Authority]),
     (Generator::close, 10, &[Feature::ValueDates]),
@@ -70,6 +70,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::pay_fee, 8, &[]),
     (Generator::race_with_act, 30, &[Feature::Races]),
     (Generator::race_for_record, 5, &[Feature::Races]),
+    (Generator::race_with_target, 14, &[Feature::References]),
     (Generator::create_ring, 18, &[Feature::Races]),
     (Generator::settle_ring, 600, &[Feature::Races]),
     //
@@ -119,6 +120,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::change_moves, 5, &[Feature::TypeChanges]),
     (Generator::upgrade, 25, &[Feature::TypeChanges]),
     (Generator::upgrade_past_approval, 10, &[Feature::TypeChanges]),
+    (Generator::step_without_version, 10, &[Feature::TypeChanges, Feature::References]),
     (Generator::upgrade_sold_asset, 14, &[Feature::TypeChanges, Feature::RecordAssets]),
     (Generator::open_later_link, 14, &[Feature::TypeChanges, Feature::References]),
     (Generator::add_party, 8, &[Feature::TypeChanges, Feature::Privacy]),

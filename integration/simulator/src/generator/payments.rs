@@ -6,12 +6,24 @@ use serde_json::json;
 use super::Generator;
 use crate::{
     history::{Action, Row, RowChange, Transaction},
-    model::{Account, Fields, LIMIT, Model, Org, RecordType, Role},
+    model::{Account, Fields, LIMIT, Model, Org, RecordName, RecordType, Role},
     world::World,
 };
 
 /// What an account gets so that it can pay.
 const DEPOSIT: i64 = 30;
+
+/// The creation of a record, and its steps until it is done.
+pub(super) struct Posting {
+    pub record: RecordName,
+    pub transactions: Vec<Transaction>,
+}
+
+impl Posting {
+    pub fn into_actions(self) -> impl Iterator<Item = Action> {
+        self.transactions.into_iter().map(Action::Submit)
+    }
+}
 
 impl Generator {
     /// An account pays a little more than it has, all that its limit allows, or more than that.
@@ -72,7 +84,7 @@ impl Generator {
         let fields = amount_fields(amount.max(1), record_type)
             .with("from", neighbour.name)
             .with("asset", neighbour.asset);
-        actions.extend(self.posting("payment", &fields, model)?);
+        actions.extend(self.posting("payment", &fields, model)?.into_actions());
         self.plan(actions)
     }
 
@@ -87,22 +99,22 @@ impl Generator {
         if self.chance(70) {
             actions = self.deposit(payer, model)?;
         }
-        actions.extend(self.posting(name, &fields, model)?);
+        actions.extend(self.posting(name, &fields, model)?.into_actions());
         self.plan(actions)
     }
 
     fn deposit(&mut self, account: &str, model: &Model) -> Option<Vec<Action>> {
         let fields = Fields::default().with("to", account).with("amount", DEPOSIT);
-        self.posting("deposit", &fields.with("asset", "EUR"), model)
+        let deposit = self.posting("deposit", &fields.with("asset", "EUR"), model)?;
+        Some(deposit.into_actions().collect())
     }
 
     fn pay(&mut self, given: &Fields, model: &Model) -> Option<Action> {
-        let actions = self.posting("payment", given, model)?;
-        self.plan(actions)
+        let payment = self.posting("payment", given, model)?;
+        self.plan(payment.into_actions())
     }
 
-    /// Returns the creation of a record, and its steps until it is done.
-    fn posting(&mut self, name: &str, given: &Fields, model: &Model) -> Option<Vec<Action>> {
+    pub(super) fn posting(&mut self, name: &str, given: &Fields, model: &Model) -> Option<Posting> {
         let record_type = &model.definitions.types[name];
         let fields = self.timely_content(name, model)?.merged(&given.0);
         let payer = fields.party("/from")?;
@@ -124,7 +136,8 @@ impl Generator {
             .map(|change| Row { record: record.clone(), change });
 
         let author = payer.member(Role::Admin);
-        Some(rows.map(|row| Action::Submit(Transaction::new(author, row.into()))).collect())
+        let transactions = rows.map(|row| Transaction::new(author, row.into())).collect();
+        Some(Posting { record, transactions })
     }
 
     /// That of a new record which no deadline or closing stops.

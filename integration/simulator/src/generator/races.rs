@@ -4,7 +4,7 @@ use super::{Generator, Source, edits::next_steps};
 use crate::{
     feature::Feature,
     history::{Action, Request, Row, RowChange, Timing, Transaction},
-    model::{Model, Role},
+    model::{Fields, Model, Role},
     world::World,
 };
 
@@ -51,12 +51,39 @@ impl Generator {
         self.race(step, rival)
     }
 
+    /// A payment waits for an order. Its last step meets the cancellation of that.
+    pub(super) fn race_with_target(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let types = &model.definitions.types;
+        if types["payment"].read_type()? != "order" || types["order"].keyed.private.is_some() {
+            return None;
+        }
+
+        let order = self.posting("order", &Fields::default(), model)?;
+        let link = Fields::default().with("link", order.record.reference());
+        let mut payment = self.posting("payment", &link, model)?;
+        let step = payment.transactions.pop()?;
+
+        let author = order.transactions[0].author;
+        let row = Row { record: order.record.clone(), change: RowChange::Cancel };
+        let cancellation = Transaction::new(author, row.into());
+
+        self.planned.extend(order.into_actions().chain(payment.into_actions()));
+        let Some(keeper) = model.definitions.keeper_of("payment") else {
+            return self.race(step, cancellation);
+        };
+
+        // The keeper endorses the step before the cancellation, and decides it afterwards.
+        self.plan([
+            waiting(step),
+            Action::Stop(keeper),
+            Action::Submit(cancellation),
+            Action::Start(keeper),
+        ])
+    }
+
     /// `signed` is prepared before `act` takes effect. It comes before or after it in the same
     /// block, or in the next one.
     pub(super) fn race(&mut self, signed: Transaction, act: Transaction) -> Option<Action> {
-        let waiting =
-            |transaction| Action::Submit(Transaction { timing: Timing::NextBlock, ..transaction });
-
         match self.random.u32(..10) {
             0..3 => self.plan([waiting(act), Action::Submit(signed)]),
             3..6 => self.plan([waiting(signed), Action::Submit(act)]),
@@ -80,4 +107,8 @@ impl Generator {
 fn immediate(action: Action) -> Option<Transaction> {
     let Action::Submit(transaction) = action else { return None };
     Some(Transaction { timing: Timing::Now, ..transaction })
+}
+
+fn waiting(transaction: Transaction) -> Action {
+    Action::Submit(Transaction { timing: Timing::NextBlock, ..transaction })
 }

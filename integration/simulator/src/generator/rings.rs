@@ -10,8 +10,16 @@ use crate::{
 /// A record that pays nothing yet.
 pub(super) struct Debt {
     payer: Org,
+    is_in_ring: bool,
     /// The edit that pays it.
     settlement: Row,
+}
+
+struct Claim {
+    payer: Org,
+    receiver: Org,
+    amount: i64,
+    is_in_ring: bool,
 }
 
 impl Generator {
@@ -28,21 +36,15 @@ impl Generator {
             .with("fee", 0);
         let mut members: Vec<_> = model.hosts.keys().copied().collect();
         self.random.shuffle(&mut members);
-        members.truncate(self.one_of([2, 3, 3]));
-
-        // The netting of a ring must not cover a payment that follows it.
-        let mut receivers = members.clone();
-        receivers.rotate_left(1);
-        if self.chance(25) {
-            members.push(self.pick(members.clone())?);
-            receivers.push(self.organisation(model));
+        if self.chance(60) {
+            members.sort_by_key(|member| !model.balances.has_funds(*member));
         }
+        members.truncate(self.one_of([2, 3, 3]));
 
         let usual = if record_type.checks.contains(&Check::SmallAmount) { 90 } else { 400 };
         let mut creations = Vec::new();
-        for (payer, receiver) in members.into_iter().zip(receivers) {
-            let discount = if self.chance(15) { self.one_of([1, 5, 80]) } else { 0 };
-            let owed = amount_fields(usual - discount, record_type);
+        for Claim { payer, receiver, amount, is_in_ring } in self.claims(&members, usual, model) {
+            let owed = amount_fields(amount, record_type);
             let first = if has_states {
                 owed.clone().with("status", "open")
             } else {
@@ -54,15 +56,39 @@ impl Generator {
                 &Fields::default().with("id", format!("N{}", self.number())),
                 payer,
             )?;
-            let fields =
+            let mut fields =
                 common.merged(&first.0).with("from", payer.as_str()).with("to", receiver.as_str());
+            if !is_in_ring {
+                fields = fields.with("note", "after the ring");
+            }
+
             let creation = Row { record: record.clone(), change: RowChange::Create(fields) };
             creations
                 .push(Action::Submit(Transaction::new(payer.member(Role::Admin), creation.into())));
-            self.debts
-                .push(Debt { payer, settlement: Row { record, change: RowChange::Set(last) } });
+            self.debts.push(Debt {
+                payer,
+                is_in_ring,
+                settlement: Row { record, change: RowChange::Set(last) },
+            });
         }
         self.plan(creations)
+    }
+
+    fn claims(&mut self, members: &[Org], usual: i64, model: &Model) -> Vec<Claim> {
+        let mut claims = Vec::new();
+        for (&payer, &receiver) in members.iter().zip(members.iter().cycle().skip(1)) {
+            let discount = if self.chance(15) { self.one_of([1, 5, 80]) } else { 0 };
+            claims.push(Claim { payer, receiver, amount: usual - discount, is_in_ring: true });
+        }
+
+        // A payment follows the ring. It spends what its payer has gained there, or much more.
+        if self.chance(45) {
+            claims[0].amount = usual - 2;
+            let receiver = self.organisation(model);
+            let amount = self.one_of([2, 2, usual]);
+            claims.push(Claim { payer: members[0], receiver, amount, is_in_ring: false });
+        }
+        claims
     }
 
     /// With a run, with one public transaction, or with one private transaction of each payer.
@@ -83,15 +109,17 @@ impl Generator {
         let may_run = step
             .and_then(|step| step.policy.as_ref())
             .is_some_and(|policy| policy.is_met(&[author], content));
-        if may_run && self.chance(50) {
+        if may_run && self.chance(70) {
             let only = [("note".into(), content.text("/note")?.into())].into();
-            let killed_after = self.kill();
-            return Some(Action::Run(Run {
-                only,
-                consent: true,
-                killed_after,
-                ..Run::new(author, &record_type, "done")
-            }));
+            let run = Run { only, consent: true, ..Run::new(author, &record_type, "done") };
+            let Some(last) = debts.iter().find(|debt| !debt.is_in_ring) else {
+                return Some(Action::Run(Run { killed_after: self.kill(), ..run }));
+            };
+
+            // A killed run leaves its group waiting, so the next payment joins its decision.
+            let run = Run { killed_after: Some(debts.len() - 1), ..run };
+            let payment = Transaction::new(author, last.settlement.clone().into());
+            return self.plan([Action::Run(run), Action::Submit(payment)]);
         }
         if keeper.is_none() {
             let rows = debts.into_iter().map(|debt| debt.settlement).collect();
@@ -99,12 +127,14 @@ impl Generator {
         }
         // Otherwise the next action joins the decision.
         let last = self.chance(60).then_some(debts.len() - 1);
-        self.plan(debts.into_iter().enumerate().map(|(position, Debt { payer, settlement })| {
-            let timing = if Some(position) == last { Timing::Now } else { Timing::NextBlock };
-            Action::Submit(Transaction {
-                timing,
-                ..Transaction::new(payer.member(Role::Admin), settlement.into())
-            })
-        }))
+        self.plan(debts.into_iter().enumerate().map(
+            |(position, Debt { payer, settlement, .. })| {
+                let timing = if Some(position) == last { Timing::Now } else { Timing::NextBlock };
+                Action::Submit(Transaction {
+                    timing,
+                    ..Transaction::new(payer.member(Role::Admin), settlement.into())
+                })
+            },
+        ))
     }
 }

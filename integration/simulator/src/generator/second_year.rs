@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{Generator, definitions::strings, edits::next_steps};
 use crate::{
-    history::{Action, Request, Row, RowChange, Transaction, TypeChange},
+    history::{Action, Forgery, Request, Row, RowChange, Transaction, TypeChange},
     model::{Check, Fields, Model, PADDING, Policy, Record, Role, Step},
     world::World,
 };
@@ -36,6 +36,27 @@ impl Generator {
             fields = fields.with("amount", self.random.u32(10..25));
         }
         self.change_and_upgrade(record, change, fields, model)
+    }
+
+    /// A step gets other signers. Then an old program, which names no version, takes it.
+    pub(super) fn step_without_version(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let record = self.record(model, |record| {
+            record.tag.is_none()
+                && model.definitions.is_versioned(&record.name.record_type)
+                && record.type_in(&model.definitions).keyed.moves.is_empty()
+        })?;
+        let name = record.name.record_type.clone();
+        let step = self.pick(next_steps(record, model))?;
+
+        let policy = Some(self.policy(&model.definitions.types[&name]));
+        let changes = vec![TypeChange::Step(Step { policy, ..step.clone() })];
+        let change = self.govern(Request::ChangeType { name, changes }, model)?;
+
+        let fields = Fields::default().with("status", step.to.as_str());
+        let rows = vec![Row { record: record.name.clone(), change: RowChange::Set(fields) }];
+        let edit = Request::Edit { rows, forgeries: vec![Forgery::NoVersion] };
+        let edit = Transaction::new(record.owner.member(Role::Admin), edit);
+        self.plan([change, Action::Submit(edit)])
     }
 
     /// An asset is upgraded, mostly after some of it has been passed on or reserved.

@@ -129,6 +129,15 @@ impl Balances {
         self.0.get(account).copied().unwrap_or_default()
     }
 
+    /// Whether an organisation's main account has something to spend.
+    pub fn has_funds(&self, organisation: Org) -> bool {
+        self.0.iter().any(|(account, balance)| {
+            account.name == organisation.as_str()
+                && !account.is_control()
+                && balance.available() > 0
+        })
+    }
+
     pub fn apply(&mut self, flows: &Flows) {
         for (account, change) in flows.iter().flat_map(|(route, flow)| route.sides(*flow)) {
             self.0.entry(account).or_default().add(change);

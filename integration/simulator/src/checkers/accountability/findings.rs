@@ -9,6 +9,7 @@ use minidlt_sandbox::{Error, Result};
 use super::{auditor::Auditor, report::Report};
 use crate::{
     checkers::{consent::UNSIGNED_ISSUE, conservation::MISFIT},
+    coverage::give_up,
     history::{Action, Request},
     model::{Entry, Model, Record},
     violation::{Promise, Violation},
@@ -55,6 +56,13 @@ impl Findings {
                 Promise::Consent.violation(CANCELLED_TARGET, &record.name),
             ));
         }
+
+        if record.current().has_documents && !custody.joining.is_empty() {
+            give_up("findings", "an audit cannot tell a new file from one that a join repeats");
+            self.doubtful.insert(origin.id.clone());
+            return;
+        }
+
         for violation in violations {
             self.doubtful.insert(origin.id.clone());
             if violation.fault.is_none()

@@ -6,7 +6,7 @@ use minidlt_protocol::{
     bookkeeping::BookView,
     keyed::Moment,
     private::PrivateRefused,
-    private_keyed::{Contents as _, Holdings, HoldingsError},
+    private_keyed::{Contents as _, HeldRecord, Holdings, HoldingsError},
     types::Name,
 };
 use minidlt_sandbox::Result;
@@ -87,7 +87,13 @@ impl Reading<'_> {
         let namesakes =
             holdings.namesakes((&record_type, &record.name.key), &[], Moment::LATEST)?;
         let tag = record.tag.as_deref().unwrap_or_default();
-        let Some(held) = namesakes.iter().find(|held| tag.contains(&held.tag.to_string())) else {
+
+        // A dishonest author can use the tag of a record with other holders.
+        let holders: Vec<_> = record.first_holders().iter().map(|holder| holder.name()).collect();
+        let is_same = |held: &&HeldRecord| {
+            tag.contains(&held.tag.to_string()) && held.scope.holders == holders
+        };
+        let Some(held) = namesakes.iter().find(is_same) else {
             let owner = record.name.owner.map(Org::name);
             if self.must_await_key() && !contents.has_unknown_key(&record_type, owner.as_ref())? {
                 return Ok(Some(Completeness.violation(

@@ -170,6 +170,13 @@ fn follow(
                 {
                     return Ok(Some(Ending::CannotFollow("a keeper could not check a link")));
                 }
+                Err(Error::Refusal(refusal))
+                    if refusal.detail.contains("of a record does not name") =>
+                {
+                    return Ok(Some(Ending::CannotFollow(
+                        "only in a private record does the owner sign for a party that has left",
+                    )));
+                }
                 Err(Error::Refusal(refusal)) => {
                     let detail = format!("{}: {}", first.name, refusal.detail);
                     let violation =

@@ -15,7 +15,11 @@ const ASSETS: &str = "upgrades: assets";
 /// Checks the current revision of a record, if it is an upgrade that an honest node has seen.
 pub fn check(record: &Record, model: &Model) -> Option<Violation> {
     let transition = record.last_transition();
-    let before = transition.before.filter(|_| transition.is_upgrade())?;
+    if !transition.is_upgrade() {
+        return None;
+    }
+
+    let before = transition.before?;
     let upgrade = Upgrade { transition: &transition, before, model };
 
     let (summary, fault) = if upgrade.changes_fixed_field() {

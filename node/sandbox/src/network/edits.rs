@@ -8,7 +8,8 @@ use minidlt_client_core::{
     sheet::{Change, replacement},
 };
 use minidlt_protocol::{
-    keyed::{Compute, ComputedValue, Edit, merged},
+    advice::keep_state,
+    keyed::{Compute, ComputedValue, Edit, TypeVersion, merged, terms_of},
     private::PrivateEdit,
     rows::{ComparedRow, PrivateFields, RowStatus, Rows, SheetRow},
     transaction::Content,
@@ -132,11 +133,17 @@ impl Network {
         let mut revised = match (&verdict.refusal, &verdict.current) {
             (Some(refusal), _) => return Err(Error::Refusal(refusal.clone())),
             (None, Some(current)) => {
-                let content = merged(
-                    Some(&fields),
-                    &current.content.to_json().map_err(Error::fault)?,
-                    &given,
-                );
+                let before = current.content.to_json().map_err(Error::fault)?;
+                let version = edit.version.unwrap_or(terms_of(current.consent.as_deref()));
+
+                // The node has judged a row without a state as one that keeps the fields of steps.
+                let mut row = given;
+                let registry = &self.chain.registry;
+                if let Some(version) = TypeVersion::new(&edit.record_type, version, registry) {
+                    keep_state(version.rules, &mut row, &before);
+                }
+
+                let content = merged(Some(&fields), &before, &row);
                 replacement(current, (!edit.cancels).then_some(&content))
             }
             _ if verdict.status == RowStatus::New => {

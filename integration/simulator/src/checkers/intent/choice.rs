@@ -95,6 +95,16 @@ impl Query {
         record.owner == self.own || record.parties(record.current()).contains(&self.own)
     }
 
+    /// Whether the step has a policy that does not ask for the user's organisation.
+    fn is_step_of_others(&self, record: &Record, model: &Model) -> bool {
+        let Some(state) = &self.state else { return false };
+        let content = &record.current().content;
+
+        let step = record.type_in(&model.definitions).step(content.state(), state);
+        let Some(policy) = step.and_then(|step| step.policy.as_ref()) else { return false };
+        policy.members(content).iter().all(|signer| signer.organisation != self.own)
+    }
+
     fn names_keys(&self) -> bool {
         !self.selection.keys.is_empty() || self.only.contains_key("id")
     }
@@ -121,6 +131,9 @@ impl Query {
         let is_due = record.is_open() && self.is_due(record, model);
         if !is_due && !self.consent {
             return Some(Meant::Unknowable("it has moved on"));
+        }
+        if !self.concerns(record) && self.is_step_of_others(record, model) {
+            return Some(Meant::Unknowable("its user has no part in it"));
         }
         if !world.written_off(self.own).is_empty() {
             return Some(Meant::Unknowable("its loss may have been accepted"));

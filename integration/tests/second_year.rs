@@ -67,7 +67,7 @@ fn order_type() -> Value {
     let fields = json!({"id": text, "from": text, "status": text, "receipt": text, "amount": {}});
     let step = json!({"from": "open", "to": "done", "fields": ["receipt"]});
     json!({
-        "schema": {"properties": fields},
+        "schema": {"properties": fields, "additionalProperties": false},
         "key": ["id"],
         "private": {"holders": ["Bank", "/from"]},
         "references": {"receipt": "receipt"},
@@ -88,10 +88,16 @@ fn application_changes_in_its_second_year() {
     firms.order(60, " --amend", &["1 amended"]);
     firms.run(ALDER, "record show order O-1 --json", 0, &[r#""terms":1"#]);
 
+    order["schema"]["properties"]["colour"] = json!({"type": "string"});
+    firms.set("order", order.clone(), "");
+    firms.run(ALDER, "record set order O-1 colour=red", 0, &[]);
+    firms.run(ALDER, "record show order O-1 --json", 0, &[r#""terms":2"#]);
+
     let risk = "under rules 5, no check reads refs.receipt";
     let checked = firms.0.minidlt(&["record-type", "check", "order.yaml", "--rules", "5"]);
     assert!(String::from_utf8_lossy(&checked.stderr).contains(risk), "{checked:?}");
     adopt_rules_6(&mut firms);
+    add_approver(&firms, &mut order);
     add_holder(&firms, order);
 }
 
@@ -117,6 +123,20 @@ fn adopt_rules_6(firms: &mut Firms) {
     firms.run(ALDER, "book list", 0, &["unit €"]);
 }
 
+fn add_approver(firms: &Firms, order: &mut Value) {
+    order["policy"] = json!({"organisation": "Birch", "role": "admin"});
+    let said = firms.set("order", order.clone(), "");
+    assert!(said.contains("a policy asks for Birch"), "{said}");
+
+    order["policy"] = json!({"organisation": "Bank", "role": "admin"});
+    firms.set("order", order.clone(), "");
+    firms.run(ALDER, "record upgrade order", 0, &["1 proposed"]);
+    firms.run(BANK, "record upgrade order", 0, &["0 proposed, 1 signed"]);
+    until("the order is upgraded", || {
+        firms.run(ALDER, "record show order O-1 --json", 0, &[]).contains(r#""terms":4"#)
+    });
+}
+
 fn add_holder(firms: &Firms, mut order: Value) {
     order["private"]["holders"] = json!(["Bank", "/from", "Birch"]);
     let said = firms.set("order", order, " --accept");
@@ -126,11 +146,19 @@ fn add_holder(firms: &Firms, mut order: Value) {
     let inbox = firms.run(BANK, "inbox", 0, &[]);
     assert!(!inbox.contains("has gained"), "{inbox}");
     firms.run(ALDER, "inbox", 0, &["type order has gained Birch"]);
+    firms.run(
+        ALDER,
+        "record upgrade order --check",
+        0,
+        &["Birch is named as a party but will not"],
+    );
     firms.run(ALDER, "record-type accept order", 0, &[]);
 
     let said = firms.run(ALDER, "record upgrade order", 0, &[]);
     let proposal = said.lines().find_map(|line| line.strip_prefix("proposal ")).expect(&said);
-    firms.run(BIRCH, &format!("proposals sign {proposal}"), 0, &[]);
+    for signer in [BIRCH, BANK] {
+        firms.run(signer, &format!("proposals sign {proposal}"), 0, &[]);
+    }
     until("Birch holds the order", || {
         firms.run(BIRCH, "record list order", 0, &[]).contains("O-1")
     });

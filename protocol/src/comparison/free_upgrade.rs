@@ -1,5 +1,6 @@
-//! A row that raises an amount needs the current version of its type. Its record is upgraded in
-//! the same edit if that changes neither what it pays, nor who signs or gets it.
+//! A row that raises an amount, or has a new field, needs the current version of its type. Its
+//! record is upgraded in the same edit if that changes neither what it pays, nor who signs or gets
+//! it.
 
 use std::slice;
 
@@ -12,7 +13,8 @@ use crate::{
 
 pub(super) fn needs_upgrade(outcome: &RowOutcome) -> bool {
     let Verdict::Refused(refusal) = &outcome.comparison.verdict else { return false };
-    refusal.details().iter().any(|error| error.code == "needs-upgrade")
+    let raises_amount = refusal.details().iter().any(|error| error.code == "needs-upgrade");
+    raises_amount || refusal.kind() == "record-does-not-fit"
 }
 
 /// `refused` is the outcome of a row under its record's version, and `upgrade` that under the

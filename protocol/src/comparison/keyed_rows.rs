@@ -235,6 +235,10 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
 
         let current = outcome.comparison.current.clone();
         let own_version = self.version_for(current.as_ref());
+        if own_version == self.latest_version() {
+            return Ok(outcome);
+        }
+
         let mut upgrade = self.compare_under(self.version_for(None), row, id, current)?;
         upgrade.comparison.read += outcome.comparison.read;
         let holders = private.map_or(&[][..], |revision| revision.record.holders());

@@ -16,7 +16,7 @@ use minidlt_rules::{
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::sheet::Change;
+use crate::sheet::{Change, changes_version};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Audience {
@@ -114,9 +114,11 @@ pub fn outsiders(rules: &KeyRules, change: &Change) -> BTreeSet<Name> {
         return BTreeSet::new();
     }
 
-    let mut parties = match &change.edit.before {
-        None => parties_of_creation(rules, &change.edit),
-        Some(_) => parties_of_amendment(rules, &change.fields),
+    // An upgrade is a record's only chance to get a holder that its type has gained.
+    let mut parties = if change.edit.before.is_none() || changes_version(&change.edit) {
+        parties_of_creation(rules, &change.edit)
+    } else {
+        parties_of_amendment(rules, &change.fields)
     };
 
     let PrivateFields { holders, readers, .. } = &change.private;

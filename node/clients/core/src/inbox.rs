@@ -35,7 +35,7 @@ use crate::{
     host::{Host, for_each_proposal},
     private::{attachments, content_of, edits_of},
     proposals::{UNDER_WAY, items, list, private_rows},
-    sheet::{Change, Sheet, has_match},
+    sheet::{Change, Sheet, changes_version, has_match},
     states::scalar_of,
     verdict::takes_step,
 };
@@ -181,6 +181,9 @@ impl<'a> Inbox<'a> {
         let files = attachments(private, &edit.documents);
         let mut forms =
             vec![agreed(edit, json!(edit.content), (record.as_ref(), &files), &self.known)];
+        if !only_matches {
+            forms.extend(upgrade(edit, (record.as_ref(), &files), self.own, &self.known));
+        }
         if !only_matches || takes_step(*matching) {
             forms.push(match record {
                 None => public(edit, self.own, &self.known),
@@ -317,6 +320,7 @@ fn forms(
         Forms::from_iter(
             of_match(edit, (None, &edit.documents))
                 .into_iter()
+                .chain(upgrade(edit, (None, &[]), author, known))
                 .chain([public(edit, author, known)]),
         )
     };
@@ -337,13 +341,13 @@ fn forms(
             let private = operation.private_records().iter().zip(draft.contents());
             let private =
                 private.zip(&edits[operation.edits().len()..]).map(|((record, it), edit)| {
-                    let matched = edit
-                        .as_ref()
-                        .and_then(|edit| of_match(edit, (Some(record), &it.attachments)));
-                    matched
-                        .into_iter()
-                        .chain([held(record.clone(), Some(&it.record), &it.attachments, known)])
-                        .collect()
+                    let mut forms = Vec::new();
+                    if let Some(edit) = edit {
+                        forms.extend(of_match(edit, (Some(record), &it.attachments)));
+                        forms.extend(upgrade(edit, (Some(record), &it.attachments), author, known));
+                    }
+                    forms.push(held(record.clone(), Some(&it.record), &it.attachments, known));
+                    forms
                 });
             operation.edits().iter().map(of_edit).chain(private).collect()
         }
@@ -377,6 +381,29 @@ fn agreed(
     let private = private
         .map(|record| held(PrivateRecord { consent: None, ..record.clone() }, None, &[], known));
     fingerprint(&json!([edit.record_type, edit.replaces, edit.before, files, terms, row, private]))
+}
+
+/// Returns the fingerprint that an upgrade would have without the consent of its author. Each party
+/// adds its own unasked, so two that run the same command would otherwise make rival proposals.
+fn upgrade(
+    edit: &Edit,
+    (private, files): (Option<&PrivateRecord>, &[Attachment]),
+    author: &Name,
+    known: &Definitions<'_>,
+) -> Option<[u8; 32]> {
+    if !changes_version(edit) {
+        return None;
+    }
+
+    if let Some(record) = private {
+        let mut record = record.clone();
+        record.consent.as_mut()?.parties.retain(|party| party != author);
+        return Some(held(record, edit.content.as_ref(), files, known));
+    }
+
+    let mut edit = edit.clone();
+    edit.consent.as_mut()?.after.parties.retain(|party| party != author);
+    Some(public(&edit, author, known))
 }
 
 /// Returns the fingerprint of a private edit. It leaves out `needs` and `deadline`, which depend on

@@ -70,7 +70,8 @@ fn objection_to_change(
     if options.is_alone && !verdict.waits_for.is_empty() {
         let who = &verdict.waits_for;
         let detail = format!(
-            "it needs {who}; have them take the step, or propose it as an amendment (record set --propose)"
+            "it needs {who}; have them take the step if they need nobody else, or propose it with \
+             minidlt record set TYPE KEY FIELD=STATE --propose"
         );
         return Some(Reason::refused("policy-not-met", detail));
     }

@@ -23,6 +23,7 @@ use minidlt_rules::{
     registry::KeyRules,
 };
 
+pub(crate) use self::change::changes_version;
 pub(crate) use self::row::Target;
 pub use self::{
     change::{Change, replacement},

@@ -74,6 +74,7 @@ impl CurrentDefinitions {
             review.warnings.extend(after.ambiguous_checks().map(|error| error.to_string()));
             review.warnings.extend(keeper_targets::warnings(name, &types, &keepers));
             review.warnings.extend(keeper_targets::link_warnings(name, &types, &keepers));
+            review.warnings.extend(warnings::absent_signers(after));
             if self.rules.is_some_and(|rules| rules < Purges::CONSENT_SINCE) {
                 review.warnings.extend(warnings::removable_holders(after));
             }

@@ -5,7 +5,7 @@ use minidlt_rules::{
     advice::Matching,
     api::rows::{ComparedRow, NeededSigner, PrivateFields, Record},
     books::Funds,
-    keyed::{Edit, FieldChange},
+    keyed::{Edit, FieldChange, terms_of},
     netting::GroupLabel,
 };
 use serde_json::Value;
@@ -99,4 +99,10 @@ pub fn replacement(current: &Record, content: Option<&Value>) -> Edit {
         documents: Vec::new(),
         consent: None,
     }
+}
+
+/// Returns whether an edit takes its record to another version of its type.
+pub(crate) fn changes_version(edit: &Edit) -> bool {
+    let Some(consent) = &edit.consent else { return false };
+    edit.before.is_some() && terms_of(consent.before.as_ref()) != consent.after.terms
 }

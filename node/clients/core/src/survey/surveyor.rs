@@ -19,7 +19,7 @@ use crate::{
     objections::objection,
     order::groups,
     plan::Plan,
-    sheet::{Change, InputRow, Sheet, waits_for_party},
+    sheet::{Change, InputRow, Sheet, changes_version, waits_for_party},
     sheet_payments::SheetPayments,
     terms::UnstatedTerms,
     verdict::takes_step,
@@ -279,7 +279,9 @@ impl<'a, H: Host> Surveyor<'a, H> {
         }
         let holders = &change.private.holders;
 
-        if verdict.current.is_none() || self.changes_more_than_state(verdict) {
+        if changes_version(&change.edit) {
+            self.plan.outsiders.extend(outsiders(&self.sheet.options.rules, change));
+        } else if verdict.current.is_none() || self.changes_more_than_state(verdict) {
             let rules = self.sheet.rules_for(verdict.current.as_ref());
             self.plan.outsiders.extend(outsiders(rules, change));
         }

@@ -21,7 +21,8 @@ pub fn added_parties(
     let mut notes = Vec::new();
     for (entry, by) in privacy.replacing(before.privacy()).accepted {
         let is_marked = acceptance.is_some_and(|marked| marked.entries().any(|it| it == entry));
-        let or_signed = if is_marked { "signed this change as admins, or " } else { "" };
+        let or_signed =
+            if is_marked { "signed this change as admins, if they vote, or " } else { "" };
         let by: String = by.iter().map(|holder| format!("; {holder} has")).collect();
         notes.push(format!(
             "{entry} applies to a record only once its other holders have {or_signed}run: minidlt \
@@ -29,6 +30,24 @@ pub fn added_parties(
         ));
     }
     notes
+}
+
+/// Only holders can sign a private record. A field may name one, so this is no refusal.
+pub fn absent_signers(after: &RecordType) -> Vec<String> {
+    let Some(rules) = &after.keyed else { return Vec::new() };
+    let Some(privacy) = &rules.private else { return Vec::new() };
+
+    let policies = rules.policies().chain(&after.policy);
+    let mut signers: BTreeSet<_> = policies.flat_map(Policy::organisations).collect();
+    signers.retain(|signer| !privacy.holders.contains(&signer.to_string()));
+
+    let warning = |signer| {
+        format!(
+            "a policy asks for {signer}, which can sign only the records that it holds; add it to \
+             `private.holders`"
+        )
+    };
+    signers.into_iter().map(warning).collect()
 }
 
 pub fn removed_checks(before: &RecordType, after: &RecordType) -> Vec<String> {

@@ -7,7 +7,7 @@ use minidlt_client::{
     api::attachments::AttachmentFile,
     api::{
         authorities::AuthorityNotices,
-        record_types::{fields, type_of},
+        record_types::{existing_type, fields, type_of},
     },
     block_on,
     files::read_text,
@@ -167,12 +167,18 @@ impl One {
 impl Set {
     pub fn run(self) -> Result<(), Failure> {
         self.one.revise(self.signing, async |node, current| {
-            let fields = fields(&type_of(node, current).await?);
+            let own_fields = fields(&type_of(node, current).await?);
             let before = current.content.to_json().unwrap_or_default();
             let mut content = before.clone();
             let mut request = self.one.request();
             for (field, text) in &self.values {
-                fields.assign(&mut content, field, text).map_err(ClientError::Usage)?;
+                let Err(error) = own_fields.assign(&mut content, field, text) else { continue };
+
+                // A later version of the type may have the field. The node then upgrades the record.
+                let latest = fields(&existing_type(node, &current.record_type).await?);
+                if latest.assign(&mut content, field, text).is_err() {
+                    return Err(ClientError::Usage(error));
+                }
             }
             for FieldChange { field, to, .. } in changes(&before, &content) {
                 match to {

@@ -7,6 +7,7 @@ use minidlt_protocol::{genesis::Genesis, registry::Organisation, types::Name};
 use super::error::LayoutError;
 
 pub const GENESIS_FILE: &str = "genesis.yaml";
+pub const RECOVERY_KEY_FILE: &str = "recovery.key";
 
 pub const CA_FILE: &str = "ca.crt";
 

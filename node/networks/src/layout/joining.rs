@@ -20,13 +20,12 @@ use minidlt_protocol::{
 use super::{
     directory::{StagingDirectory, Stop},
     error::LayoutError,
-    files::{CA_FILE, GENESIS_FILE, bundle, genesis_file},
+    files::{CA_FILE, GENESIS_FILE, RECOVERY_KEY_FILE, bundle, genesis_file},
     members::{Members, user_file},
     network::write_members,
 };
 
 pub const REQUEST_FILE: &str = "request.json";
-pub const RECOVERY_KEY_FILE: &str = "recovery.key";
 
 pub struct Applicant {
     /// Its node and its admin, as [`Network::joining`] makes them.

@@ -25,10 +25,10 @@ mod user;
 pub use self::{
     directory::{PRIVATE_DIRECTORY, Stop, leftovers, write_private},
     error::LayoutError,
-    files::P12_PASSWORD,
+    files::{P12_PASSWORD, RECOVERY_KEY_FILE},
     founding::{found, lay_out_own},
     genesis::{assemble, hosted_organisation},
-    joining::{Applicant, RECOVERY_KEY_FILE, REQUEST_FILE, Seat, lay_out_applicant, lay_out_node},
+    joining::{Applicant, REQUEST_FILE, Seat, lay_out_applicant, lay_out_node},
     network::{lay_out, lay_out_joining},
     user::lay_out_user,
 };

@@ -9,10 +9,8 @@ use minidlt_protocol::{crypto::PublicKey, genesis::Genesis, registry::Organisati
 use super::{
     directory::{StagingDirectory, Stop},
     error::LayoutError,
-    files::{CA_FILE, GENESIS_FILE, bundle, genesis_file},
-    genesis,
-    joining::RECOVERY_KEY_FILE,
-    members,
+    files::{CA_FILE, GENESIS_FILE, RECOVERY_KEY_FILE, bundle, genesis_file},
+    genesis, members,
 };
 
 /// The public keys of the new nodes and users, in the network's order.

@@ -128,7 +128,7 @@ async fn note_pinned_types(node: &NodeClient) -> Result<(), ClientError> {
         if before.awaiting_type(target).is_none() {
             say::note(format_args!(
                 "type {target} can then no longer be suspended or made private, and its present \
-                 and later versions take new records for ever, because a step of {reader} links them"
+                 and later versions keep taking new records, because a step of {reader} links them"
             ));
         }
     }

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, slice};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
-use super::{acceptance::TypeAcceptance, new_admin::ReplaceAdmin, request::Join};
+use super::{new_admin::ReplaceAdmin, request::Join, type_acceptance::TypeAcceptance};
 use crate::{
     day::Day,
     registry::{

@@ -26,9 +26,9 @@ mod new_admin;
 mod refusal;
 mod request;
 mod rules;
+mod type_acceptance;
 
 pub use self::{
-    acceptance::TypeAcceptance,
     change::{
         AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser,
         CloseBook, EnrolNode, EnrolUser, FirstAdmin, FormerKeyFor, RemoveOrganisation,
@@ -41,4 +41,5 @@ pub use self::{
     refusal::ChangeRefused,
     request::{FirstNode, Join, JoinRefusal, JoinRequest},
     rules::{RULES, Rule, explain, operations, permit, roles_for},
+    type_acceptance::TypeAcceptance,
 };

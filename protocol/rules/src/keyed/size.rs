@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{edit::in_place, refusal::EditRefusal};
+use super::refusal::EditRefusal;
 use crate::registry::{KeyRules, States};
 use minidlt_core::{content::Content, types::RulesVersion};
 
@@ -69,8 +69,8 @@ fn size_without_steps(content: &Content, states: &States) -> Result<usize, EditR
     let shared_room = MAX_REVISION_BYTES - MAX_KEYED_RECORD_BYTES - STEP_FIELD_BYTES;
     let field_room = STEP_FIELD_BYTES.min(shared_room / step_fields.len().max(1));
 
-    let members =
-        in_place(content)?.members().map_err(|error| EditRefusal::Misfit(error.to_string()))?;
+    let members = content.in_place().and_then(|json| json.members());
+    let members = members.map_err(|error| EditRefusal::Misfit(error.to_string()))?;
     let Some(members) = members else { return Ok(content.as_bytes().len()) };
 
     let mut size = 0;

@@ -95,14 +95,15 @@ impl Query {
         record.owner == self.own || record.parties(record.current()).contains(&self.own)
     }
 
-    /// Whether the step has a policy that does not ask for the user's organisation.
+    /// Whether the step that is due does not ask for the user's organisation.
     fn is_step_of_others(&self, record: &Record, model: &Model) -> bool {
         let Some(state) = &self.state else { return false };
         let content = &record.current().content;
 
-        let step = record.type_in(&model.definitions).step(content.state(), state);
-        let Some(policy) = step.and_then(|step| step.policy.as_ref()) else { return false };
-        policy.members(content).iter().all(|signer| signer.organisation != self.own)
+        let terms = record.type_in(&model.definitions);
+        let Some(step) = terms.step(content.state(), state) else { return false };
+        let mut signers = step.policy.iter().flat_map(|policy| policy.members(content));
+        signers.all(|signer| signer.organisation != self.own)
     }
 
     fn names_keys(&self) -> bool {

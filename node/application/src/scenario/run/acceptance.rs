@@ -11,8 +11,7 @@ use minidlt_protocol::{
 };
 
 use super::{
-    actions::NO_CHANGE,
-    ledger::{Ledger, Result, StepError},
+    ledger::{Ledger, NO_CHANGE, Result, StepError},
     proposals,
 };
 use crate::scenario::steps::{Acceptance, Act, Action, RecordName, Step, listed};

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::{
     acceptance,
-    ledger::{Ledger, Result, StepError, TaskRun, only_record},
+    ledger::{Ledger, NO_CHANGE, Result, StepError, TaskRun, only_record},
     proposals::{self, Inbox},
 };
 use crate::{
@@ -26,9 +26,6 @@ use crate::{
         steps::{Act, Action, RecordName, Selection},
     },
 };
-
-/// Otherwise a step with a wrong condition would pass.
-pub const NO_CHANGE: &str = "nothing would change";
 
 struct Author<'a, 'b> {
     ledger: &'a mut Ledger<'b>,

@@ -21,6 +21,9 @@ use crate::scenario::{
 /// Limit: most pages of a list that a scenario reads.
 const MAX_PAGES: usize = 10_000;
 
+/// Otherwise a step with a wrong condition would pass.
+pub const NO_CHANGE: &str = "nothing would change";
+
 pub type Result<T> = std::result::Result<T, StepError>;
 
 pub enum StepError {

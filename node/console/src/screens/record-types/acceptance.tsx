@@ -41,8 +41,8 @@ export function AcceptanceRequest({ of: { name, holders = [], readers = [] } }: 
   };
   return (
     <Notice tone="warn">
-      Records of the type {name} that {organisation} holds do not go to {entriesInWords([...holders, ...readers])}{" "}
-      until one of its admins accepts.{" "}
+      Records of the type {name} that {organisation} holds do not go to {entriesInWords([...holders, ...readers])} until
+      one of its admins accepts.{" "}
       {hasRole(session, "admin") && (
         <button onClick={() => void sign({ what: { change: { accept_record_type } } })}>Accept</button>
       )}

@@ -98,7 +98,7 @@ pub fn advice(operation: &Operation) -> Option<String> {
             )),
             Change::SetPolicy(set) if adopts_rules_6(set) => Some(
                 "this cannot be undone; a type whose records a step can link can then never be \
-                 suspended, and each of its versions takes new records for ever"
+                 suspended, and each of its versions keeps taking new records"
                     .into(),
             ),
             Change::SetBook(set) => joined(&book_terms(set)),

@@ -105,8 +105,16 @@ pub fn check_outcome(
 /// No row can tell such records apart. They exist only if each holder that endorsed them is dishonest.
 fn has_forged_duplicate(model: &Model) -> bool {
     let mut seen = BTreeSet::new();
-    let mut open = model.records.iter().filter(|record| !record.is_purged);
-    open.any(|record| !seen.insert((&record.name, record.owner, record.holders())))
+    for record in model.records.iter().filter(|record| !record.is_purged) {
+        // A record is found among its first holders, too.
+        let holder_lists = BTreeSet::from([record.holders(), record.first_holders().to_vec()]);
+        for holders in holder_lists {
+            if !seen.insert((&record.name, record.owner, holders)) {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 fn has_ambiguous_link(model: &Model) -> bool {

@@ -106,6 +106,11 @@ pub fn check_outcome(
 fn has_forged_duplicate(model: &Model) -> bool {
     let mut seen = BTreeSet::new();
     for record in model.records.iter().filter(|record| !record.is_purged) {
+        // A changed key may be that of another record.
+        if record.current().content.text("/id") != Some(&record.name.key) {
+            return true;
+        }
+
         // A record is found among its first holders, too.
         let holder_lists = BTreeSet::from([record.holders(), record.first_holders().to_vec()]);
         for holders in holder_lists {

@@ -48,6 +48,9 @@ pub struct Accountability {
 
 impl Accountability {
     pub fn before_attempt(&mut self, action: &Action, world: &World, model: &Model) {
+        // A forgery that waits for its keeper may be accepted much later.
+        self.terms.note_action(action);
+
         if matches!(
             action,
             Action::Submit(Transaction { request: Request::Restate(_), .. }) | Action::Send(_)
@@ -132,7 +135,6 @@ impl Accountability {
         model: &Model,
     ) -> Result<Vec<Violation>> {
         let mut violations: Vec<_> = self.note_action(action, world).into_iter().collect();
-        self.terms.note_action(action);
         let is_auditing = |node: &Org| {
             model.has_honest_node(*node) && world.network.node_of(&node.name()).is_ok()
         };

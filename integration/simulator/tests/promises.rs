@@ -9,6 +9,7 @@ use std::{
 
 use clap::ValueEnum as _;
 use minidlt_simulator::{
+    feature::Feature,
     history::{Action, History, Request, Transaction},
     model::{Org, Role},
     search::Search,
@@ -157,7 +158,17 @@ fn faults_of_rules_5_end_whenever_rules_6_are_adopted() {
 #[ignore = "long"]
 fn random_search_finds_the_faults_of_rules_5() {
     let mut wanted = FaultOfRules5::value_variants().to_vec();
-    let mut search = Search { rules: Some(5), ..Search::default() };
+
+    // An unchecked link is rare, so most actions are left to it and to the changes of types.
+    let with = vec![Feature::References, Feature::TypeChanges];
+    let without = vec![
+        Feature::Administration,
+        Feature::Collusion,
+        Feature::Dishonesty,
+        Feature::Intent,
+        Feature::Privacy,
+    ];
+    let mut search = Search { rules: Some(5), with, without, ..Search::default() };
     for seed in 1..=1_000 {
         run(&mut search, seed);
         wanted.retain(|fault| !search.known_faults.contains_key(&KnownFault::from(*fault)));

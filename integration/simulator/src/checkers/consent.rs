@@ -268,7 +268,7 @@ fn check_owner(record: &Record, book: &str, model: &Model) -> Option<Violation> 
 /// A signature is for one revision of a record that is still open.
 fn check_succession(record: &Record) -> Option<Violation> {
     let has_ended =
-        record.is_purged || record.previous().is_some_and(|previous| previous.is_cancelled);
+        record.is_purged() || record.previous().is_some_and(|previous| previous.is_cancelled);
     (has_ended || record.current().replaces + 1 != record.revisions.len()).then(|| {
         Consent.violation("an edit replaces another revision than its signers saw", &record.name)
     })

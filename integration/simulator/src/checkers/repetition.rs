@@ -124,14 +124,14 @@ fn check_creation(
     let remembers = |holder: &Org| {
         model.has_honest_node(*holder) && first.is_some_and(|first| first.contains(holder))
     };
-    if earlier.is_purged
+    if earlier.is_purged()
         && moves.is_empty()
         && second.is_some_and(|holders| !holders.iter().any(remembers))
     {
         return None;
     }
     let cause =
-        (earlier.is_purged && first != second).then_some(KnownFault::PurgedPaymentPaidAgain);
+        (earlier.is_purged() && first != second).then_some(KnownFault::PurgedPaymentPaidAgain);
     let violation = Promise::Repetition.violation("a row gets a second record", &record.name);
     Some(violation.caused_by(cause, model.rules))
 }

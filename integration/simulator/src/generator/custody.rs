@@ -102,7 +102,7 @@ impl Generator {
     }
 
     pub(super) fn purge(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let record = self.private_record(model).filter(|record| !record.is_purged)?;
+        let record = self.private_record(model).filter(|record| !record.is_purged())?;
         let author = self.pick(record.holders())?.member(Role::Admin);
         Some(self.submit(author, Request::Purge(record.name.clone())))
     }

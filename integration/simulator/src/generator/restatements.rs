@@ -57,7 +57,7 @@ impl Generator {
         let is_purged = self.chance(30);
         let is_wanted = |record: &Record| {
             if is_purged {
-                record.is_purged
+                record.is_purged()
             } else {
                 !must_reserve || record.last_change().values().any(|change| change.reserved > 0)
             }
@@ -316,7 +316,7 @@ impl Generator {
             model.decisions.releases(&extract.book, extract.organisation, entry.record) > 0;
         if !record.is_binding() || (is_released && !is_careless) {
             None
-        } else if record.is_purged || is_careless {
+        } else if record.is_purged() || is_careless {
             self.restate(extract, Subject::Release(record.name.clone()), 30)
         } else {
             self.purge_by_keeper(record, model)
@@ -324,8 +324,10 @@ impl Generator {
     }
 
     fn purge_by_keeper(&mut self, record: &Record, model: &Model) -> Option<Action> {
-        let keeper =
-            model.definitions.keeper_of(&record.name.record_type).filter(|_| !record.is_purged)?;
+        let keeper = model
+            .definitions
+            .keeper_of(&record.name.record_type)
+            .filter(|_| !record.is_purged())?;
         Some(self.submit(keeper.member(Role::Admin), Request::Purge(record.name.clone())))
     }
 

@@ -132,10 +132,10 @@ impl Generator {
             self.record(model, |record| record.type_in(&model.definitions).read_type().is_some())?;
         let (target, _) = reader.last_transition().targets("link", model).pop()?;
         if reader.last_transition().terms.checks.contains(&Check::LinkIsNotVoid { always: true }) {
-            if target.is_purged && self.chance(60) {
+            if target.is_purged() && self.chance(60) {
                 return Some(Action::Probe { record: reader.name.clone(), state: None });
             }
-            if target.is_purged {
+            if target.is_purged() {
                 let row = Row { record: reader.name.clone(), change: RowChange::Cancel };
                 let author = self.editor(&row, model);
                 return Some(self.submit(author, row.into()));

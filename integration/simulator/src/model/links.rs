@@ -64,7 +64,7 @@ impl Transition<'_> {
     /// Whether a keeper would read its link, but the target has been purged.
     pub fn has_purged_link(&self, model: &Model) -> bool {
         let is_kept = model.rules >= 5 && self.record.tag.is_some();
-        is_kept && self.targets("link", model).iter().any(|(target, _)| target.is_purged)
+        is_kept && self.targets("link", model).iter().any(|(target, _)| target.is_purged())
     }
 
     /// Whether the keeper must read its link, and cannot.
@@ -99,7 +99,7 @@ impl Transition<'_> {
         let seen = target.revisions[..count]
             .iter()
             .rfind(|revision| revision.origin.committed_millis <= time)?;
-        (!target.is_purged
+        (!target.is_purged()
             && seen.is_open_to(writer)
             && target.revisions[count - 1].is_open_to(keeper))
         .then_some(target)

@@ -72,9 +72,11 @@ impl Model {
             let is_named = |revision: &Arc<Revision>| {
                 revision.private.as_ref().is_some_and(|custody| custody.id == id)
             };
-            self.records
-                .iter_mut()
-                .for_each(|record| record.is_purged |= record.revisions.iter().any(is_named));
+            for record in &mut self.records {
+                if record.revisions.iter().any(is_named) {
+                    record.purged_by.get_or_insert(origin.sequence);
+                }
+            }
         }
         let mut revised: Vec<_> =
             commit.public_edits().filter_map(|edit| self.observe_edit(edit, origin)).collect();
@@ -192,7 +194,7 @@ impl Model {
             owner,
             tag: None,
             revisions: vec![revision.into()],
-            is_purged: false,
+            purged_by: None,
         }))
     }
 
@@ -225,7 +227,7 @@ impl Model {
             owner,
             tag,
             revisions: vec![revision.into()],
-            is_purged: false,
+            purged_by: None,
         }))
     }
 

@@ -27,7 +27,8 @@ pub struct Record {
     pub tag: Option<String>,
     /// Never empty.
     pub revisions: Vec<Arc<Revision>>,
-    pub is_purged: bool,
+    /// The [`Origin::sequence`] of the commit that purged it.
+    pub purged_by: Option<usize>,
 }
 
 #[derive(Debug, Clone)]
@@ -86,6 +87,10 @@ impl RecordName {
 }
 
 impl Record {
+    pub fn is_purged(&self) -> bool {
+        self.purged_by.is_some()
+    }
+
     pub fn current(&self) -> &Arc<Revision> {
         &self.revisions[self.revisions.len() - 1]
     }
@@ -96,7 +101,7 @@ impl Record {
     }
 
     pub fn is_open(&self) -> bool {
-        !self.is_purged && !self.current().is_cancelled
+        !self.is_purged() && !self.current().is_cancelled
     }
 
     /// The version of its type under which it lives.

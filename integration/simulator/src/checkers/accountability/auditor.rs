@@ -80,7 +80,7 @@ impl<'a> Auditor<'a> {
                     .iter()
                     .any(|extract| extract.readers.contains(&self.node))
         };
-        !self.model.records[entry.record].is_purged
+        !self.model.records[entry.record].is_purged()
             && self.holds(&entry.content)
             && (entry.previous.iter().all(|previous| self.holds(previous)) || has_just_joined())
     }

@@ -159,7 +159,7 @@ impl Auditor<'_> {
     /// Books that were just rebuilt list each decision of which a record is missing.
     pub fn check_listing(&self, report: &Report) -> Option<Violation> {
         let is_missing = |entry: &Entry| {
-            !self.model.records[entry.record].is_purged && !self.holds(&entry.content)
+            !self.model.records[entry.record].is_purged() && !self.holds(&entry.content)
         };
         let is_listed = |extract: &Extract| {
             report

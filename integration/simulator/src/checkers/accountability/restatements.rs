@@ -76,7 +76,7 @@ fn is_release(listed: &ListedExtract, model: &Model) -> bool {
         model.decisions.of(&listed.book).find(|extract| extract.original.content.id == listed.id);
     release.and_then(|release| release.entries.first()).is_some_and(|entry| {
         let record = &model.records[entry.record];
-        record.is_purged
+        record.is_purged()
             && record.current().origin.id == entry.transaction
             && model.decisions.releases(&listed.book, listed.organisation, entry.record) == 1
     })

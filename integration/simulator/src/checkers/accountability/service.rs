@@ -190,7 +190,9 @@ pub(super) fn check_refused(
     model: &Model,
 ) -> Result<Option<Violation>> {
     let Some(forecast) = Forecast::of(transaction, world, model)? else { return Ok(None) };
-    if forecast.fails_recheck() {
+    // A keeper waits for the target of another's record, but an author must have what it names.
+    let is_own = transaction.author.organisation == forecast.keeper.name();
+    if forecast.fails_recheck() || (is_own && forecast.awaits_recheck(world)) {
         give_up(REFUSALS, "it may fail the keeper's second check");
         return Ok(None);
     }

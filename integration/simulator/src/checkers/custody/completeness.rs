@@ -148,7 +148,7 @@ impl Reading<'_> {
     }
 
     fn must_await_key(&self) -> bool {
-        !self.record.is_purged
+        !self.record.is_purged()
             && self.record.holders().contains(&self.member)
             && !self
                 .revisions

@@ -146,7 +146,7 @@ fn check_key(
     let mut private = new.iter().filter(|record| record.tag.is_some());
     private.find(|record| record.name == row.record && record.revisions[0].origin.id == id)?;
     let mut namesakes =
-        earlier.iter().filter(|record| record.name == row.record && !record.is_purged);
+        earlier.iter().filter(|record| record.name == row.record && !record.is_purged());
     let taken = namesakes.find(|record| {
         record
             .revisions

@@ -77,7 +77,7 @@ impl<'a> RefusedEdit<'a> {
         match &item.kind {
             ItemKind::Secret { record_type } => {
                 let is_purged =
-                    |record: &Record| record.is_purged && record.name.record_type == *record_type;
+                    |record: &Record| record.is_purged() && record.name.record_type == *record_type;
                 let guards_purged_keys =
                     self.keeper_lacks(position) && census.model.records.iter().any(is_purged);
                 *record_type == row.record.record_type
@@ -136,7 +136,7 @@ impl<'a> RefusedEdit<'a> {
                 .name
                 .owner
                 .is_none_or(|owner| owner == author || Some(owner) == row.record.owner)
-            && !record.is_purged
+            && !record.is_purged()
             && !census.is_written_off(missing, author)
             && held.peek().is_some()
             && held

@@ -121,7 +121,7 @@ impl Query {
         };
         let record = &model.records[position];
 
-        if record.is_purged || !record.is_visible_to(self.own) {
+        if record.is_purged() || !record.is_visible_to(self.own) {
             return Some(Meant::Unknowable("it is out of sight"));
         }
         if !self.fits(record, record.current()) {

@@ -105,7 +105,7 @@ pub fn check_outcome(
 /// No row can tell such records apart. They exist only if each holder that endorsed them is dishonest.
 fn has_forged_duplicate(model: &Model) -> bool {
     let mut seen = BTreeSet::new();
-    for record in model.records.iter().filter(|record| !record.is_purged) {
+    for record in model.records.iter().filter(|record| !record.is_purged()) {
         // A changed key may be that of another record.
         if record.current().content.text("/id") != Some(&record.name.key) {
             return true;

@@ -2,10 +2,11 @@
 //!
 //! A history with private books and honest keepers gets a public twin. That must accept all that
 //! the history commits, and refuse all that it refuses, unless private books cannot express the
-//! edit. The twin ends when it cannot follow: at a restatement, at two records with one name, at a
-//! private revision that repeats its content, at a link that no keeper vouches for, at netted
-//! transactions that cannot become one, or at a known fault.
+//! edit. The twin ends when it cannot follow: at a restatement, at a private revision that repeats
+//! its content, at a link that no keeper vouches for, at netted transactions that cannot become
+//! one, or at a known fault.
 
+mod namesakes;
 mod private_edit;
 mod twin;
 
@@ -118,10 +119,6 @@ fn follow(
 
             let mut revised = revised_by(&transaction.id.to_string(), model);
             revised.retain(|(record, _)| concerns_books(record, model));
-            if revised.iter().any(|(record, _)| model.is_ambiguous(&record.name)) {
-                let obstacle = "a public book cannot have two records with one name";
-                return Ok(Some(Ending::CannotFollow(obstacle)));
-            }
             let Some((first, _)) = revised.first() else { continue };
             if let Some(previous) =
                 blocks[..position].last().filter(|_| !Arc::ptr_eq(&twin.source, &chain.registry))
@@ -136,7 +133,7 @@ fn follow(
                     world,
                 );
             }
-            match twin.repeat(&[transaction], &revised, block.header.created) {
+            match twin.repeat(&[transaction], &revised, block.header.created, model) {
                 Err(Error::Refusal(_)) if !transaction.needs_decision() => {
                     return Ok(Some(Ending::CannotFollow(
                         "an edit without a keeper is judged when it is endorsed",
@@ -210,7 +207,7 @@ fn follow_netted(
     if revised.iter().any(|(_, revision)| revision.replaces == 0) {
         return Ok(false);
     }
-    match twin.repeat(ring, &revised, block.header.created) {
+    match twin.repeat(ring, &revised, block.header.created, model) {
         Err(Error::Refusal(_)) => Ok(false),
         other => other.map(|()| true),
     }

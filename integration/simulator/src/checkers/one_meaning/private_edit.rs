@@ -19,11 +19,15 @@ pub(super) struct PrivateEdit {
 }
 
 impl PrivateEdit {
-    /// `None` unless a holder makes it, all its accounts are those of holders, and those who join
-    /// or leave agree.
+    /// `None` unless a holder makes it, its key means one record to that holder, all its accounts
+    /// are those of holders, and those who join or leave agree.
     pub fn of(row: &Row, transaction: &Transaction, model: &Model) -> Option<Self> {
         model.definitions.keeper_of(&row.record.record_type)?;
         let author = transaction.author.organisation;
+        if model.is_ambiguous(&row.record) {
+            model.record_for(&row.record, author)?;
+        }
+
         let record = edited(row, transaction, model)?;
         let privacy = record.type_in(&model.definitions).keyed.private.as_ref()?;
         let named = |content: &Fields| {
@@ -69,6 +73,10 @@ impl PrivateEdit {
         if model.rules >= 5 && transition.has_unreadable_link(self.author, model) {
             return false;
         }
+        if ["link", "lot"].iter().any(|field| self.sets(field) && self.has_several(field, model)) {
+            return false;
+        }
+
         let reads_link = model.rules < 5 && transition.reads_link();
         let lacks_link = self.lacks("link", model) && (reads_link || self.sets("link"));
         let lacks_lot = self.lacks("lot", model) && self.sets("lot");
@@ -81,10 +89,16 @@ impl PrivateEdit {
         })
     }
 
+    /// A name that means several of the author's records is refused.
+    fn has_several(&self, field: &str, model: &Model) -> bool {
+        let targets = self.record.last_transition().targets(field, model);
+        targets.iter().filter(|(target, _)| target.is_visible_to(self.author)).count() > 1
+    }
+
     fn lacks(&self, field: &str, model: &Model) -> bool {
         let targets = self.record.last_transition().targets(field, model);
         targets.iter().any(|(target, _)| {
-            target.is_purged || (target.tag.is_some() && !target.holders().contains(&self.author))
+            target.is_purged() || (target.tag.is_some() && !target.holders().contains(&self.author))
         })
     }
 
@@ -118,7 +132,7 @@ pub fn edited(row: &Row, transaction: &Transaction, model: &Model) -> Option<Rec
         owner: author,
         tag: None,
         revisions: vec![],
-        is_purged: false,
+        purged_by: None,
     };
     let mut record = model.record_for(&row.record, author).map_or_else(new, Record::clone);
     let mut content =
@@ -146,5 +160,5 @@ pub fn edited(row: &Row, transaction: &Transaction, model: &Model) -> Option<Rec
         origin: origin.into(),
     };
     record.revisions.push(revision.into());
-    (!record.is_purged).then_some(record)
+    (!record.is_purged()).then_some(record)
 }

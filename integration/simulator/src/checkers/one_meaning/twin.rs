@@ -10,6 +10,7 @@ use minidlt_protocol::{
 };
 use minidlt_sandbox::{Error, Result};
 
+use super::namesakes::{twin_content, twin_name, twin_transaction};
 use crate::{
     history::{self, Setup},
     model::{Definitions, Member, Model, Org, Record, Revision},
@@ -63,10 +64,11 @@ impl Twin {
         originals: &[&Transaction],
         revised: &[(&Record, &Revision)],
         time: Timestamp,
+        model: &Model,
     ) -> Result<()> {
         let edits = revised
             .iter()
-            .map(|(record, revision)| self.edit(record, revision))
+            .map(|(record, revision)| self.edit(record, revision, model))
             .collect::<Result<_>>()?;
         let network = &mut self.world.network;
         network.now = time;
@@ -79,9 +81,9 @@ impl Twin {
         network.result_of(&submission.id)
     }
 
-    fn edit(&self, record: &Record, revision: &Revision) -> Result<Edit> {
+    fn edit(&self, record: &Record, revision: &Revision, model: &Model) -> Result<Edit> {
         let chain = &self.world.network.chain;
-        let name = &record.name;
+        let name = twin_name(record, model);
         let id = RecordId {
             record_type: convert(&name.record_type)?,
             key: name.key.clone(),
@@ -90,7 +92,7 @@ impl Twin {
         let current = RecordTable::at(&*chain.state, Moment::LATEST)
             .get(&id)?
             .filter(|_| revision.replaces > 0);
-        let content = convert(&revision.content)?;
+        let content = convert(twin_content(record, revision, model))?;
         let mut edit = match &current {
             Some(current) => {
                 current.edit(id.record_type.clone(), (!revision.is_cancelled).then_some(content))
@@ -116,7 +118,7 @@ impl Twin {
     ) -> Result<Option<Vec<Member>>> {
         let mut world = self.world.clone();
         world.network.now = time;
-        match world.submit(transaction, model) {
+        match world.submit(&twin_transaction(transaction, model), model) {
             Err(Error::Refusal(_)) => return Ok(None),
             other => other?,
         }

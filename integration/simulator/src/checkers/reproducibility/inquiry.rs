@@ -147,7 +147,7 @@ impl<'a> Inquiry<'a> {
         let held = self.locate(private_id)?;
         let content = &self.record.current().content;
         // Dishonest holders can change a key.
-        let is_provable = !self.record.is_purged && content.text("/id") == Some(&held.id.key);
+        let is_provable = !self.record.is_purged() && content.text("/id") == Some(&held.id.key);
         let mut nodes = self
             .record
             .holders()
@@ -198,7 +198,7 @@ impl<'a> Inquiry<'a> {
         let shown = self.verify(Proof::Statement(statement.map_err(unproven)?))?;
         let (purges, edits): (Vec<_>, Vec<_>) =
             lines(&shown).partition(|line| line["records"][0]["action"] == "purge");
-        same("purged", !purges.is_empty(), self.record.is_purged)?;
+        same("purged", !purges.is_empty(), self.record.is_purged())?;
         same("revisions", edits.len(), self.record.revisions.len())?;
         for (line, revision) in edits.into_iter().zip(&self.record.revisions) {
             same("transaction", &line["transaction"], &json!(revision.origin.id))?;

@@ -24,7 +24,7 @@ impl Trial<'_> {
             return self.repeat_secret(author, item);
         }
         if let Some(record) = item.record().map(|record| &model.records[record])
-            && !record.is_purged
+            && !record.is_purged()
             && model.definitions.keeper_of(&record.name.record_type).is_some()
             && record.current().private.as_ref().is_some_and(|current| current.id != item.id)
         {

@@ -100,8 +100,25 @@ pub fn read_file(path: &Path) -> Result<String, ConfigError> {
 pub(crate) fn parse_yaml<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, ConfigError> {
     yaml_serde::from_str(text).map_err(|error| match dotted_key(text) {
         Some(key) => ConfigError::dotted(&key, Origin::File(path.to_owned())),
-        None => ConfigError::file(path, Problem::Syntax(one_line(&error.to_string()))),
+        None => ConfigError::file(path, Problem::Syntax(explain_yaml(&error, text))),
     })
+}
+
+/// Returns the message of an error in `text`. It names a character that the parser only describes.
+pub fn explain_yaml(error: &yaml_serde::Error, text: &str) -> String {
+    let message = one_line(&error.to_string());
+    let Some(place) = error.location() else { return message };
+    if !message.contains("cannot start any token") {
+        return message;
+    }
+
+    let line = text.lines().nth(place.line().saturating_sub(1)).unwrap_or_default();
+    let cause = match line.chars().nth(place.column().saturating_sub(1)) {
+        Some('\t') => "YAML is indented with spaces, so replace the tab".into(),
+        Some(sign) => format!("put quotes around the value that begins with {sign:?}"),
+        None => return message,
+    };
+    format!("{cause} at line {} column {}", place.line(), place.column())
 }
 
 /// A key with a dot at the top level, where no file has one.

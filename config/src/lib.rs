@@ -48,7 +48,7 @@ mod wrapping;
 pub use administrators::Administrators;
 pub use endorse::Endorse;
 pub use error::{ConfigError, Origin, Problem};
-pub use files::{read_file, read_private, sync_parent};
+pub use files::{explain_yaml, read_file, read_private, sync_parent};
 pub use founder::Founder;
 pub use genesis::{load_genesis, load_unsigned_genesis};
 pub use keys::{

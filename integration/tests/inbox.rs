@@ -62,3 +62,42 @@ fn inbox_has_unmatched_records_breaks_and_the_steps_of_a_role_up_to_its_limit() 
     report("trader", 1_100, "1");
     await_inbox("admin-Org02", &["at least 1000 items"]);
 }
+
+const LOANS: &str = r#"
+export MINIDLT_AS=network/users/admin
+cat > loan.yaml <<END
+schema:
+  properties:
+    id: {type: string}
+    status: {type: string}
+    amount: {type: number}
+    currency: {type: string}
+    due: {type: string, format: date}
+key: [id]
+states:
+  field: status
+  first: [granted]
+  steps:
+    - from: granted
+      to: enforced
+      policy: {organisation: Org01, role: admin}
+      checks: [{rule: "now > self.due"}]
+END
+printf 'id,amount,currency,due\noverdue,1200,EUR,2020-01-31\nrunning,80,EUR,2999-01-31\n' > loans.csv
+minidlt record-type set loan --from loan.yaml
+minidlt submit loans.csv --type loan
+"#;
+
+#[test]
+#[ignore = "full"]
+fn inbox_names_only_the_steps_that_can_be_taken_now() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    type_in(&cluster, LOANS);
+
+    let mut inbox = String::new();
+    until("the overdue loan waits", || {
+        (_, inbox) = minidlt(&cluster, "admin", &["inbox"]);
+        inbox.contains("Enforce loan overdue")
+    });
+    assert!(inbox.contains("1,200 EUR, due 2020-01-31") && inbox.contains("1 item "), "{inbox}");
+}

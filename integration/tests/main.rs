@@ -2,6 +2,7 @@
 //! wait for nodes. Each names its tier, as `integration/README.md` explains. Tests that measure
 //! time are in `long/`.
 
+mod account_statements;
 mod addresses;
 mod applications;
 mod archive;
@@ -56,6 +57,7 @@ mod lost_gossip;
 mod main_job;
 mod manual;
 mod members;
+mod messages;
 mod mirror;
 mod monitoring;
 mod old_programs;

@@ -17,6 +17,7 @@ use minidlt_config::{ConfigError, Problem};
 use minidlt_mirror::MirrorError;
 use minidlt_networks::{bench::BenchError, interrupt::Signal, layout::LayoutError};
 use minidlt_protocol::crypto::may_be_secret;
+use minidlt_protocol::wording::reworded;
 use thiserror::Error;
 
 use crate::say;
@@ -142,7 +143,7 @@ impl fmt::Display for Failure {
     /// Somebody may have given a private key itself, and errors name what was given. It must not
     /// get into logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let said = self.error.to_string();
+        let said = reworded(&self.error.to_string());
         f.write_str(if may_be_secret(&said) { KEY_GIVEN } else { &said })
     }
 }

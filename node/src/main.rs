@@ -8,6 +8,7 @@
 mod aligned_table;
 mod application;
 mod build_kind;
+mod certificate_request;
 mod change;
 mod check;
 mod commands;
@@ -43,19 +44,12 @@ use minidlt_config::{secrets, token};
 
 use crate::{
     failure::{Failure, Misuse, exit_codes},
+    help::FIRST_STEPS,
     manual::Manual,
 };
 
 #[global_allocator]
 static MEMORY: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
-const FIRST_STEPS: &str = "\
-First steps:
-  minidlt demo --detach                  Start a local network with sample data
-  minidlt use minidlt-demo/users/trader  Choose your user
-  minidlt submit --wait FILE             Submit a spreadsheet, CSV or JSON file
-  minidlt demo stop                      Stop the network
-  minidlt help COMMAND                   Show the help of a command";
 
 /// Run and use a permissioned ledger between organisations
 ///
@@ -107,7 +101,11 @@ fn main() -> ExitCode {
         say::warn(format_args!("core dumps cannot be turned off: {error}"));
     }
     secrets::allow_prompts(io::stdin().is_terminal() || say::is_terminal());
-    let matches = help::grouped(Arguments::command()).try_get_matches();
+    let matches = if std::env::args_os().skip(1).eq(["help", "--all"]) {
+        help::grouped(Arguments::command()).try_get_matches_from(["minidlt", "--help"])
+    } else {
+        help::brief(Arguments::command()).try_get_matches()
+    };
     let outcome = match matches.and_then(|matches| Arguments::from_arg_matches(&matches)) {
         Ok(arguments) => arguments.command.run(),
         Err(error) => answer(&error),
@@ -170,6 +168,17 @@ mod tests {
     }
 
     #[test]
+    fn brief_help_fits_a_screen_and_leads_to_the_rest() {
+        let help = help::brief(Arguments::command()).render_long_help().to_string();
+        assert!(help.lines().count() <= 40 && help.lines().all(|line| line.len() <= 80), "{help}");
+        assert!(help.contains("minidlt app new") && help.contains("minidlt help --all"), "{help}");
+
+        for name in commands::EVERYDAY.iter().flat_map(|(_, names)| *names) {
+            assert!(help.contains(&format!("\n  {} ", name.to_lowercase())), "{name}: {help}");
+        }
+    }
+
+    #[test]
     fn each_flag_of_submit_has_a_heading() {
         for flag in Arguments::command().find_subcommand("submit").unwrap().get_arguments() {
             assert!(flag.is_positional() || flag.get_help_heading().is_some(), "{}", flag.get_id());
@@ -207,7 +216,7 @@ mod tests {
         assert!(
             said(&["compare", "--as", "u", "foo", "https://h:1"]).contains("invalid value 'foo'")
         );
-        assert!(said(&["verify"]).contains("<NODE>"));
+        assert!(said(&["verify"]).contains("<PATH>"));
         let said = said(&["submit", "--wiat", "--as", "u", "f"]);
         assert!(
             said.contains("'--wiat'") && said.contains("'--wait'") && !said.contains('\n'),

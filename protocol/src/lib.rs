@@ -40,7 +40,7 @@ pub use minidlt_proofs::{
 pub use minidlt_rules::{advice, private_keyed};
 pub use minidlt_rules::{
     advice::values,
-    api::{draft, rows},
+    api::{draft, rows, wording},
     block, books, day, decision, detail, evidence, failure, governance, inventory, load, netting,
     record_type, registry, restatement, tally, transaction, withdrawal,
 };

@@ -62,8 +62,8 @@ pub struct Inbox {
     pub acceptances: Vec<TypeAcceptance>,
 }
 
-/// A record for which the user can take or propose a step. Checks and balances are judged only
-/// then.
+/// A record for which the user can take or propose a step that no check forbids at present.
+/// Balances are judged only when it is taken.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct WaitingStep {

@@ -69,6 +69,11 @@ pub struct BalanceProofQuery {
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control: Option<Control>,
+    /// In a private book: the fields to show of the record behind each line, such as its key.
+    /// Separated by commas.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disclose: Option<String>,
 }
 
 impl BalanceProofQuery {
@@ -100,7 +105,16 @@ impl BalanceProofQuery {
             at: self.at,
             value_date: self.value_date(),
             control: self.control(),
+            disclose: self.disclosed().into_iter().collect(),
         }
+    }
+
+    /// The names in `disclose`.
+    pub fn disclosed(&self) -> Vec<String> {
+        #[cfg(feature = "unstable-types")]
+        return minidlt_parse::names::of_parameter(self.disclose.as_deref());
+        #[cfg(not(feature = "unstable-types"))]
+        Vec::new()
     }
 
     fn value_date(&self) -> Option<Day> {

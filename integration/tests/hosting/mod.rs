@@ -277,3 +277,26 @@ fn older_rules_have_no_requests() {
         &["needs version 4 of the rules"],
     );
 }
+
+#[test]
+#[ignore = "full"]
+fn admission_certifies_only_the_key_that_the_member_asked_for() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    let file = |name: &str| cluster.directory.path().join(name);
+    let url = cluster.api(0);
+    for dir in ["Farm", "thief"] {
+        let join = "join network/genesis.yaml --organisation Farm --hosted-by Org01";
+        offline(&cluster, &format!("{join} --dir {dir} --node {url}"));
+    }
+    let admit = "organisation admit Farm/request.json --issuer network/organisations/Org01";
+
+    let genuine = fs::read(file("Farm/request.csr")).expect("a certificate request");
+    fs::copy(file("thief/request.csr"), file("Farm/request.csr")).expect("copied");
+    expect(&cluster, "admin", admit, 2, &["is not signed by the admin"]);
+    assert!(!expect(&cluster, "admin", "organisation list", 0, &[]).contains("Farm"));
+
+    fs::write(file("Farm/request.csr"), genuine).expect("written");
+    expect(&cluster, "admin", admit, 0, &["issued: Farm/admin-Farm@Farm.crt"]);
+    offline(&cluster, "renew Farm/users/admin-Farm --issued Farm/admin-Farm@Farm.crt");
+    expect(&cluster, FARM, "organisation list", 0, &["Farm"]);
+}

@@ -32,7 +32,11 @@ impl Command {
     }
 
     fn with(program: &Path, path: &[String]) -> Self {
-        let text = run(process::Command::new(program).args(path).arg("-h"));
+        let mut text = run(process::Command::new(program).args(path).arg("-h"));
+        // From 0.6.0 on, that lists only the everyday commands.
+        if path.is_empty() && text.contains("help --all") {
+            text = run(process::Command::new(program).args(["help", "--all"]));
+        }
         let usage = text.lines().find(|line| line.starts_with("Usage: ")).unwrap_or_default();
         let always = always_given(usage);
         let mut command = Self { arguments: entries(&text, "Arguments:").len(), ..Self::default() };

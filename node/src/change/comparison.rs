@@ -12,19 +12,24 @@ use minidlt_protocol::{
 };
 use serde_json::{Value, json};
 
-use super::differences::{differences, items};
+use super::differences::{CUT_SHORT, differences, items};
 use crate::say;
 
 /// What the ledger keeps of a type or book, whatever a change leaves out.
 const SET_BY_LEDGER: [&str; 4] = ["closed_through", "tally", "tally_since", "terms"];
 
 /// Prints how an operation changes each registry entry. A new definition is printed in full. Prints
-/// nothing for other operations.
-pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
+/// nothing for other operations. Returns whether it has printed every difference.
+pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<bool> {
+    let mut is_complete = true;
     for part in parts(operation) {
         match compare(node, &part).await {
-            Ok(lines) => lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"))?,
+            Ok(lines) => {
+                is_complete &= !lines.iter().any(|line| line.ends_with(CUT_SHORT));
+                lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"))?;
+            }
             Err(error) => {
+                is_complete = false;
                 say::warn(format_args!("this is not compared with what is on the ledger: {error}"));
                 // Print the new values anyway: `app apply` has no other display of what it signs.
                 if let Some(key) = changed(&part) {
@@ -35,7 +40,7 @@ pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
             }
         }
     }
-    Ok(())
+    Ok(is_complete)
 }
 
 /// Splits a change that sets several definitions into one operation for each.

@@ -12,6 +12,8 @@ use crate::say::one_line;
 pub const IDENTIFIERS: [&str; 6] = ["name", "node", "organisation", "proposal", "revision", "user"];
 /// Most lines about one schema.
 const MAX_SCHEMA_LINES: usize = 100;
+/// Ends the line that stands for the rest.
+pub const CUT_SHORT: &str = " more changes";
 
 /// A line for each part of `then` that differs. `now` is null for a new entry.
 pub fn differences(now: &Value, then: &Value) -> Vec<String> {
@@ -98,7 +100,7 @@ impl Listing {
         self.add_places("", Some(now), Some(then));
         let more = self.lines.len().saturating_sub(limit);
         self.lines.truncate(limit);
-        self.lines.extend((more > 0).then(|| format!("  schema: {more} more changes")));
+        self.lines.extend((more > 0).then(|| format!("  schema: {more}{CUT_SHORT}")));
     }
 
     /// Walks down two schemas as far as both have the same objects.

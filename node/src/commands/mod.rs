@@ -1,4 +1,4 @@
-//! The commands, in a folder for each heading of `--help`. A command is a `clap::Args` with a `run`
+//! The commands, in a folder for each heading of `help --all`. A command is a `clap::Args` with a `run`
 //! that returns how it ended. To add one, add its file, its `mod` line, and its line in
 //! [`commands!`].
 
@@ -10,13 +10,33 @@ mod operation;
 mod records;
 mod reports;
 
-use crate::failure::Failure;
+use crate::{failure::Failure, help::Groups};
+
+/// What `--help` lists. The others are in `help --all`, the reference and the completions.
+pub const EVERYDAY: Groups = &[
+    ("Getting started", &["Demo", "Use", "Console", "App"]),
+    (
+        "Daily work",
+        &[
+            "Inbox",
+            "Submit",
+            "Record",
+            "Proposals",
+            "Balance",
+            "Sql",
+            "Export",
+            "Statement",
+            "Verify",
+        ],
+    ),
+    ("Running a network", &["Init", "Join", "Start", "Status", "User", "Organisation", "Archive"]),
+];
 
 /// Declares the enum that clap parses, and calls the `run` of each variant.
 macro_rules! commands {
     ($($heading:literal { $($variant:ident($arguments:ty),)+ })+) => {
         /// The headings of the help, each with the names of its variants.
-        pub const GROUPS: &[(&str, &[&str])] = &[$(($heading, &[$(stringify!($variant)),+])),+];
+        pub const GROUPS: Groups = &[$(($heading, &[$(stringify!($variant)),+])),+];
 
         #[derive(Debug, clap::Subcommand)]
         pub enum Command {

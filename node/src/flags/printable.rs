@@ -7,7 +7,7 @@ use minidlt_client::{
     files::{read, write_private},
     proofs::statements::{Question, fetch},
 };
-use minidlt_client_core::printable::{MAX_PROOF_BYTES, render};
+use minidlt_client_core::printable::{Format, MAX_PROOF_BYTES, render_as};
 use minidlt_protocol::{genesis::Genesis, statement::Summary, types::Name};
 use tempfile::NamedTempFile;
 
@@ -18,11 +18,14 @@ pub struct Printable {
     /// Write one HTML file that people can read and print, and that contains the proof
     #[arg(long)]
     printable: bool,
+    /// Its format; release 0.5.0 verifies only 1
+    #[arg(long, value_name = "NUMBER", requires = "printable", default_value_t = 2)]
+    printable_format: u32,
 }
 
 impl Printable {
     pub fn record_proof(self, text: String, genesis: &Genesis) -> Result<String, ClientError> {
-        if self.printable { page(text.as_bytes(), genesis) } else { Ok(text) }
+        if self.printable { self.page(text.as_bytes(), genesis) } else { Ok(text) }
     }
 
     pub async fn fetch_statement(
@@ -46,11 +49,13 @@ impl Printable {
             }
             other => other,
         })?;
-        write_private(out, page(&proof, &session.user.genesis)?, to_device)?;
+        write_private(out, self.page(&proof, &session.user.genesis)?, to_device)?;
         Ok(summary)
     }
-}
 
-fn page(proof: &[u8], genesis: &Genesis) -> Result<String, ClientError> {
-    render(proof, genesis).map_err(|what| ClientError::Usage(format!("--printable: {what}")))
+    fn page(self, proof: &[u8], genesis: &Genesis) -> Result<String, ClientError> {
+        Format::numbered(self.printable_format)
+            .and_then(|format| render_as(format, proof, genesis))
+            .map_err(|what| ClientError::Usage(format!("--printable: {what}")))
+    }
 }

@@ -3,6 +3,7 @@
 
 use minidlt_protocol::{
     calendar::{is_date, parse_time},
+    day::Day,
     types::{Height, Timestamp},
 };
 use minidlt_wire::RecordQuery;
@@ -38,6 +39,11 @@ impl<T> Given<T> {
             say::note(format_args!("{flag} {day} means the end of that day, {day}T23:59:59.999Z"));
         }
     }
+}
+
+/// Returns the last millisecond of a day in UTC.
+pub fn end_of(day: Day) -> Timestamp {
+    Timestamp::from_millis(day.next().start().millis() - 1)
 }
 
 /// Parses a time. 0 and 1 stand for the beginning; another small number was meant as a day or a

@@ -83,12 +83,8 @@ impl DatedPage {
                 let after = place.balance.unwrap_or(opening).checked_add(movement.amount);
                 let after = unreserved(after.map_err(|_| StateError(format!("{id} overflows")))?);
                 place.balance = Some(after.balance);
-                page.movements.push(AccountMovement {
-                    movement,
-                    height: posting.height,
-                    created: posting.created,
-                    after,
-                });
+                let line = AccountMovement::new(movement, posting.height, posting.created, after);
+                page.movements.push(line);
             }
             place.posting += 1;
             place.position = 0;

@@ -1,10 +1,10 @@
-//! Mail that tells users how much waits for them. It has a count and a link, and nothing of any
-//! record.
+//! Mail that tells users how much waits for them. It has counts and a link. Mail servers can read
+//! it, so it has no text of any record or type.
 
 mod store;
 mod subscription;
 
-use std::{io, path::Path, thread, time::Duration};
+use std::{collections::BTreeMap, io, path::Path, thread, time::Duration};
 
 use lettre::{
     Message, SmtpTransport, Transport as _,
@@ -22,7 +22,7 @@ use lettre::{
 use minidlt_config::{Mail, MailSecurity};
 use minidlt_protocol::types::Identity;
 use minidlt_services::clock::now;
-use minidlt_wire::Inbox;
+use minidlt_wire::{Inbox, step_verbs::step_verb};
 use tokio::sync::oneshot;
 
 use self::store::SubscriptionStore;
@@ -80,8 +80,9 @@ impl Mailer {
             count => format!("{least}{count} {items} waiting"),
         };
         let body = format!(
-            "{summary} for {user}:\n\n{}/#/inbox\n\n\
+            "{summary} for {user}:\n\n{}\n{}/#/inbox\n\n\
              You can change or stop these messages on that page.\n",
+            tasks(inbox),
             self.url
         );
         let message = Message::builder()
@@ -97,6 +98,25 @@ impl Mailer {
             .header(ContentType::TEXT_PLAIN);
         message.body(body).map_err(io::Error::other)
     }
+}
+
+/// Returns a line for each kind of task, such as `3 to approve or reject`.
+fn tasks(inbox: &Inbox) -> String {
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    for step in &inbox.steps {
+        let verbs: Option<Vec<_>> = step.next.iter().map(|state| step_verb(state)).collect();
+        let task = verbs.map_or("update".into(), |verbs| verbs.join(" or "));
+        *counts.entry(task).or_default() += 1;
+    }
+    if !inbox.proposals.is_empty() {
+        counts.insert("read and sign".into(), inbox.proposals.len());
+    }
+
+    let mut lines = String::new();
+    for (task, count) in counts {
+        lines += &format!("  {count} to {task}\n");
+    }
+    lines
 }
 
 fn transport(settings: &Mail, from: &Mailbox) -> Result<SmtpTransport, smtp::Error> {

@@ -298,12 +298,7 @@ fn by_commit(
                 after = after
                     .plus(movement.change())
                     .ok_or_else(|| Problem::internal(format!("{id} overflows")))?;
-                let line = AccountMovement {
-                    movement,
-                    height: posting.height,
-                    created: posting.created,
-                    after,
-                };
+                let line = AccountMovement::new(movement, posting.height, posting.created, after);
                 // Movements before the cursor only count towards the running balance.
                 page.movements.extend(((number, at) >= begin).then_some(line));
             }

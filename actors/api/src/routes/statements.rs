@@ -132,10 +132,17 @@ pub async fn of_balance(
     let value_date = query.value_date;
     let book: Name = part("book", &book)?;
     let caller = &caller.identity;
-    let view = View::new(&state, caller, false)?;
+    let disclose = query.disclosed();
+    let view = View::new(&state, caller, !disclose.is_empty())?;
     let span = query.span(&book);
 
     let Some(private) = BookAccess::of(&state, caller, &book).await? else {
+        if !disclose.is_empty() {
+            return Err(Problem::bad_request(format!(
+                "book '{book}' is public, so its lines have the keys of their records; leave out \
+                 `disclose`"
+            )));
+        }
         return respond(view, caller, &book, move |view| {
             Ok(Writer::balance_on(&*view, span, value_date)?)
         })
@@ -145,7 +152,9 @@ pub async fn of_balance(
     private.check(&span.id(), None)?;
     let (opening, head) = open(&state, &private.keeper, span.id()).await?;
     respond(View { before: Some(head), ..view }, caller, &book, move |view| {
-        Ok(Writer::private_balance_on(&*view, span, value_date, &private.keeper, opening)?)
+        let writer =
+            Writer::private_balance_on(&*view, span, value_date, &private.keeper, opening)?;
+        Ok(writer.disclosing(&disclose)?)
     })
     .await
 }
@@ -301,6 +310,11 @@ impl Source for View {
             .ledger
             .transaction_at(ChangePosition { height, position: position.into() })
             .map_err(unread)
+    }
+
+    fn transaction_by_id(&self, id: &Hash) -> Result<Option<TransactionBytes>, StateError> {
+        let found = self.node.api.ledger.transaction(id).map_err(unread)?;
+        Ok(found.map(|(_, bytes)| bytes))
     }
 
     fn content(

@@ -11,6 +11,7 @@ use actix_web::{
 use minidlt_protocol::{
     private::PrivateRefused,
     private_keyed::HoldingsError,
+    rows::Objection,
     state::StateError,
     transaction::Refusal,
     types::{Hash, Height, Identity},
@@ -170,8 +171,8 @@ impl Problem {
 
     /// A refused transaction.
     pub fn refused(refusal: &Refusal) -> Self {
-        let problem = Self::new(Kind::of(refusal), refusal.to_string())
-            .with(|it| it.errors = refusal.details());
+        let Objection { detail, errors, .. } = refusal.into();
+        let problem = Self::new(Kind::of(refusal), detail).with(|it| it.errors = errors);
         match refusal {
             Refusal::Private(PrivateRefused::Attachments(names)) => {
                 problem.with(|one| one.missing = names.clone())
@@ -202,8 +203,22 @@ impl Problem {
                 .clone()
                 .map(|one| format!("{}: {}", one.peer, one.reason.reason))
                 .collect::<Vec<_>>();
-            problem.body.detail +=
-                &format!(". Of those who could endorse it, {}", named.join("; "));
+
+            // The missing signature is then only a consequence, and sending it again cannot help.
+            let objector = said.clone().find(|one| one.reason.kind == "record-does-not-fit");
+            match objector {
+                Some(one) => {
+                    let organisation = &one.peer.organisation;
+                    problem.body.detail = format!(
+                        "{organisation} refuses the record: {}; correct it before you send it again",
+                        one.reason.reason.trim_end_matches('.')
+                    );
+                }
+                None => {
+                    problem.body.detail +=
+                        &format!(". Of those who could endorse it, {}", named.join("; "));
+                }
+            }
             problem.body.endorsers = said.map(Into::into).collect();
         }
         problem

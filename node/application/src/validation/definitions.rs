@@ -125,7 +125,9 @@ fn cause(
         {
             None
         }
-        DefinitionError::Option(_) | DefinitionError::OpenAmount => Some(part.explain(reason)),
+        DefinitionError::Option(_) | DefinitionError::OpenAmount | DefinitionError::MoveForm => {
+            Some(part.explain(reason))
+        }
         _ => Some(reason.to_string()),
     }
 }

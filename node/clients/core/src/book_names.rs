@@ -26,6 +26,8 @@ pub(crate) enum Scope {
     /// Assets that are written as references. Their keys are right, because the records exist.
     References,
     SubAccounts(Name),
+    /// Sub-accounts that are to be frozen. After a typing mistake, the right one would stay open.
+    Freezes(Name),
 }
 
 impl Scope {
@@ -34,9 +36,17 @@ impl Scope {
         organisation_of(account).filter(|_| account.contains('/')).map(Self::SubAccounts)
     }
 
+    /// The organisation whose sub-accounts these are. `None` for assets.
+    pub fn owner(&self) -> Option<&Name> {
+        match self {
+            Self::SubAccounts(owner) | Self::Freezes(owner) => Some(owner),
+            Self::Assets | Self::References => None,
+        }
+    }
+
     /// Also the member of a balance that has the name.
     pub fn noun(&self) -> &'static str {
-        if matches!(self, Self::SubAccounts(_)) { "account" } else { "asset" }
+        if self.owner().is_some() { "account" } else { "asset" }
     }
 
     /// The two parts of `KEY@OWNER`.
@@ -55,6 +65,23 @@ impl Scope {
 
 fn folded(name: &str) -> String {
     name.split('/').map(plain).collect::<Vec<_>>().join("/").to_lowercase()
+}
+
+/// Whether one character is added, left out or replaced, or two neighbours are swapped.
+fn differ_by_a_keystroke(one: &str, other: &str) -> bool {
+    let mut one: &[char] = &one.chars().collect::<Vec<_>>();
+    let mut other: &[char] = &other.chars().collect::<Vec<_>>();
+    while !one.is_empty() && one.first() == other.first() {
+        one = &one[1..];
+        other = &other[1..];
+    }
+    while !one.is_empty() && one.last() == other.last() {
+        one = &one[..one.len() - 1];
+        other = &other[..other.len() - 1];
+    }
+
+    let is_swap = one.len() == 2 && one.iter().rev().eq(other);
+    is_swap || one.len().max(other.len()) == 1
 }
 
 /// Names by their plain form.
@@ -131,12 +158,10 @@ impl<'a> BookNames<'a> {
     /// What selects the balances that have all names of a scope. `None` if the user may not read
     /// them.
     fn filter(&self, scope: &Scope) -> Option<String> {
-        match (scope, &self.access) {
+        match (scope.owner(), &self.access) {
             (_, Access::None) => None,
-            (Scope::SubAccounts(of), Access::AccountsOf(own)) if of != own => None,
-            (Scope::SubAccounts(of), _) | (_, Access::AccountsOf(of)) => {
-                Some(format!("account={of}"))
-            }
+            (Some(of), Access::AccountsOf(own)) if of != own => None,
+            (Some(of), _) | (_, Access::AccountsOf(of)) => Some(format!("account={of}")),
             (_, Access::Whole) => Some(OUTSTANDING.into()),
         }
     }
@@ -186,6 +211,14 @@ impl<'a> BookNames<'a> {
                         *similar = Some(known.into());
                     }
                 }
+                if matches!(scope, Scope::Freezes(_)) {
+                    let misspelt = unknown.iter_mut();
+                    for (_, similar) in
+                        misspelt.filter(|(name, _)| differ_by_a_keystroke(name, known))
+                    {
+                        *similar = Some(known.into());
+                    }
+                }
             }
             let Some(next) = page["next"].as_str().filter(|_| !unknown.is_empty()) else { break };
             after = format!("&after={}", escaped(next));
@@ -220,4 +253,19 @@ pub async fn misspelling<H: Host>(
 /// With escapes, so that the difference between two names shows.
 pub(crate) fn quoted(name: &str) -> String {
     format!("\"{}\"", name.escape_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_keystroke_is_told_from_two() {
+        for near in ["A/clents", "A/cliennts", "A/cleints", "A/clientz", "A/client", "B/clients"] {
+            assert!(differ_by_a_keystroke(near, "A/clients"), "{near}");
+        }
+        for far in ["A/clients", "A/clens", "A/celints", "A/house", "A"] {
+            assert!(!differ_by_a_keystroke(far, "A/clients"), "{far}");
+        }
+    }
 }

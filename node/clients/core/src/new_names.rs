@@ -6,8 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::{content::Content, decimal::Decimal, types::Name};
 use minidlt_rules::{
-    advice::lookalikes::damage, api::rows::Objection, books::Funds, detail::ErrorDetail,
-    registry::KeyRules,
+    advice::lookalikes::damage,
+    api::rows::Objection,
+    books::Funds,
+    detail::ErrorDetail,
+    registry::{Control, KeyRules},
 };
 
 use crate::{
@@ -81,7 +84,7 @@ impl NewNames {
         for (book, scopes) in &self.0 {
             let names = BookNames::open(host, book).await?;
             for (scope, mentions) in scopes {
-                if names.has_records && !matches!(scope, Scope::SubAccounts(_)) {
+                if names.has_records && scope.owner().is_none() {
                     continue;
                 }
                 let unknown = names
@@ -109,6 +112,9 @@ fn scope_of(rules: &KeyRules, field: &MoveField<'_>, name: &str) -> Option<Scope
     match field.part {
         Part::Asset if is_reference() => Some(Scope::References),
         Part::Asset => Some(Scope::Assets),
+        Part::Account if field.of.control() == Some(Control::Freeze) => {
+            Scope::of_account(name)?.owner().cloned().map(Scope::Freezes)
+        }
         Part::Account => Scope::of_account(name),
         Part::Amount | Part::Date => None,
     }
@@ -145,7 +151,7 @@ fn damage_of(scope: &Scope, name: &str) -> Option<&'static str> {
     match scope {
         Scope::Assets => damage(name),
         Scope::References => None,
-        Scope::SubAccounts(_) => damage(name.split_once('/')?.1),
+        Scope::SubAccounts(_) | Scope::Freezes(_) => damage(name.split_once('/')?.1),
     }
 }
 

@@ -6,11 +6,19 @@
 //! ```
 //!
 //! Nothing but the proof goes into the page, so no word or style of it can be altered. For the same
-//! reason, the wording in these modules is a format: a change needs a new number in [`BEGINNING`],
-//! beside the code for the old one.
+//! reason, the wording in these modules is a format: a change needs a new [`Format`], beside the
+//! code for the old ones.
+//!
+//! | module | holds |
+//! |---|---|
+//! | `page`, `record`, `statement` | what the formats share |
+//! | `first` | the style, contents and accounts of format 1 |
+//! | `second` | those of format 2, which fit A4 |
 
+mod first;
 mod page;
 mod record;
+mod second;
 mod statement;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
@@ -21,7 +29,6 @@ pub const MAX_PROOF_BYTES: usize = 8 << 20;
 /// Limit: most bytes of a printable file.
 pub const MAX_FILE_BYTES: usize = 32 << 20;
 
-const BEGINNING: &str = "<template id=\"minidlt-proof\" data-version=\"1\">\n";
 const END: &str = "</template>\n";
 /// These make a line that mail leaves alone.
 const LINE_BYTES: usize = 57;
@@ -30,18 +37,46 @@ const TOO_LARGE: &str =
 const ADVICE: &str =
     "ask for the file as it was downloaded, and do not save it from a browser or an editor";
 
-/// Verifies the proof of a record, or any statement, and returns its page.
+/// The layout and wording of a page.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Format {
+    First = 1,
+    /// Releases before 0.6.0 cannot verify it.
+    Second = 2,
+}
+
+impl Format {
+    const ALL: [Self; 2] = [Self::First, Self::Second];
+
+    pub fn numbered(number: u32) -> Result<Self, String> {
+        let found = Self::ALL.into_iter().find(|format| *format as u32 == number);
+        found.ok_or_else(|| format!("there is no printable format {number}; use 1 or 2"))
+    }
+
+    /// The line before the proof.
+    fn beginning(self) -> String {
+        format!("<template id=\"minidlt-proof\" data-version=\"{}\">\n", self as u32)
+    }
+}
+
+/// Like [`render_as`], in the first format.
 pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
+    render_as(Format::First, proof, genesis)
+}
+
+/// Verifies the proof of a record, or any statement, and returns its page.
+pub fn render_as(format: Format, proof: &[u8], genesis: &Genesis) -> Result<String, String> {
     if proof.len() > MAX_PROOF_BYTES {
         return Err(TOO_LARGE.into());
     }
     let is_statement = proof.starts_with(&MAGIC[..MAGIC.len() - "1\n".len()]);
     let mut html = if is_statement {
-        statement::render(proof, genesis)?
+        statement::render(format, proof, genesis)?
     } else {
-        record::render(proof, genesis)?
+        record::render(format, proof, genesis)?
     };
-    html.push_str(BEGINNING);
+    html.push_str(&format.beginning());
     for line in proof.chunks(LINE_BYTES) {
         STANDARD.encode_string(line, &mut html);
         html.push('\n');
@@ -52,20 +87,30 @@ pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
 
 /// Returns the proof in a page, if it holds and the page shows exactly what it says.
 pub fn verify(html: &str, genesis: &Genesis) -> Result<Vec<u8>, String> {
-    // Mail may change the ends of lines.
-    let html = html.replace("\r\n", "\n");
-    let encoded = html.rsplit_once(BEGINNING).and_then(|(_, rest)| rest.split('<').next());
-    let proof = encoded.and_then(|encoded| STANDARD.decode(encoded.replace('\n', "")).ok());
-    let proof = proof
-        .ok_or_else(|| format!("its proof is missing, damaged or of a later release; {ADVICE}"))?;
-    let genuine = render(&proof, genesis)?;
-    if genuine == html {
+    // Mail and editors change these, and no reader sees them.
+    let html = html.strip_prefix('\u{feff}').unwrap_or(html).replace("\r\n", "\n");
+    let html = html.trim_end_matches('\n');
+
+    let Some((format, proof)) = contained_proof(html) else {
+        return Err(format!("its proof is missing, damaged or of a later release; {ADVICE}"));
+    };
+    let genuine = render_as(format, &proof, genesis)?;
+    if genuine.trim_end_matches('\n') == html {
         return Ok(proof);
     }
+
     let line = 1 + genuine
         .lines()
         .zip(html.lines())
         .take_while(|(expected, found)| expected == found)
         .count();
     Err(format!("it was altered: line {line} is not what its proof says; {ADVICE}"))
+}
+
+fn contained_proof(html: &str) -> Option<(Format, Vec<u8>)> {
+    Format::ALL.into_iter().find_map(|format| {
+        let (_, rest) = html.rsplit_once(&format.beginning())?;
+        let encoded = rest.split('<').next()?.replace('\n', "");
+        Some((format, STANDARD.decode(encoded).ok()?))
+    })
 }

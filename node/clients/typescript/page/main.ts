@@ -149,7 +149,7 @@ async function resultOf({ name, verify }: Proof, genesis: Genesis): Promise<Resu
 
 /** Any proof with markup counts as one if a browser would show it. Other pages may be documents. */
 async function isPrintable(file: File): Promise<boolean> {
-  if (!/\.\w*htm\w*$/i.test(file.name) && (await file.slice(0, 2).text()) !== "<!") return false;
+  if (!/\.\w*htm\w*$/i.test(file.name) && !(await file.slice(0, 5).text()).startsWith("<!")) return false;
   const text = await file.slice(0, MAX_FILE_BYTES).text();
   return text.includes("<") && (text.includes("minidlt-proof") || PROOF.test(text) || (await isStatement(file)));
 }

@@ -26,12 +26,14 @@ export class Sheet {
   readonly #fields = new Set<string>();
   #hasDates = false;
   #hasForced = false;
+  #hasLineFields = false;
 
   add(entry: StatementEntry | ProvenMovement): void {
     if ("amount" in entry) {
       this.title = "Movements";
       this.#hasDates ||= entry.date !== undefined;
       this.#hasForced ||= entry.forced === true;
+      this.#hasLineFields ||= entry.fields !== undefined;
       if (this.count++ < MAX_ROWS) this.first.push(entry);
       return;
     }
@@ -81,6 +83,7 @@ export class Sheet {
     const columns = [...MOVEMENT];
     if (this.#hasDates || value_date) columns.unshift("value_date");
     if (this.#hasForced) columns.push("forced");
+    if (this.#hasLineFields) columns.push("fields");
     return columns;
   }
 

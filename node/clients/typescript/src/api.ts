@@ -2061,6 +2061,8 @@ export interface components {
             created: components["schemas"]["Time"];
             /** @description Its value date. If left out, the day on which it was committed. */
             date?: string;
+            /** @description Only in the proof of a private balance: the fields that it discloses of the line's record. */
+            fields?: unknown;
             /** @description Whether the book's authority signed instead of the payer. */
             forced?: boolean;
             height: number;
@@ -4980,7 +4982,7 @@ export interface components {
             next?: string;
             proposals: components["schemas"]["WaitingProposal"][];
         };
-        /** @description A record for which the user can take or propose a step. Checks and balances are judged only then. */
+        /** @description A record for which the user can take or propose a step that no check forbids at present. Balances are judged only when it is taken. */
         WaitingStep: {
             /** @description The same for as long as the record has this revision. It tells nothing of a private record. */
             id: components["schemas"]["Hash"];
@@ -6331,6 +6333,8 @@ export interface operations {
                 at?: components["schemas"]["Time"];
                 /** @description Instead of the balance: the account's credit limit, or the number of its freezes. Not with `value_date`. */
                 control?: "limit" | "freeze";
+                /** @description In a private book: the fields to show of the record behind each line, such as its key. Separated by commas. */
+                disclose?: string;
                 /** @description Also prove the opening balance, and all movements from this time on. */
                 since?: components["schemas"]["Time"];
                 /** @description In a dated book: prove the balance by this value date, and whether it is final. `since` is then the start of a value date. Not with `at`. */

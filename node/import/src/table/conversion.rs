@@ -242,7 +242,10 @@ impl Column {
         };
 
         plain.map(Value::from).ok_or_else(|| {
-            if is_number(&text) {
+            if is_number(&text) && has_exponent(&text) {
+                "a decimal number such as 1250.00; an exponent may hide lost digits, so format the \
+                 column as a number in the spreadsheet, and save it again"
+            } else if is_number(&text) {
                 "a decimal number such as 1250.00; use --decimal to set the decimal separator"
             } else if has_unit(&text) {
                 self.advice_on_unit()
@@ -296,6 +299,10 @@ fn is_number(text: &str) -> bool {
     [Decimal::Point, Decimal::Comma]
         .into_iter()
         .any(|sign| number::known(text, Some(sign)).is_some())
+}
+
+fn has_exponent(text: &str) -> bool {
+    text.trim().replace(',', ".").parse::<f64>().is_ok() && text.contains(['e', 'E'])
 }
 
 const OTHER_UNIT: &str =

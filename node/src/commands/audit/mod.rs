@@ -5,4 +5,5 @@ pub mod receipt;
 pub mod state_proof;
 pub mod statement;
 pub mod verify;
+mod verify_chain;
 pub mod verify_receipt;

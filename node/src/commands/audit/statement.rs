@@ -4,6 +4,7 @@ use std::{io::Write as _, path::PathBuf};
 
 use minidlt_client::{Progress as _, block_on, proofs::statements::Question, time::parse_time};
 use minidlt_protocol::{
+    day::Day,
     statement::Summary,
     types::{Name, Timestamp},
 };
@@ -17,12 +18,12 @@ use crate::{
     say::{self, one_line},
 };
 
-/// Fetch a provably complete list of records for a period
+/// Prove all records of a period (accounts: `balance proof`)
 ///
 /// A statement contains all records of a type that concern your organisation. The type must have a
 /// tally: see `minidlt record-type set --tally`. With --key, it contains all revisions of one
 /// record, and no tally is needed. Anyone with the genesis file can verify it with
-/// `minidlt verify-receipt`.
+/// `minidlt verify`.
 #[derive(Debug, clap::Args)]
 pub struct StatementCommand {
     #[command(flatten)]
@@ -34,7 +35,10 @@ pub struct StatementCommand {
     /// start of the tally]
     #[arg(long, value_name = "TIME", value_parser = bound)]
     since: Option<Timestamp>,
-    /// End of the period, exclusive: 2027-04-01 includes all of March [default: the latest block]
+    /// Last day of the period, in UTC [default: up to the latest block]
+    #[arg(long, value_name = "DAY", conflicts_with = "until")]
+    through: Option<Day>,
+    /// End of the period, exclusive: 2027-04-01 includes all of March
     #[arg(long, value_name = "TIME", value_parser = bound)]
     until: Option<Timestamp>,
     /// Include the records that concern this organisation [default: your own]
@@ -45,7 +49,7 @@ pub struct StatementCommand {
         long,
         value_name = "KEY",
         value_parser = record::key,
-        conflicts_with_all = ["since", "until", "organisation"]
+        conflicts_with_all = ["since", "through", "until", "organisation"]
     )]
     key: Option<String>,
     /// If --key fits several records, select the private one held by these organisations and yours
@@ -67,6 +71,7 @@ impl StatementCommand {
             connect,
             record_type,
             since,
+            through,
             until,
             organisation,
             key,
@@ -77,6 +82,7 @@ impl StatementCommand {
         } = self;
         let [holders, disclose] =
             [private_to, disclose].map(|lists| (!lists.is_empty()).then(|| lists.join(",")));
+        let until = until.or(through.map(|day| day.next().start()));
         let question = match key {
             Some(key) => {
                 Question::Record(key, RecordStatementQuery { holders, disclose, private: None })

@@ -1,13 +1,17 @@
 //! `minidlt join`: writes the files and the request of an organisation that joins a network, or
 //! leaves its host.
 
-use std::{collections::BTreeMap, io::Write as _, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+};
 
 use minidlt_client::{ClientError, NodeUrl, block_on};
 use minidlt_config::{
     load_genesis,
     network::{DEFAULT_BASE_PORT, Network, Newcomer},
-    read_key, typed,
+    read_file, read_key, typed,
 };
 use minidlt_networks::{
     interrupt::Interrupts,
@@ -15,17 +19,21 @@ use minidlt_networks::{
 };
 use minidlt_protocol::{
     crypto::KeyKind,
-    governance::{TypeAcceptance, check_new_name},
+    governance::{JoinRequest, TypeAcceptance, check_new_name},
     types::Name,
 };
 
-use super::init::{run_until_interrupted, warn_of_leftovers};
-use crate::{failure::Failure, say};
+use super::{
+    init::{run_until_interrupted, warn_of_leftovers},
+    renew,
+};
+use crate::{certificate_request, failure::Failure, output::write_file, say};
 
 /// Ask to join a network, or to move from your host
 ///
 /// This creates your keys and DIR/request.json, without connecting to anything. Send that file to a
-/// member, who runs `minidlt organisation admit`. It has no secrets, and is valid for 30 days.
+/// member, who runs `minidlt organisation admit`. It has no secrets, and is valid for 30 days. A
+/// hosted member also sends DIR/request.csr, for its admin's certificate.
 #[derive(Debug, clap::Args)]
 pub struct Join {
     /// The network's genesis file
@@ -165,41 +173,60 @@ impl Join {
             run_until_interrupted(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
         })?;
 
-        let path = |name: &str| typed(&self.dir.join(name));
-        let mut out = say::lines();
-        let member = request.host.as_ref().map_or("any member", Name::as_str);
-        let admin = path(&format!("users/{}", request.admin));
-        let propose = if request.moves && !self.validator { "" } else { " --propose" };
-        writeln!(
-            out,
-            "1. send {} to an admin of {member}, who runs: minidlt organisation admit \
-             {REQUEST_FILE}{propose}",
-            path(REQUEST_FILE)
-        )?;
-        writeln!(
-            out,
-            "2. tell those who approve it your fingerprint, by phone: {}",
-            request.fingerprint()
-        )?;
-        match &request.first_node {
-            Some(node) => writeln!(
-                out,
-                "3. start your node, which connects once you are admitted: minidlt start {}",
-                path(node.name.as_str())
-            )?,
-            None => writeln!(
-                out,
-                "3. ask {member} for your admin's certificate: minidlt renew {admin} --csr \
-                 admin.csr"
-            )?,
-        }
         if request.host.is_some() {
-            writeln!(
-                out,
-                "4. keep {} offline: only with it can you leave {member}, or replace your admin",
-                path(RECOVERY_KEY_FILE)
-            )?;
+            request_certificate(&self.dir, &request)?;
         }
-        Ok(writeln!(out, "then work as your admin with --as {admin}")?)
+        Ok(print_next_steps(&self.dir, &request)?)
     }
+}
+
+fn request_certificate(dir: &Path, request: &JoinRequest) -> Result<(), Failure> {
+    let admin = dir.join("users").join(request.admin.as_str());
+    let path = certificate_request::path_beside(&dir.join(REQUEST_FILE));
+    renew::write_request(&admin, &path)?;
+
+    let key = read_key(&admin.join("user.key"))?;
+    let signed = certificate_request::sign(&read_file(&path)?, request, &key)?;
+    Ok(write_file(&path, &signed)?)
+}
+
+fn print_next_steps(dir: &Path, request: &JoinRequest) -> io::Result<()> {
+    let path = |name: &str| typed(&dir.join(name));
+    let member = request.host.as_ref().map_or("any member", Name::as_str);
+    let admin = path(&format!("users/{}", request.admin));
+
+    let mut files = path(REQUEST_FILE);
+    let mut admit = format!("minidlt organisation admit {REQUEST_FILE}");
+    if !request.moves || request.first_node.as_ref().is_some_and(|node| node.validator) {
+        admit += " --propose";
+    }
+    if request.host.is_some() {
+        let beside = certificate_request::path_beside(&dir.join(REQUEST_FILE));
+        files += &format!(" and {}", typed(&beside));
+        admit += " --issuer ORG_DIR";
+    }
+
+    let mut out = say::lines();
+    let fingerprint = request.fingerprint();
+    writeln!(out, "1. send {files} to an admin of {member}, who runs: {admit}")?;
+    writeln!(out, "2. tell those who approve it your fingerprint, by phone: {fingerprint}")?;
+    if let Some(node) = &request.first_node {
+        writeln!(
+            out,
+            "3. start your node, which connects once you are admitted: minidlt start {}",
+            path(node.name.as_str())
+        )?;
+    } else {
+        writeln!(
+            out,
+            "3. install the certificate that {member} sends back: minidlt renew {admin} --issued \
+             FILE"
+        )?;
+        writeln!(
+            out,
+            "4. keep {} offline: only with it can you leave {member}, or replace your admin",
+            path(RECOVERY_KEY_FILE)
+        )?;
+    }
+    writeln!(out, "then work as your admin with --as {admin}")
 }

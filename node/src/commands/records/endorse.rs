@@ -164,10 +164,11 @@ impl Endorse {
 
             overview::show(operation, node.as_ref()).await?;
             let moves = moves.flatten().unwrap_or_default();
-            show((draft, &moves), &user.identity.organisation, &keys)?;
+            show_operation(draft)?;
+            show_effects((draft, &moves), &user.identity.organisation, &keys)?;
 
             let Some(node) = node else { return Ok(()) };
-            comparison::show(&node, operation).await
+            comparison::show(&node, operation).await.map(drop)
         })?;
 
         block_on(impact::show(&draft.body.operation, open));
@@ -273,18 +274,20 @@ pub fn unseen(reason: io::Error) -> Failure {
     Failure::failed(Unseen(reason))
 }
 
+/// Prints a transaction's operation as JSON, and its private record.
+pub fn show_operation(draft: &Draft) -> io::Result<()> {
+    let mut out = say::lines();
+    writeln!(out, "{:#}", draft.operation())?;
+    draft.record().map_or(Ok(()), |record| writeln!(out, "private record: {record:#}"))
+}
+
 /// Prints what a transaction does, by whom and until when.
-pub fn show(
+pub fn show_effects(
     (draft, moves): (&Draft, &[Option<Edit>]),
     signer: &Name,
     keys: &Keys,
 ) -> io::Result<()> {
     let mut out = say::lines();
-    writeln!(out, "{:#}", draft.operation())?;
-    if let Some(record) = draft.record() {
-        writeln!(out, "private record: {record:#}")?;
-    }
-
     let edits = draft
         .body
         .operation

@@ -1,6 +1,8 @@
 //! Checks the proof of a balance. Each posting has the balance after it, so a balance alone is an
 //! empty period.
 
+#[cfg(feature = "unstable-types")]
+use super::line_fields::LineFieldsCheck;
 use super::{
     AccountMovement, BalanceProof, BalanceSpan, BalanceSummary, Neighbour, OUT_OF_PLACE, Part,
     PrivateBalance, StatementError, Subject, dated::DatedCheck, ensure, neighbours, roots::Roots,
@@ -27,11 +29,16 @@ pub(super) struct BalanceCheck {
     next: Option<Neighbour>,
     tally: Tally,
     dated: Option<DatedCheck>,
+    #[cfg(feature = "unstable-types")]
+    fields: LineFieldsCheck,
 }
 
 impl BalanceCheck {
     pub fn new(proof: BalanceProof, roots: &Roots) -> Result<Self, StatementError> {
         let dated = proof.dated().cloned();
+        let may_show_fields = proof.private.is_some() || proof.disclosed().is_empty();
+        ensure(may_show_fields, "a public book has no fields to disclose")?;
+
         let BalanceProof { span, definition, member, entry, path, previous, next, private, .. } =
             proof;
         span.check().map_err(StatementError::Part)?;
@@ -84,8 +91,16 @@ impl BalanceCheck {
             .map(|dated| DatedCheck::new(&dated, &span, &definition, opening.balance, roots))
             .transpose()?;
         let end = dated.as_ref().map(|dated| dated.period.end);
-        let summary = BalanceSummary::new(span, definition, end, opening, entry.is_some());
-        let check = Self { summary, frontier: Frontier::default(), next, tally, dated };
+        let summary = BalanceSummary::new(span, definition, end, opening, entry.as_ref());
+        let check = Self {
+            summary,
+            frontier: Frontier::default(),
+            next,
+            tally,
+            dated,
+            #[cfg(feature = "unstable-types")]
+            fields: LineFieldsCheck::default(),
+        };
         let is_whole = before.is_none_or(|posting| check.is_early(posting.created))
             && check
                 .next
@@ -107,11 +122,18 @@ impl BalanceCheck {
             .map_or(self.summary.span.is_late(created), |dated| dated.period.end.is_late(height))
     }
 
+    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
     pub fn add(
         &mut self,
         part: Part,
+        disclosed: &[String],
         mut take: impl FnMut(AccountMovement),
     ) -> Result<(), StatementError> {
+        #[cfg(feature = "unstable-types")]
+        if let Part::LineFields(fields) = part {
+            return self.fields.add(*fields, disclosed);
+        }
+
         let Part::Movements { height, created, movements } = part else { return Err(OUT_OF_PLACE) };
         ensure(
             !self.is_early(created) && !self.is_late(height, created),
@@ -128,14 +150,26 @@ impl BalanceCheck {
             };
             if let Some(after) = listed {
                 *count += 1;
-                take(AccountMovement { movement, height, created, after });
+                take(AccountMovement {
+                    #[cfg(feature = "unstable-types")]
+                    fields: self.fields.fields_of(&movement),
+                    movement,
+                    height,
+                    created,
+                    after,
+                });
             }
         }
+
+        #[cfg(feature = "unstable-types")]
+        self.fields.finish()?;
         self.frontier.push(Posting { height, created, digest, balance: Some(*closing) }.leaf());
         Ok(())
     }
 
     pub fn end(mut self) -> Result<Subject, StatementError> {
+        #[cfg(feature = "unstable-types")]
+        self.fields.finish()?;
         neighbours::close(self.frontier, self.next, self.tally)?;
         if let Some(dated) = self.dated {
             [self.summary.opening, self.summary.closing] = dated.end()?;

@@ -13,7 +13,7 @@ use minidlt_core::{
     types::{Height, Name, Timestamp},
 };
 use minidlt_rules::{
-    books::{Balance, Closing, Control, OUTSTANDING},
+    books::{Balance, BalanceEntry, Closing, Control, OUTSTANDING},
     day::Day,
     registry::Book,
 };
@@ -42,6 +42,20 @@ pub struct BalanceSummary {
     #[cfg(feature = "unstable-types")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub control: Option<Control>,
+    #[cfg(feature = "unstable-types")]
+    #[serde(skip)]
+    pub presentation: Presentation,
+}
+
+/// What a proof also shows, and a reader needs to understand its figures.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Presentation {
+    pub has_value_dates: bool,
+    /// That of the book.
+    pub unit: Option<String>,
+    /// What is reserved as of the statement's block, whatever its period.
+    pub reserved_now: Decimal,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -68,8 +82,13 @@ impl BalanceSummary {
         book: Book,
         end: Option<DayEnd>,
         opening: Balance,
-        used: bool,
+        entry: Option<&BalanceEntry>,
     ) -> Self {
+        let presentation = Presentation {
+            has_value_dates: book.is_dated(),
+            unit: book.unit().map(String::from),
+            reserved_now: entry.map(|entry| entry.balance().reserved).unwrap_or_default(),
+        };
         let control = span.id().control();
         let asset = Control::of_asset(&span.asset)
             .map_or(span.asset.as_str(), |(_, asset)| asset.unwrap_or_default());
@@ -80,12 +99,27 @@ impl BalanceSummary {
             opening,
             closing: opening,
             movements: 0,
-            used,
+            used: entry.is_some(),
             #[cfg(feature = "unstable-types")]
             dated: end.map(DatedSummary::from),
             #[cfg(feature = "unstable-types")]
             control,
+            #[cfg(feature = "unstable-types")]
+            presentation,
         }
+    }
+
+    pub fn presentation(&self) -> Presentation {
+        #[cfg(feature = "unstable-types")]
+        return self.presentation.clone();
+        #[cfg(not(feature = "unstable-types"))]
+        Presentation::default()
+    }
+
+    /// Whether it counts the balance by the time of booking, although the book has value dates.
+    /// The amounts of a period may then be missing, if they were booked after it.
+    pub fn ignores_value_dates(&self) -> bool {
+        self.presentation().has_value_dates && self.dated().is_none() && self.control().is_none()
     }
 
     pub fn dated(&self) -> Option<DatedSummary> {
@@ -203,6 +237,13 @@ impl BalanceSummary {
         } else if self.span.account != OUTSTANDING {
             caveats.push(
                 "Sub-accounts and other accounts of the same organisation are not included.".into(),
+            );
+        }
+        if self.ignores_value_dates() {
+            caveats.push(
+                "It counts by time of booking, although the book has value dates. For what is owed \
+                 for a period, ask for a statement by value date."
+                    .into(),
             );
         }
         match self.dated() {

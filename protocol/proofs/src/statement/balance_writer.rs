@@ -2,9 +2,11 @@
 
 use std::ops::Range;
 
+#[cfg(feature = "unstable-types")]
+use super::line_fields::LineFieldsWriter;
 use super::{
-    BalanceProof, BalanceSpan, DatedProof, PrivateBalance, neighbours,
-    source::{WriteError, present},
+    BalanceProof, BalanceSpan, DatedProof, Part, PrivateBalance, neighbours,
+    source::{Source, WriteError, present},
 };
 use crate::{
     proven::ProvenEntry,
@@ -22,7 +24,7 @@ use minidlt_rules::{
     decision::{DecisionEntry, balances_key},
     keyed::Moment,
     registry::EntryKey,
-    tally::PostingLog as _,
+    tally::{Posting, PostingLog as _},
 };
 use minidlt_state::{RecordPath, StateError, StateReader};
 
@@ -37,7 +39,7 @@ pub(super) struct BalanceProver<'a> {
 /// A proof that may still lack its opening balance by value date.
 pub(super) struct BalanceDraft {
     proof: BalanceProof,
-    pub postings: Range<u64>,
+    postings: Range<u64>,
     dated: Option<DatedDraft>,
 }
 
@@ -179,11 +181,69 @@ impl BalanceDraft {
         Ok(opening.is_some())
     }
 
-    pub fn proof(&self) -> BalanceProof {
+    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
+    pub fn proof(&self, disclosed: &[String]) -> BalanceProof {
         BalanceProof {
             #[cfg(feature = "unstable-types")]
             dated: self.dated.as_ref().map(|dated| dated.proof.clone()),
+            #[cfg(feature = "unstable-types")]
+            disclosed: disclosed.to_vec(),
             ..self.proof.clone()
         }
+    }
+
+    pub fn postings(&self) -> PostingWriter {
+        PostingWriter {
+            id: self.proof.span.id(),
+            numbers: self.postings.clone(),
+            begun: None,
+            #[cfg(feature = "unstable-types")]
+            period: self.dated.as_ref().map(|dated| dated.period),
+            #[cfg(feature = "unstable-types")]
+            fields: LineFieldsWriter::default(),
+        }
+    }
+}
+
+/// Makes the parts that follow a [`BalanceProof`].
+pub(super) struct PostingWriter {
+    id: BalanceId,
+    numbers: Range<u64>,
+    /// The posting that comes after its `fields`.
+    begun: Option<Part>,
+    #[cfg(feature = "unstable-types")]
+    period: Option<DatedPeriod>,
+    #[cfg(feature = "unstable-types")]
+    fields: LineFieldsWriter,
+}
+
+impl PostingWriter {
+    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
+    pub fn next(
+        &mut self,
+        source: &impl Source,
+        disclosed: &[String],
+    ) -> Result<Option<Part>, StateError> {
+        if self.begun.is_none() {
+            let Some(number) = self.numbers.next() else { return Ok(None) };
+            let (Posting { height, created, .. }, movements) =
+                self.id.movements(source.books(), number)?;
+
+            #[cfg(feature = "unstable-types")]
+            if !disclosed.is_empty() {
+                // By value date, a posting can also have movements of other days.
+                let lines = movements.iter().filter(|movement| {
+                    self.period.is_none_or(|period| period.lists(movement, created))
+                });
+                self.fields = LineFieldsWriter::new(lines);
+            }
+            self.begun = Some(Part::Movements { height, created, movements });
+        }
+
+        #[cfg(feature = "unstable-types")]
+        if let Some(fields) = self.fields.next(source, disclosed)? {
+            return Ok(Some(Part::LineFields(fields.into())));
+        }
+        Ok(self.begun.take())
     }
 }

@@ -14,6 +14,7 @@
 //! | `writer`, `balance_writer` | make one from a `source` |
 //! | `verifier` | divides one into parts, and checks its headers |
 //! | `period`, `history`, `balance`, `dated` | check the parts of each kind |
+//! | `line_fields` | writes and checks the fields of the private records behind movements |
 //! | `entry`, `summary`, `balance_summary` | what one says of each transaction, and as a whole |
 //! | `question` | checks that one answers what a client asked |
 
@@ -23,6 +24,8 @@ mod balance_writer;
 mod dated;
 mod entry;
 mod history;
+#[cfg(feature = "unstable-types")]
+mod line_fields;
 mod neighbours;
 mod period;
 mod question;
@@ -38,13 +41,15 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use thiserror::Error;
 
+#[cfg(feature = "unstable-types")]
+pub use self::line_fields::{LineFields, MAX_LINE_FIELDS_BYTES, RecordFields};
 #[doc(hidden)]
 pub use self::question::{
     BalanceQuestion, DisclosedKeys, PeriodQuestion, QuestionSubject, RecordQuestion,
     StatementQuestion,
 };
 pub use self::{
-    balance_summary::{BalanceSummary, DatedSummary},
+    balance_summary::{BalanceSummary, DatedSummary, Presentation},
     entry::{AccountMovement, Action, Entry, Line, Privacy, Record},
     source::{Source, WriteError},
     span::BalanceSpan,
@@ -127,6 +132,9 @@ pub enum Part {
         path: Option<RecordPath>,
     },
     End,
+    /// Comes before the posting whose lines it describes.
+    #[cfg(feature = "unstable-types")]
+    LineFields(Box<LineFields>),
 }
 
 impl Part {
@@ -190,6 +198,10 @@ pub struct BalanceProof {
     #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dated: Option<DatedProof>,
+    /// The fields that it shows of the private records behind its lines.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub disclosed: Vec<String>,
 }
 
 impl BalanceProof {
@@ -211,7 +223,16 @@ impl BalanceProof {
             private: None,
             #[cfg(feature = "unstable-types")]
             dated: None,
+            #[cfg(feature = "unstable-types")]
+            disclosed: Vec::new(),
         }
+    }
+
+    fn disclosed(&self) -> &[String] {
+        #[cfg(feature = "unstable-types")]
+        return &self.disclosed;
+        #[cfg(not(feature = "unstable-types"))]
+        &[]
     }
 
     fn dated(&self) -> Option<&DatedProof> {

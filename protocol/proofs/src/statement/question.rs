@@ -42,7 +42,10 @@ impl StatementQuestion {
             QuestionSubject::Period(question) => question.is_answered_by(summary),
             QuestionSubject::Record(question) => question.is_answered_by(summary, keys),
             QuestionSubject::Balance(question) => match &summary.subject {
-                Subject::Balance(balance) => question.is_answered_by(balance),
+                Subject::Balance(balance) => {
+                    question.is_answered_by(balance)
+                        && summary.disclosed.iter().eq(&question.disclose)
+                }
                 _ => false,
             },
         }
@@ -156,6 +159,9 @@ pub struct BalanceQuestion {
     pub at: Option<Timestamp>,
     pub value_date: Option<Day>,
     pub control: Option<Control>,
+    /// The proof must disclose exactly these fields.
+    #[serde(default)]
+    pub disclose: BTreeSet<String>,
 }
 
 impl BalanceQuestion {

@@ -3,7 +3,7 @@
 use thiserror::Error;
 
 use super::{CertifiedHead, MAX_DISCLOSED_FIELDS, MAX_DISCLOSED_NAMES_BYTES};
-use crate::proven::ProvenEntry;
+use crate::{disclosure::DisclosedField, proven::ProvenEntry};
 use minidlt_core::{
     calendar::rfc3339,
     private::PrivateContent,
@@ -22,6 +22,10 @@ pub trait Source {
         height: Height,
         position: u32,
     ) -> Result<Option<TransactionBytes>, StateError>;
+    /// Only needed to show fields on the lines of a private balance.
+    fn transaction_by_id(&self, _id: &Hash) -> Result<Option<TransactionBytes>, StateError> {
+        Ok(None)
+    }
     /// The content of the private record with this id, if the reader may see it.
     fn content(
         &self,
@@ -32,6 +36,23 @@ pub trait Source {
     fn books(&self) -> &dyn StateReader {
         self.state()
     }
+}
+
+/// Returns the fields with these names that a private record has, if the reader may see it.
+pub(super) fn disclose(
+    source: &impl Source,
+    id: &Hash,
+    private: &PrivateRecord,
+    names: &[String],
+) -> Result<Vec<DisclosedField>, StateError> {
+    if names.is_empty() {
+        return Ok(Vec::new());
+    }
+    let Some(content) = source.content(id, private)? else { return Ok(Vec::new()) };
+
+    // The error might quote the content.
+    DisclosedField::of(&content, names)
+        .map_err(|_| StateError(format!("the private record of {id} has no fields")))
 }
 
 /// Why there is no such statement.

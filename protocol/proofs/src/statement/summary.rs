@@ -244,7 +244,17 @@ impl Summary {
                 });
                 begun.into_iter().chain(reader).chain([concern, parties, times, unknown]).collect()
             }
-            Subject::Balance(balance) => balance.caveats(),
+            Subject::Balance(balance) => {
+                let mut caveats = balance.caveats();
+                if !self.disclosed.is_empty() {
+                    caveats.push(format!(
+                        "Of the records behind its lines, {} can be seen. The file also has their \
+                         transactions, without any other private content.",
+                        quoted(&self.disclosed)
+                    ));
+                }
+                caveats
+            }
             Subject::Record { holders, .. } => {
                 let others = "Later revisions, and other records with the same key, are not in it.";
                 let which = holders

@@ -152,7 +152,7 @@ impl Body {
             }
             Part::Balance(proof) => (
                 proof.span.book.clone(),
-                vec![],
+                proof.disclosed().to_vec(),
                 Check::Balance(BalanceCheck::new(*proof, &roots)?.into()),
             ),
             Part::History(mut history) => {
@@ -182,7 +182,7 @@ impl Body {
             Check::Period(check) => check.add(part, &self.disclosed, &self.last)?,
             Check::History(check) => Some(check.add(part, &self.disclosed, &self.last)?),
             Check::Balance(check) => {
-                return check.add(part, |movement| take(Line::Movement(movement)));
+                return check.add(part, &self.disclosed, |movement| take(Line::Movement(movement)));
             }
         };
         self.has_former_holder |= entry

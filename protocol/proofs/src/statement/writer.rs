@@ -5,10 +5,10 @@ use std::{collections::BTreeSet, mem, ops::Range, vec};
 
 use super::{
     Anchor, BalanceSpan, CertifiedHead, History, MAGIC, Part, Period, RecordName,
-    balance_writer::{BalanceDraft, BalanceProver},
+    balance_writer::{BalanceDraft, BalanceProver, PostingWriter},
     certified_by, may_disclose, neighbours,
     period::Definition,
-    source::{Source, WriteError, present},
+    source::{Source, WriteError, disclose, present},
 };
 use crate::{disclosure::DisclosedField, proven::ProvenEntry};
 use minidlt_core::{
@@ -17,7 +17,7 @@ use minidlt_core::{
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
-    books::{BalanceId, BalanceOpening},
+    books::BalanceOpening,
     day::Day,
     keyed::{Moment, RecordId, RecordTable, Revision},
     private::PrivateRecord,
@@ -36,7 +36,7 @@ enum Work {
     Private(Scope, Hash, Range<u64>),
     /// The second part of a balance is not written yet.
     Opening(Box<BalanceDraft>),
-    Balance(BalanceId, Range<u64>),
+    Balance(Box<PostingWriter>),
     Done,
 }
 
@@ -53,11 +53,7 @@ pub struct Writer {
 
 impl Writer {
     fn new(source: &impl Source, disclose: &[String]) -> Result<(Self, Moment), WriteError> {
-        let disclosed: Vec<_> =
-            disclose.iter().cloned().collect::<BTreeSet<_>>().into_iter().collect();
-        if !may_disclose(&disclosed) {
-            return Err(WriteError::Fields);
-        }
+        let disclosed = in_order(disclose)?;
         let mut writer = Self {
             written: MAGIC.to_vec(),
             version: 0,
@@ -200,6 +196,12 @@ impl Writer {
         })
     }
 
+    /// Makes the lines of a private balance show these fields of their records.
+    #[cfg(feature = "unstable-types")]
+    pub fn disclosing(self, names: &[String]) -> Result<Self, WriteError> {
+        Ok(Self { disclosed: in_order(names)?, ..self })
+    }
+
     /// Sums about so many movements for a balance by value date, and returns whether that is all.
     /// Otherwise the first piece does the rest at once.
     pub fn prepare(&mut self, source: &impl Source, movements: usize) -> Result<bool, WriteError> {
@@ -261,24 +263,16 @@ impl Writer {
                 let path =
                     Some(self.prove(source, |version| RecordPath::of(reader, version, &key))?);
                 let private = PrivateRecord::new(entry.root, entry.holders_in(scope).to_vec());
-                let fields = self.fields(source, &entry.content().record, &private)?;
+                let fields = disclose(source, &entry.content().record, &private, &self.disclosed)?;
                 Some(Part::Revision { bytes: codec::encode(&entry).into(), fields, path })
             }
             Work::Opening(draft) => {
                 draft.advance(source.books(), usize::MAX)?;
-                let proof = draft.proof();
-                *work = Work::Balance(proof.span.id(), draft.postings.clone());
+                let proof = draft.proof(&self.disclosed);
+                *work = Work::Balance(draft.postings().into());
                 Some(Part::Balance(proof.into()))
             }
-            Work::Balance(id, postings) => {
-                let Some(number) = postings.next() else { return Ok(None) };
-                let (posting, movements) = id.movements(source.books(), number)?;
-                Some(Part::Movements {
-                    height: posting.height,
-                    created: posting.created,
-                    movements,
-                })
-            }
+            Work::Balance(postings) => postings.next(source, &self.disclosed)?,
             Work::Done => None,
         })
     }
@@ -323,7 +317,7 @@ impl Writer {
         let reader = source.state();
         let key = purge_key(id, private);
         // A former holder can still show its revisions of a purged record.
-        let fields = self.fields(source, id, private)?;
+        let fields = disclose(source, id, private, &self.disclosed)?;
         let is_purged = state::value(reader, u64::MAX, key.as_bytes())?.is_some();
         let table = TagTable::at(reader, Moment::LATEST);
         if !is_purged || (!fields.is_empty() && table.partial_purges_of(private)?.is_some()) {
@@ -332,21 +326,6 @@ impl Writer {
         // A purge after the anchor cannot be proven by it.
         let proven = self.prove(source, |version| ProvenEntry::of(reader, version, &key))?;
         Ok((vec![], Some(proven).filter(|proven| proven.value.is_some())))
-    }
-
-    fn fields(
-        &self,
-        source: &impl Source,
-        id: &Hash,
-        of: &PrivateRecord,
-    ) -> Result<Vec<DisclosedField>, StateError> {
-        let content = self.disclosed.first().map(|_| source.content(id, of)).transpose()?.flatten();
-        let fields =
-            content.map(|content| DisclosedField::of(&content, &self.disclosed)).transpose();
-        // The error might quote the content.
-        Ok(fields
-            .map_err(|_| StateError(format!("the private record of {id} has no fields")))?
-            .unwrap_or_default())
     }
 
     /// A slow reader outlasts the version of the anchor, which is then pruned.
@@ -374,4 +353,13 @@ impl Writer {
     fn write(&mut self, part: &Part) {
         self.written.extend(part.to_bytes());
     }
+}
+
+fn in_order(names: &[String]) -> Result<Vec<String>, WriteError> {
+    let names: BTreeSet<_> = names.iter().cloned().collect();
+    let names: Vec<_> = names.into_iter().collect();
+    if !may_disclose(&names) {
+        return Err(WriteError::Fields);
+    }
+    Ok(names)
 }

@@ -15,6 +15,8 @@ use super::{
     sheet::{Comparison, ComparisonContext, RowToCompare, Verdict},
 };
 use crate::{
+    books::organisation_of,
+    detail::ErrorDetail,
     edits::Derivation,
     keyed::{EditRefusal, RecordConsent, json},
     private::{PrivateEdit, PrivateRecord, PrivateRefused, without},
@@ -23,6 +25,7 @@ use crate::{
         needs_with_endorsers, privacy_of,
     },
     registry::Policy,
+    schema::SchemaMismatch,
 };
 use minidlt_core::{
     limits::{MAX_HOLDERS, MAX_LIFETIME_MILLIS, PROPOSAL_LIFETIME_MILLIS},
@@ -191,8 +194,41 @@ impl<R: StateReader + ?Sized> ComparisonContext<'_, RecordView<'_, R>> {
 
         record.permit(author, self.registry)?;
         let [_, moves] = derivation.moves()?;
-        moves.check_private(derivation.id, &record.holders_after(), self.registry)?;
+        let holders = record.holders_after();
+        if let Err(refusal) = moves.check_private(derivation.id, &holders, self.registry) {
+            let cause = self.unaccepted_holder(&refusal, derivation, &holders);
+            return Err(cause.unwrap_or(refusal).into());
+        }
         Ok(Some(fields.holding_until(compared.deadline, self.now)))
+    }
+
+    /// Explains why an account's organisation does not hold a record, if the type does list it.
+    fn unaccepted_holder(
+        &self,
+        refusal: &EditRefusal,
+        derivation: &Derivation<'_>,
+        holders: &[Name],
+    ) -> Option<EditRefusal> {
+        let EditRefusal::NotAHolder(account) = refusal else { return None };
+        let name = &derivation.id.record_type;
+        let party = organisation_of(account)?;
+        let content = derivation.edit.content.as_ref()?.to_json().ok()?;
+
+        let privacy = self.registry.privacy(name)?;
+        let entry = privacy.entry_naming(&party, &content, self.registry)?;
+        let late = holders.iter().filter(|holder| privacy.awaits(entry, holder));
+        let late: Vec<_> = late.map(Name::as_str).collect();
+        if late.is_empty() {
+            return None;
+        }
+
+        let message = format!(
+            "it moves the account {account}, but the holder {entry} is not accepted yet by {}; an \
+             admin of each must run: minidlt record-type accept {name}",
+            late.join(" and ")
+        );
+        let error = ErrorDetail { message, ..refusal.detail() };
+        Some(EditRefusal::Schema(SchemaMismatch::Check(error.into())))
     }
 
     /// Turns an unchanged row into the upgrade of its record, if that is a legacy record. Returns

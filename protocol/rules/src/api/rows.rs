@@ -13,6 +13,7 @@ use minidlt_core::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::wording::reworded;
 pub use crate::advice::PrivateFields;
 use crate::{
     advice::{Compute, ComputedValue, Matching, PrivateRevision, ViewedRecord},
@@ -185,7 +186,11 @@ pub struct Objection {
 
 impl From<&Refusal> for Objection {
     fn from(refusal: &Refusal) -> Self {
-        Self { kind: refusal.kind().into(), detail: refusal.to_string(), errors: refusal.details() }
+        let mut errors = refusal.details();
+        for error in &mut errors {
+            error.message = reworded(&error.message);
+        }
+        Self { kind: refusal.kind().into(), detail: reworded(&refusal.to_string()), errors }
     }
 }
 

@@ -441,7 +441,8 @@ fn kind_of_check(error: &ErrorDetail) -> &'static str {
         "state-dropped" | "upgrade-without-route" => "bad-step",
         "upgrade-changes-fixed" => "fixed-field",
         "account-frozen" | "limit-exceeded" | "forced-shortfall" | "asset-in-use" => "shortfall",
-        "control-with-payment"
+        "account-not-holder"
+        | "control-with-payment"
         | "line-overrides-record"
         | "bad-value-date"
         | "date-closed"

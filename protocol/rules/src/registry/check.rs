@@ -11,6 +11,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::computed::named_message;
 use crate::{
     detail::{ErrorDetail, pointer},
     schema::SchemaMismatch,
@@ -198,7 +199,10 @@ pub(crate) fn check_message(kind: FailureKind, values: &BTreeMap<String, String>
         |side: &str| Some(Operand { name: value(side)?, value: value(&format!("{side}_value")) });
     let [number, rule] = ["check", "rule"].map(|name| value(name).unwrap_or_default());
     let failed = || format!("check {} (`{rule}`) failed", check_name(&number, values.get("step")));
-    let start = value("message").filter(|_| kind != FailureKind::Cost).unwrap_or_else(failed);
+    let start = match value("message") {
+        Some(message) if kind != FailureKind::Cost => named_message(&message, &rule),
+        _ => failed(),
+    };
     let cause = Failure {
         kind,
         field: None,

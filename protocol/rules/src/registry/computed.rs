@@ -7,6 +7,20 @@ use serde_json::Value;
 use super::Check;
 
 const END: &str = " // computed";
+/// Stored types have it, so it is reworded only for display.
+const MESSAGE: &str = "A computed field must equal its formula.";
+
+/// Returns the message of a failed check with the name of the field, if that is computed.
+pub(super) fn named_message(message: &str, rule: &str) -> String {
+    let comparison = rule.strip_suffix(END).and_then(|rule| rule.split_once(" == ("));
+    let field = comparison.and_then(|(start, _)| start.rsplit_once("self."));
+    match field {
+        Some((_, field)) if message == MESSAGE => {
+            format!("The computed field {field} must equal its formula.")
+        }
+        _ => message.into(),
+    }
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -40,7 +54,7 @@ impl<'a> ComputedField<'a> {
         let comment_end = if self.formula.contains("//") { "\n" } else { "" };
         Check {
             rule: [&self.prefix(), self.formula, comment_end, &self.suffix(), END].concat(),
-            message: Some("A computed field must equal its formula.".into()),
+            message: Some(MESSAGE.into()),
             field: Some(self.name.into()),
         }
     }

@@ -111,6 +111,26 @@ impl RecordType {
             .map_err(|error| format!("the 'when' {:?}: {}", clip(when.as_str()), reason(error)))
     }
 
+    fn explain_move_form(&self) -> Option<String> {
+        for (stated, number) in self.moves().iter().take(MAX_TYPE_MOVES).zip(1..) {
+            if stated.from.is_none() && stated.to.is_none() {
+                return Some(format!(
+                    "move {number} names no account; give it 'from', 'to' or both"
+                ));
+            }
+            if let Some(states) = self.states()
+                && stated.reads(&states.field)
+            {
+                return Some(format!(
+                    "move {number} reads '{}', the field of its states; to say in which states it \
+                     counts, list them as 'pending' or 'posted'",
+                    clip(&states.field)
+                ));
+            }
+        }
+        None
+    }
+
     /// The text of an error of its definition, with its exact cause. The error itself is hashed,
     /// and lacks that.
     pub fn explain(&self, error: &DefinitionError) -> String {
@@ -118,6 +138,12 @@ impl RecordType {
         if let Err(reason) = moves.try_for_each(|stated| self.check_condition(stated)) {
             return reason;
         }
+        if *error == DefinitionError::MoveForm
+            && let Some(reason) = self.explain_move_form()
+        {
+            return reason;
+        }
+
         let rules = self.keyed.as_ref().filter(|_| *error == DefinitionError::OpenAmount);
         let mut issues =
             self.moves().iter().filter(|issue| issue.from.is_none() && issue.asset.is_none());

@@ -125,6 +125,17 @@ impl Privacy {
             .collect()
     }
 
+    /// The first entry of `holders` through which a content names this member.
+    pub(crate) fn entry_naming(
+        &self,
+        member: &Name,
+        content: &Value,
+        registry: &Registry,
+    ) -> Option<&str> {
+        let mut members = self.members(content, registry).into_iter();
+        members.find(|(_, name)| name == member).map(|(entry, _)| entry)
+    }
+
     /// The entries of `holders` that name a member, each with it.
     fn members(&self, content: &Value, registry: &Registry) -> Vec<(&str, Name)> {
         let member = |entry: &str| {

@@ -12,6 +12,8 @@ use minidlt_protocol::{
 use minidlt_wire::Record;
 use serde_json::{Value, json};
 
+use super::step_checks::StepChecks;
+
 pub struct Duties<'a> {
     pub user: &'a Identity,
     pub registry: &'a Registry,
@@ -100,9 +102,9 @@ impl<'a> Duties<'a> {
         }
     }
 
-    /// The states to which the user can take a record, by the version of its type under which it
-    /// lives.
-    pub fn next_states(&self, record: &Record) -> Vec<String> {
+    /// The states to which the user can now take a record, by the version of its type under which
+    /// it lives.
+    pub fn next_states(&self, record: &Record, checks: &StepChecks<'_>) -> Vec<String> {
         let own = &self.user.organisation;
         // Readers and former holders take no steps.
         let is_held = record.superseded_by.is_none()
@@ -132,6 +134,7 @@ impl<'a> Duties<'a> {
         let steps = states.steps.iter().filter(|step| content[&states.field] == step.from);
         steps
             .filter(|step| self.scopes(version, rules, step).iter().any(includes_record))
+            .filter(|step| !checks.forbid(record, version, step))
             .map(|step| step.to.clone())
             .collect()
     }

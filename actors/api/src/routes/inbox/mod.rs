@@ -1,13 +1,14 @@
 //! What waits for a user. The console, the command line, webhooks and mail all get it from here.
 //!
 //! ```text
-//! steps of the types ─▶ duties ─▶ queries ─▶ search ─┬─▶ inbox ─▶ GET /v1/inbox
-//! proposals that ask the user ───────────────────────┘     └────▶ mail
+//! steps of the types ─▶ duties ─▶ queries ─▶ search ─▶ step checks ─┬─▶ inbox ─▶ GET /v1/inbox
+//! proposals that ask the user ──────────────────────────────────────┘     └────▶ mail
 //! ```
 
 mod duties;
 pub mod mail;
 mod search;
+mod step_checks;
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_wire::{InboxQuery, WithGaps, limits::INBOX_RECORDS};

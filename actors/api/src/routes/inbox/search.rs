@@ -17,7 +17,10 @@ use minidlt_wire::{
 };
 use openssl::sha::sha256;
 
-use super::duties::{Duties, Query};
+use super::{
+    duties::{Duties, Query},
+    step_checks::StepChecks,
+};
 use crate::{
     State,
     routes::{proposals::list::asking, query::apply_type, records::selection::Selection},
@@ -59,7 +62,9 @@ impl Search {
             let duties = Duties { user: &self.user, registry: view.registry };
             let queries = duties.queries();
             let private = contents.map(|contents| PrivateSource::new(view, contents));
-            let mut inbox = self.steps(&duties, &queries, private.as_ref())?;
+            let now = self.state.api.members.ledger_clock().now;
+            let checks = StepChecks::new(&self.user, view, self.as_of.height, now);
+            let mut inbox = self.steps(&duties, &checks, &queries, private.as_ref())?;
             inbox.proposals = asking(&self.state, &self.user);
             inbox.acceptances = duties.acceptances();
             inbox.count = inbox.proposals.len() + inbox.step_count;
@@ -72,6 +77,7 @@ impl Search {
     fn steps(
         &self,
         duties: &Duties<'_>,
+        checks: &StepChecks<'_>,
         queries: &BTreeSet<Query>,
         private: Option<&PrivateSource<'_>>,
     ) -> Result<Inbox, Problem> {
@@ -89,7 +95,7 @@ impl Search {
             let page =
                 self.state.api.index.records(&query, begin.as_ref(), PAGE_RECORDS, private)?;
             for record in page.records.into_iter().map(Record::from) {
-                let next = duties.next_states(&record);
+                let next = duties.next_states(&record, checks);
                 if !next.is_empty() {
                     let id = id_of(&record);
                     bytes += record.content.as_bytes().len();

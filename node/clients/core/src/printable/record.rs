@@ -5,13 +5,16 @@ use minidlt_proofs::{
     record_proof::{ProvenRecord, RecordProof},
 };
 
-use super::page::{Basis, Facts, Page, time};
+use super::{
+    Format,
+    page::{Basis, Facts, Page, time},
+};
 
 const PRIVATE: &str = "The record is private: only the chosen fields are in this file, and only \
                        its holders checked them. Other holders may have a record with the same \
                        key.";
 
-pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
+pub fn render(format: Format, proof: &[u8], genesis: &Genesis) -> Result<String, String> {
     let proof = RecordProof::from_text(&String::from_utf8_lossy(proof))
         .map_err(|error| error.to_string())?;
     let ProvenRecord { height, until, revision, private, .. } =
@@ -22,7 +25,7 @@ pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
     let revision = revision.ok_or_else(absent)?;
 
     let noun = if revision.cancelled { "Cancelled record" } else { "Record" };
-    let mut page = Page::new(&format!("{noun}: {record_type} {key}"));
+    let mut page = Page::new(format, &format!("{noun}: {record_type} {key}"));
     page.content(&revision.content)?;
     page.heading("On the ledger");
     let mut facts = Facts::default();

@@ -707,6 +707,8 @@ class AccountMovement(TypedDict):
     """The time of its block."""
     date: NotRequired[str]
     """Its value date. If left out, the day on which it was committed."""
+    fields: NotRequired[Any]
+    """Only in the proof of a private balance: the fields that it discloses of the line's record."""
     forced: NotRequired[bool]
     """Whether the book's authority signed instead of the payer."""
     height: int
@@ -1926,7 +1928,7 @@ class WaitingProposalContent1(TypedDict):
 
 
 class WaitingStep(TypedDict):
-    """A record for which the user can take or propose a step. Checks and balances are judged only then."""
+    """A record for which the user can take or propose a step that no check forbids at present. Balances are judged only when it is taken."""
 
     id: Hash
     """The same for as long as the record has this revision. It tells nothing of a private record."""

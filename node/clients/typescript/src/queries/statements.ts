@@ -29,6 +29,8 @@ export interface PeriodOptions extends StatementOptions {
 
 /** Times are inclusive. As text, they are RFC 3339, or a whole day in UTC such as `2026-12-31`. */
 export interface BalanceProofOptions extends Omit<StatementOptions, "disclose"> {
+  /** In a private book: the fields to show of the record behind each movement, such as its key. */
+  readonly disclose?: readonly string[];
   /** Without its sub-accounts. If left out, the amount outstanding. */
   readonly account?: string | undefined;
   /** Empty for a freeze. */
@@ -46,8 +48,7 @@ export interface BalanceProofOptions extends Omit<StatementOptions, "disclose"> 
 const STATEMENT: Names<StatementOptions> = { ...READ_OPTIONS, disclose: true, out: true };
 const PERIOD: Names<PeriodOptions> = { ...STATEMENT, organisation: true, since: true, until: true };
 const BALANCE: Names<BalanceProofOptions> = {
-  ...READ_OPTIONS,
-  out: true,
+  ...STATEMENT,
   account: true,
   asset: true,
   since: true,
@@ -125,7 +126,7 @@ export async function fetchBalance(asker: Asker, book: string, options: BalanceP
   const path = route`/v1/books/${book}/proof`;
   const query = { account, asset, since, at, value_date: valueDate, control };
   const request = { query, only: await nodesForBook(asker, book) };
-  const subject = { balance: query };
+  const subject = { balance: { ...query, disclose: options.disclose ?? [] } };
   return fetchStatement<BalanceProof<Blob | string>>(asker, { type: book, path, request, subject }, options);
 }
 

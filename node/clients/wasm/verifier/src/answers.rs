@@ -64,7 +64,7 @@ pub enum Question {
     /// What does it prove? With a `question`, `is_answer` tells whether the statement answers it.
     EndStatement { question: Option<StatementQuestion> },
     /// The printable file for the proof of a record, or for a statement, which is in base64.
-    Printable { genesis: String, proof: String },
+    Printable { genesis: String, proof: String, format: u32 },
     /// The proof in a printable file, in base64, unless the file was altered.
     VerifyPrintable { genesis: String, html: String },
     /// The records of a document.
@@ -162,9 +162,14 @@ impl Question {
                 let receipt = Receipt::from_text(&receipt).map_err(text)?;
                 Ok(Disclosure::new(receipt, &content, &fields).map_err(text)?.to_text().into())
             }
-            Self::Printable { genesis, proof } => {
-                printable::render(&STANDARD.decode(proof).map_err(text)?, &read(&genesis)?)
-                    .map(Value::from)
+            Self::Printable { genesis, proof, format } => {
+                let format = printable::Format::numbered(format)?;
+                printable::render_as(
+                    format,
+                    &STANDARD.decode(proof).map_err(text)?,
+                    &read(&genesis)?,
+                )
+                .map(Value::from)
             }
             Self::VerifyPrintable { genesis, html } => printable::verify(&html, &read(&genesis)?)
                 .map(|proof| STANDARD.encode(proof).into()),

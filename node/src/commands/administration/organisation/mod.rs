@@ -1,22 +1,22 @@
 //! `minidlt organisation`: lists the organisations on the ledger, and changes them.
 
+mod admit;
 mod new_admin;
 mod recovery_key;
 
 use std::path::PathBuf;
 
-use minidlt_client::{ClientError, changes::certificate, files::read_text, time::now};
+use minidlt_client::changes::certificate;
 use minidlt_protocol::{
     governance::{
-        AddOrganisation, Change, ChangeOrganisation, FirstAdmin, Join, JoinRequest,
-        RemoveOrganisation, SetVote,
+        AddOrganisation, Change, ChangeOrganisation, FirstAdmin, RemoveOrganisation, SetVote,
     },
-    limits::MAX_TRANSACTION_BYTES,
     registry::{EntryKey, Role},
     types::{Identity, Name},
 };
 
 use self::{
+    admit::Admit,
     new_admin::{RequestAdmin, SubmitRequest},
     recovery_key::ReplaceRecoveryKey,
 };
@@ -57,19 +57,6 @@ enum Action {
     RevokeVote(OfOne),
     #[command(flatten)]
     Entry(EntryAction),
-}
-
-/// Approve a request that `minidlt join` has written
-///
-/// Compare its fingerprint with the organisation, for example by phone. If it names a host, an
-/// admin of the host runs this.
-#[derive(Debug, clap::Args)]
-struct Admit {
-    #[command(flatten)]
-    author: Author,
-    /// The request
-    #[arg(value_name = "FILE")]
-    request: PathBuf,
 }
 
 /// Add an organisation with its first admin, who enrols its nodes and users
@@ -170,45 +157,6 @@ impl OrganisationCommand {
             }),
             Action::Entry(action) => action.run(Kind::Organisation),
         }
-    }
-}
-
-impl Admit {
-    fn run(self) -> Result<(), Failure> {
-        let wrong = |what| ClientError::Content { path: self.request.clone(), what };
-        let read = serde_json::from_str(&read_text(&self.request, MAX_TRANSACTION_BYTES)?);
-        let join: Join =
-            read.map_err(|error| wrong(format!("is not a request of minidlt join: {error}")))?;
-        join.check(now()).map_err(|refusal| wrong(refusal.to_string()))?;
-        if join.request.network != self.author.connect.session()?.user.network {
-            return Err(wrong(
-                "was made with another genesis file; send the organisation yours, for a new request"
-                    .into(),
-            )
-            .into());
-        }
-        self.author.make(async |node| {
-            let all = node.organisations().await?;
-            let JoinRequest { organisation, host, moves, created, .. } = &join.request;
-            if let Some(host) =
-                host.as_ref().filter(|host| all.iter().all(|one| one.name != **host))
-            {
-                return Err(wrong(format!(
-                    "names the host {host}, which is not a member; ask for a new request"
-                )));
-            }
-            let hosting = all
-                .iter()
-                .find(|one| one.name == *organisation && one.host().is_some())
-                .and_then(|one| one.hosting.as_ref());
-            if !moves && hosting.is_some_and(|hosting| hosting.requested < *created) {
-                return Err(wrong(format!(
-                    "{organisation} is a member already; to move, it runs minidlt join with \
-                     --recovery-key"
-                )));
-            }
-            Ok(Change::Join(join.into()))
-        })
     }
 }
 

@@ -46,7 +46,7 @@ pub struct BookCheck {
     /// Give up if the node makes no progress for this long
     #[arg(long, default_value = "60s", value_parser = parse_duration)]
     timeout: Duration,
-    /// Write a proof of each finding into this directory, for `minidlt verify-receipt`. A proof
+    /// Write a proof of each finding into this directory, for `minidlt verify`. A proof
     /// discloses the whole record, and its previous revision
     #[arg(long, value_name = "DIR")]
     proofs: Option<PathBuf>,

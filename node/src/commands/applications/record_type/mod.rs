@@ -16,7 +16,7 @@ use minidlt_config::{SchemaFile, TypeFile};
 use minidlt_protocol::{
     governance::{AcceptRecordType, Change, SetDefinitions, SetRecordType},
     record_type::Schema,
-    registry::{KeyRules, MemberStatus, Move, Privacy, States, Step},
+    registry::{DefinitionError, KeyRules, MemberStatus, Move, Privacy, States, Step},
     types::Name,
 };
 use minidlt_wire::ListedRecordType;
@@ -228,7 +228,7 @@ impl Set {
             {
                 let content = |error: ClientError| match error {
                     ClientError::Refused { problem, .. } if problem.status == UNPROCESSABLE => {
-                        ClientError::Content { path, what: problem.detail }
+                        ClientError::Content { path, what: with_exact_cause(problem.detail, &set) }
                     }
                     error => error,
                 };
@@ -244,6 +244,15 @@ impl Set {
 
 /// The status with which a node refuses what a transaction says.
 const UNPROCESSABLE: u16 = 422;
+
+/// The text of a node's refusal is consensus, and so cannot gain the move or step that is at fault.
+fn with_exact_cause(mut refusal: String, set: &SetRecordType) -> String {
+    let Ok(compiled) = set.compile() else { return refusal };
+    for error in [DefinitionError::MoveForm, DefinitionError::OpenAmount] {
+        refusal = refusal.replace(&error.to_string(), &compiled.explain(&error));
+    }
+    refusal
+}
 
 /// Returns the options of `given`, and takes those that it omits from `now`. This works because an
 /// unused option is not serialised.

@@ -10,7 +10,8 @@ mod printable;
 mod statements;
 
 use std::{
-    io::{self, Write as _},
+    fs::File,
+    io::{self, Read as _, Write as _},
     path::{Path, PathBuf},
 };
 
@@ -52,7 +53,7 @@ use crate::{
 /// Verify receipts, statements and other proofs offline
 ///
 /// Also accepts printable files, and proofs of records, states, proposals and findings. Only the
-/// genesis file is needed. Exits with 1 if any proof is invalid, otherwise with 2 if any cannot be
+/// genesis file is needed. `minidlt verify` does the same. Exits with 1 if any proof is invalid, otherwise with 2 if any cannot be
 /// read.
 #[derive(Debug, clap::Args)]
 pub struct VerifyReceipt {
@@ -62,6 +63,12 @@ pub struct VerifyReceipt {
     /// The genesis file of the network that they must come from
     #[arg(long, value_name = "FILE")]
     genesis: PathBuf,
+    #[command(flatten)]
+    flags: ProofFlags,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct ProofFlags {
     /// Also verify that this file is identical to a document in one of the proofs; may be repeated
     #[arg(long, value_name = "FILE")]
     document: Vec<PathBuf>,
@@ -109,14 +116,40 @@ struct Unreadable {
 }
 
 impl VerifyReceipt {
+    pub fn run(self) -> Result<(), Failure> {
+        self.flags.verify(&self.files, &load_genesis(&self.genesis)?)
+    }
+}
+
+/// Whether a file is meant as a proof, by its name or its beginning. It may still be damaged.
+pub fn is_proof(path: &Path) -> bool {
+    let extension = path.extension().unwrap_or_default();
+    if path.is_dir() || extension == "yaml" || extension == "yml" {
+        return false;
+    }
+    if !path.is_file() {
+        return ["json", "html", "statement"].iter().any(|known| extension == *known);
+    }
+
+    // Settings may be written as JSON, too.
+    let mut beginning = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(256).read_to_end(&mut beginning));
+    let has_format = read.is_ok() && String::from_utf8_lossy(&beginning).contains("\"minidlt_");
+    has_format || is_statement(path) || printable::is_page(path)
+}
+
+impl ProofFlags {
+    pub fn are_given(&self) -> bool {
+        self.show || !self.document.is_empty()
+    }
+
     /// Verifies each file and prints its verdict. Then checks that the periods of the statements
     /// fit together, and that each `--document` is in a proof.
-    pub fn run(self) -> Result<(), Failure> {
-        let genesis = load_genesis(&self.genesis)?;
+    pub fn verify(&self, files: &[PathBuf], genesis: &Genesis) -> Result<(), Failure> {
         let mut documents = Documents::read(&self.document)?;
 
         let mut periods = Vec::new();
-        let mut found = Bad { all: self.files.len() + self.document.len(), ..Bad::default() };
+        let mut found = Bad { all: files.len() + self.document.len(), ..Bad::default() };
         let mut printed = Ok(());
         let mut tell = |verdict: Result<io::Result<()>, Flaw>| {
             let said = verdict.unwrap_or_else(|flaw| {
@@ -129,8 +162,8 @@ impl VerifyReceipt {
         };
         let ok = |proven: String| writeln!(say::lines(), "ok: {proven}");
 
-        for given in &self.files {
-            let contained = match printable::contained_proof(given, &genesis) {
+        for given in files {
+            let contained = match printable::contained_proof(given, genesis) {
                 Ok(contained) => contained,
                 Err(flaw) => {
                     tell(Err(flaw));
@@ -140,19 +173,19 @@ impl VerifyReceipt {
 
             let file = contained.as_ref().map_or(given.as_path(), |proof| proof.path());
             if !is_statement(file) {
-                tell(verify_with(file, &genesis, self.show, &mut documents).map(ok));
+                tell(verify_with(file, genesis, self.show, &mut documents).map(ok));
                 continue;
             }
 
             // A statement names its documents before it is known to be valid, so the matches are
             // collected in a copy until then.
             let mut compared = documents.clone();
-            match statements::verify(file, &genesis, &mut compared) {
+            match statements::verify(file, genesis, &mut compared) {
                 Err(flaw) => tell(Err(flaw)),
                 Ok(summary) => {
                     tell(Ok(ok(told(&summary))));
                     if self.show {
-                        tell(statements::show(file, &genesis, &summary));
+                        tell(statements::show(file, genesis, &summary));
                     }
                     documents = compared;
                     periods.push((given.clone(), summary));

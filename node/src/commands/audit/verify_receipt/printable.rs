@@ -15,7 +15,7 @@ use super::Flaw;
 
 /// The proof in a printable file, as a file of its own. `None` for any other file.
 pub fn contained_proof(path: &Path, genesis: &Genesis) -> Result<Option<NamedTempFile>, Flaw> {
-    if !path.is_file() || !(has_html_name(path) || begins_with_doctype(path)) {
+    if !is_page(path) {
         return Ok(None);
     }
     // A plain proof may have any name, unless a browser would show markup from its records.
@@ -33,13 +33,19 @@ pub fn contained_proof(path: &Path, genesis: &Genesis) -> Result<Option<NamedTem
     })
 }
 
+pub fn is_page(path: &Path) -> bool {
+    path.is_file() && (has_html_name(path) || begins_with_doctype(path))
+}
+
 fn has_html_name(path: &Path) -> bool {
     path.extension()
         .is_some_and(|extension| extension.to_string_lossy().to_lowercase().contains("htm"))
 }
 
 fn begins_with_doctype(path: &Path) -> bool {
-    let mut beginning = [0; 2];
-    File::open(path).and_then(|mut file| file.read_exact(&mut beginning)).is_ok()
-        && beginning == *b"<!"
+    let mut beginning = [0; 5];
+    if File::open(path).and_then(|mut file| file.read_exact(&mut beginning)).is_err() {
+        return false;
+    }
+    beginning.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&beginning).starts_with(b"<!")
 }

@@ -48,7 +48,7 @@ pub fn show(file: &Path, genesis: &Genesis, summary: &Summary) -> Result<io::Res
 
 /// Describes one movement of an account, with the totals after it.
 fn movement_line(
-    AccountMovement { movement, created, after, .. }: &AccountMovement,
+    AccountMovement { movement, created, after, fields, .. }: &AccountMovement,
     summary: Option<&BalanceSummary>,
 ) -> String {
     let Movement {
@@ -76,8 +76,10 @@ fn movement_line(
     change.extend(movement.date.map(|date| format!(", value date {date}")));
     change.extend(movement.forced.then_some(", forced"));
 
+    let fields = fields.as_ref().map(|fields| format!("  {}", json!(fields))).unwrap_or_default();
     format!(
-        "{time}  {change}  {record_type} {key}{owner}, revision {revision}{other}  {transaction}"
+        "{time}  {change}  {record_type} {key}{owner}, revision {revision}{other}{fields}  \
+         {transaction}"
     )
 }
 

@@ -13,7 +13,7 @@ use actix_rt::{task::spawn_blocking, time::sleep};
 use minidlt_application::{NETWORK_FILE, examples};
 use minidlt_client::Session;
 use minidlt_config::{
-    Administrators, ConfigError, Problem, load_genesis,
+    Administrators, ConfigError, Problem, explain_yaml, load_genesis,
     network::{DEFAULT_BASE_PORT, Network, NetworkFile},
     read_file, typed,
 };
@@ -53,8 +53,9 @@ impl Commands {
         if !path.exists() {
             return Ok(Self::default());
         }
-        yaml_serde::from_str(&read_file(&path)?)
-            .map_err(|error| ConfigError::file(path, Problem::Syntax(error.to_string())))
+        let text = read_file(&path)?;
+        yaml_serde::from_str(&text)
+            .map_err(|error| ConfigError::file(path, Problem::Syntax(explain_yaml(&error, &text))))
     }
 }
 

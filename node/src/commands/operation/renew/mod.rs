@@ -181,6 +181,11 @@ impl Renew {
     }
 }
 
+/// Writes a signing request for the user in this directory.
+pub fn write_request(user: &Path, to: &Path) -> Result<(), Failure> {
+    Ok(Member::of(user)?.write_request(to)?)
+}
+
 /// Issues a certificate to `user` for the key in the signing request at `path`, and returns it in
 /// PEM.
 fn answer(
@@ -335,7 +340,7 @@ impl Member {
     }
 
     /// Writes a signing request for a new key, and stores the key until the certificate is issued.
-    fn request(&self, to: &Path) -> Result<(), RenewError> {
+    fn write_request(&self, to: &Path) -> Result<(), RenewError> {
         let turn = self.files.turn()?;
         let (request, key) = certificates::request(&self.old.leaf)?;
         let write_error = |error| ReplaceError::Io { path: to.to_owned(), error };
@@ -348,6 +353,12 @@ impl Member {
             &self.next_key(),
             pkcs8::encode(&key, self.files.passphrase().map_err(RenewError::Key)?.as_ref())?,
         )?;
+        Ok(())
+    }
+
+    /// Writes a signing request, and says where to send it.
+    fn request(&self, to: &Path) -> Result<(), RenewError> {
+        self.write_request(to)?;
 
         let user = &self.files.identity;
         let own = &self.files.identity.organisation;

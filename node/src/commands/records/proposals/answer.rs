@@ -29,7 +29,7 @@ use minidlt_protocol::{
 
 use super::{
     selection::{Choice, choose, each, find, id},
-    show::present,
+    show::{Extent, present},
     words::{not_asked, review_text},
 };
 use crate::{
@@ -182,7 +182,7 @@ async fn check_all(
             return Ok(Some("signed before".into()));
         }
 
-        present(&review, session, node).await?.map_err(unseen)?;
+        present(&review, Extent::Differences, session, node).await?.map_err(unseen)?;
         check_asked(&review.proposal, &user.identity)?;
         choice.check(&review, &user.identity.organisation, &keys)?;
         Ok(Some("can be signed; nothing was".into()))
@@ -193,7 +193,7 @@ async fn check_all(
 async fn sign_one(id: &Hash, session: &Session, node: &NodeClient) -> Result<(), Failure> {
     let review = Review::fetch(node, id, &session.user.network).await?;
     let user = &*session.user;
-    present(&review, session, node).await?.map_err(unseen)?;
+    present(&review, Extent::Differences, session, node).await?.map_err(unseen)?;
     check_asked(&review.proposal, &user.identity)?;
     warn_if_cut_off(&review.draft.body.operation, node).await;
 

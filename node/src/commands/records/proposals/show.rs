@@ -15,7 +15,7 @@ use minidlt_client::{
     time::rfc3339,
 };
 use minidlt_networks::interrupt::Interrupts;
-use minidlt_protocol::{draft::Draft, private::Attachment};
+use minidlt_protocol::{draft::Draft, private::Attachment, transaction::Operation};
 
 use super::{
     replacement::changes,
@@ -45,7 +45,7 @@ pub struct Show {
     /// Download the attachments to this directory
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
-    /// Write the proposal to FILE for `minidlt verify-receipt`, including private content,
+    /// Write the proposal to FILE for `minidlt verify`, including private content,
     /// signatures, declines and comments
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
@@ -68,7 +68,7 @@ impl Show {
                 .await;
             saved.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
         }
-        present(&review, &session, &node).await??;
+        present(&review, Extent::Whole, &session, &node).await??;
         let proposal = review.proposal;
         let mut out = say::out();
         proposal.policies.iter().try_for_each(|needed| policy::show(&mut out, needed))?;
@@ -106,10 +106,19 @@ async fn save(draft: &Draft, directory: &Path, node: &NodeClient) -> Result<(), 
     Ok(())
 }
 
+/// How much of a change that sets several definitions is printed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Extent {
+    /// What is new or different. The unchanged rest of an application fills many screens.
+    Differences,
+    Whole,
+}
+
 /// Prints what a proposal does, what that changes, and its notes. The inner error is that of
 /// printing.
 pub async fn present(
     review: &Review,
+    extent: Extent,
     session: &Session,
     node: &NodeClient,
 ) -> Result<io::Result<()>, ClientError> {
@@ -172,14 +181,32 @@ pub async fn present(
         return Ok(Err(error));
     }
 
-    let mut printed = endorse::show((draft, moves), &session.user.identity.organisation, &keys);
+    let is_compared = proposal.ended.is_none()
+        && matches!(&draft.body.operation, Operation::Change(change) if change.definitions().is_some());
+    let mut printed = Ok(());
+    let is_brief = is_compared && extent == Extent::Differences;
+    if is_brief {
+        lines.push(format!(
+            "to read every definition in full: minidlt proposals show {}",
+            proposal.id
+        ));
+    } else {
+        printed = endorse::show_operation(draft);
+    }
+
+    let signer = &session.user.identity.organisation;
+    printed = printed.and_then(|()| endorse::show_effects((draft, moves), signer, &keys));
     if printed.is_ok() && proposal.ended.is_none() {
         node.note_authorities(
             keys.catalog().books_of(&draft.body.operation),
             &AuthorityNotices::default(),
         )
         .await?;
-        printed = comparison::show(node, &draft.body.operation).await;
+        printed = match comparison::show(node, &draft.body.operation).await {
+            // Nobody is to sign what was not printed.
+            Ok(false) if is_brief => endorse::show_operation(draft),
+            outcome => outcome.map(drop),
+        };
         impact::show(&draft.body.operation, || Ok(session.clone())).await;
     }
     Ok(printed.and_then(|()| lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"))))

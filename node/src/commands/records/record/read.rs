@@ -86,7 +86,7 @@ pub struct History {
 
 /// Fetch and verify a proof of a record's current revision, or of its absence
 ///
-/// Use `minidlt verify-receipt` to verify the proof offline.
+/// Use `minidlt verify` to verify the proof offline.
 #[derive(Debug, clap::Args)]
 pub struct Proof {
     #[command(flatten)]

@@ -1,5 +1,6 @@
 //! `minidlt balance`: balances and account statements.
 
+mod period;
 mod proof;
 
 use std::{collections::VecDeque, io::Write as _};
@@ -19,7 +20,10 @@ use minidlt_wire::{
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use self::proof::{ProofCommand, control};
+use self::{
+    period::{Through, warn_of_booking_time},
+    proof::{ProofCommand, control},
+};
 use crate::{
     failure::Failure,
     flags::{
@@ -88,7 +92,9 @@ struct History {
     /// Start at this time or UTC date
     #[arg(long, value_name = "TIME", value_parser = given_time)]
     since: Option<Given<Timestamp>>,
-    /// End at this time or UTC date, inclusive
+    #[command(flatten)]
+    through: Through,
+    /// End with what was booked at this time or UTC date, inclusive
     #[arg(long, value_name = "TIME", value_parser = given_time)]
     until: Option<Given<Timestamp>>,
     /// In a dated book, show the movements with a value date up to this day; --since is then a
@@ -186,25 +192,42 @@ fn list_columns(query: &BalancesQuery, book: Option<&Book>) -> Vec<&'static str>
 
 impl History {
     async fn run(self) -> Result<(), Failure> {
-        let Self { report, account, asset, outstanding, since, until, value_date, control } = self;
+        let Self {
+            report,
+            account,
+            asset,
+            outstanding,
+            since,
+            through,
+            until,
+            value_date,
+            control,
+        } = self;
         let asset = asset.unwrap_or_default();
         let session = report.connect.session()?.for_book(&report.book).await?;
         let account = account
             .or_else(|| (!outstanding).then(|| session.user.identity.organisation.to_string()));
-        until.iter().for_each(|until| until.note_end_of_day("--until"));
+        let node = session.into_node().await?;
+        let book = node.current_book(&report.book).await?;
+
+        if let Some(until) = &until {
+            until.note_end_of_day("--until");
+            warn_of_booking_time(book.as_ref(), control);
+        }
+        let last_day = through.resolve(book.as_ref(), control);
+
         // As written, because the node treats a date as a whole day.
         let [since, until] = [since, until].map(|time| time.map(|time| time.text));
         let query = MovementsQuery {
             account,
             asset,
             since,
-            until,
-            value_date,
+            until: until.or(last_day.by_booking.map(|day| day.to_string())),
+            value_date: value_date.or(last_day.by_value_date),
             control,
             ..MovementsQuery::default()
         };
-        let node = session.into_node().await?;
-        let columns = history_columns(&query, node.current_book(&report.book).await?.as_ref());
+        let columns = history_columns(&query, book.as_ref());
         let fetch = async |after: Option<String>| -> Result<Page, ClientError> {
             let is_first = after.is_none();
             let page =

@@ -854,6 +854,7 @@ class AsyncLedger:
         at: date | str | None = None,
         value_date: date | str | None = None,
         control: Control | None = None,
+        disclose: Iterable[str] = (),
     ) -> Statement:
         """Like `statement`, for the balance of exactly this account, or else the amount outstanding.
 
@@ -862,6 +863,8 @@ class AsyncLedger:
 
         With `value_date` instead of `at`, ``details["final"]`` tells whether that day is closed. With `control`, it
         proves the credit limit or the number of freezes. Only a freeze needs no `asset`.
+
+        In a private book, each movement has the `fields` of its record that `disclose` names, such as the key.
         """
         subject = {
             "account": text(account, "account"),
@@ -869,7 +872,8 @@ class AsyncLedger:
             "value_date": plain(value_date, "value_date"),
             "control": control,
         }
-        return await fetch_balance(self._table(text(book, "book"), None), Path(path), subject, since, at)
+        table = self._table(text(book, "book"), None)
+        return await fetch_balance(table, Path(path), subject, since=since, at=at, disclose=disclose)
 
     async def entries(self, kind: str) -> list[dict[str, Any]]:
         """List ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types``, ``books`` or ``contracts``."""

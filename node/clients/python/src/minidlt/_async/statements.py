@@ -69,12 +69,22 @@ async def fetch_history(table: AsyncTable, url: str, name: str, path: Path, disc
 
 
 async def fetch_balance(
-    book: AsyncTable, path: Path, subject: Mapping[str, Any], since: date | str | None, at: date | str | None
+    book: AsyncTable,
+    path: Path,
+    subject: Mapping[str, Any],
+    *,
+    since: date | str | None,
+    at: date | str | None,
+    disclose: Iterable[str],
 ) -> Statement:
     """Fetch the proof of a balance. `subject` has its account, asset, value date and control."""
     query = {**subject, "since": _bound(since, time.min), "at": _bound(at, time.max)}
-    scope = Scope(query, await book.ledger._privacy.nodes_for_book(book.record_type))
-    return await _fetch(book, route("books", book.record_type, "proof"), scope, path, {"balance": query})
+    names = sorted(set(field_names(disclose, "disclose")))
+
+    nodes = await book.ledger._privacy.nodes_for_book(book.record_type)
+    scope = Scope({**query, "disclose": listed(names) or None}, nodes)
+    url = route("books", book.record_type, "proof")
+    return await _fetch(book, url, scope, path, {"balance": {**query, "disclose": names}})
 
 
 def _bound(given: date | str | None, time_of_day: time) -> int | None:

@@ -855,6 +855,7 @@ class Ledger:
         at: date | str | None = None,
         value_date: date | str | None = None,
         control: Control | None = None,
+        disclose: Iterable[str] = (),
     ) -> Statement:
         """Like `statement`, for the balance of exactly this account, or else the amount outstanding.
 
@@ -863,6 +864,8 @@ class Ledger:
 
         With `value_date` instead of `at`, ``details["final"]`` tells whether that day is closed. With `control`, it
         proves the credit limit or the number of freezes. Only a freeze needs no `asset`.
+
+        In a private book, each movement has the `fields` of its record that `disclose` names, such as the key.
         """
         subject = {
             "account": text(account, "account"),
@@ -870,7 +873,8 @@ class Ledger:
             "value_date": plain(value_date, "value_date"),
             "control": control,
         }
-        return fetch_balance(self._table(text(book, "book"), None), Path(path), subject, since, at)
+        table = self._table(text(book, "book"), None)
+        return fetch_balance(table, Path(path), subject, since=since, at=at, disclose=disclose)
 
     def entries(self, kind: str) -> list[dict[str, Any]]:
         """List ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types``, ``books`` or ``contracts``."""

@@ -9,11 +9,12 @@ use minidlt_client_core::{
 use minidlt_protocol::{
     genesis::Genesis,
     keyed::{Edit, FieldChange, changes, is_same},
-    registry::KeyRules,
+    registry::{KeyRules, States, Step},
     rows::TypeVersions,
     transaction::Content,
     types::{Height, Name},
 };
+use minidlt_wire::step_verbs::step_verb_in_third_person;
 use serde_json::Value;
 
 use crate::transport::node::NodeClient;
@@ -77,7 +78,8 @@ impl Keys {
         let told = match (before, content) {
             (before, content) if before == content => format!("adds documents to {record}"),
             (Some(before), Some(content)) => {
-                format!("amends {record}: {}", differences(&changes(&before, &content)))
+                let changes = changes(&before, &content);
+                format!("{} {record}: {}", self.deed(edit, &changes), differences(&changes))
             }
             (Some(_), None) => format!("cancels {record}"),
             (None, _) => format!("creates {record}"),
@@ -95,6 +97,19 @@ impl Keys {
         }
     }
 
+    /// Returns `amends`, or the verb of the step that an amendment takes.
+    fn deed(&self, edit: &Edit, changes: &[FieldChange]) -> String {
+        let states = self.0.of_edit(edit).and_then(|rules| rules.states.as_ref());
+        let Some(step) = states.and_then(|states| step_in(states, changes)) else {
+            return "amends".into();
+        };
+        let Some(verb) = step_verb_in_third_person(&step.to) else { return "amends".into() };
+
+        // The state itself is one of the changes.
+        let others = changes.iter().filter(|change| !step.fields.contains(&change.field));
+        if others.count() > 1 { format!("amends and {verb}") } else { verb }
+    }
+
     /// The record of an edit, such as `lot L-0042`.
     pub fn name(&self, edit: &Edit, author: &Name) -> String {
         match self.0.get(&edit.record_type).and_then(|rules| edit.id(rules, author).ok()) {
@@ -109,6 +124,13 @@ impl Keys {
             ),
         }
     }
+}
+
+fn step_in<'a>(states: &'a States, changes: &[FieldChange]) -> Option<&'a Step> {
+    let change = changes.iter().find(|change| change.field == states.field)?;
+    let from = change.from.as_ref()?;
+    let to = change.to.as_ref()?;
+    states.steps.iter().find(|step| *from == step.from && *to == step.to)
 }
 
 fn json(content: &Option<Content>) -> Option<Value> {

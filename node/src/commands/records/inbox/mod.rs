@@ -1,9 +1,11 @@
 //! `minidlt inbox`: what waits for the user, and mail about it.
 
+mod step_line;
+
 use std::io::Write as _;
 
-use minidlt_client::{NodeClient, block_on, counted, time::rfc3339};
-use minidlt_wire::{MailStatus, WaitingStep, WithGaps};
+use minidlt_client::{NodeClient, block_on, counted};
+use minidlt_wire::{MailStatus, WithGaps};
 use serde_json::json;
 
 use super::proposals::list::asking;
@@ -74,15 +76,11 @@ impl InboxCommand {
         }
         let proposals = asking(node).await?;
         proposals.iter().try_for_each(|entry| writeln!(say::lines(), "{entry}"))?;
-        for WaitingStep { record, next, .. } in &inbox.steps {
-            let since = rfc3339(record.created);
-            writeln!(
-                say::out(),
-                "{} {}  since {since}  next: {}",
-                record.record_type,
-                record.name,
-                next.join(" or ")
-            )?;
+        if !inbox.steps.is_empty() {
+            let types = node.type_catalog().await?;
+            for step in &inbox.steps {
+                writeln!(say::out(), "{}", step_line::describe(step, &types))?;
+            }
         }
         let least = if inbox.more { "at least " } else { "" };
         writeln!(

@@ -117,6 +117,24 @@ fn console_takes_an_e_invoice_from_the_supplier_by_mail_to_an_outsider() {
 
 #[test]
 #[ignore = "full"]
+fn console_opens_the_quick_start_on_its_trades() {
+    run(&mut with_own_nodes("quick-start", 4));
+}
+
+#[test]
+#[ignore = "full"]
+fn console_shows_a_clerk_the_figures_first() {
+    run(&mut with_own_nodes("clerk", 4));
+}
+
+#[test]
+#[ignore = "full"]
+fn console_offers_an_asset_that_was_bought_in_private() {
+    run(&mut tests(&network(), &["held-assets"], "trader"));
+}
+
+#[test]
+#[ignore = "full"]
 fn console_totals_only_amounts_and_fits_a_phone() {
     run(&mut with_own_nodes("table-layout", 1));
 }

@@ -127,11 +127,14 @@ function Frame({ session, isByLink }: { readonly session: Session; readonly isBy
     if (isLost) place.current?.focus({ preventScroll: true });
     opened.current = address;
   }, [title, address]);
+  const isClerk = session.me.roles.join() === "submitter";
   const links = MENU.flatMap(([section, names]) =>
     names.flatMap((name) => {
       const screen = SCREENS[name];
       const isShown = screen !== undefined && screen.isFor?.(session) !== false;
-      return isShown ? [{ name, section, title: screen.title, isCurrent: name === below }] : [];
+      // A clerk finds transactions there, so it is not folded away with the network's pages.
+      const place = isClerk && name === "ledger" ? "work" : section;
+      return isShown ? [{ name, section: place, title: screen.title, isCurrent: name === below }] : [];
     }),
   );
   const type = name === "records" || name === "record" ? path[0] : undefined;
@@ -149,7 +152,13 @@ function Frame({ session, isByLink }: { readonly session: Session; readonly isBy
             Skip to content
           </button>
           <div class="frame">
-            <Menu links={links} type={type} title={(SCREENS[below] ?? UNKNOWN).title} who={session.me.identity} />
+            <Menu
+              links={links}
+              type={type}
+              title={(SCREENS[below] ?? UNKNOWN).title}
+              who={session.me.identity}
+              isClerk={isClerk}
+            />
             <main ref={place} tabIndex={-1} aria-label={title}>
               <SearchField text={name === "search" ? path.join("/") : ""} />
               {/* The overview tells it itself. */}

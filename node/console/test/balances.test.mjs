@@ -67,7 +67,7 @@ test("a depository settles a trade, and two firms match theirs", { skip }, async
   // A trade settles only once it is covered.
   await goTo(registrar, T_560);
   await registrar.getByText(SHORTFALL).waitFor();
-  assert.equal(await button(registrar, "Mark as settled").count(), 0);
+  assert.equal(await button(registrar, "Settle").count(), 0);
   const settled = `T-560,2010-03-01,${ISIN},Fjord/client,Larkspur,100,28.80,2880.00,settled,2`;
   await loadTrades(registrar, `${HEADING},status,_revision`, settled);
   await part(registrar, "Records").getByText(SHORTFALL).waitFor();
@@ -80,7 +80,7 @@ test("a depository settles a trade, and two firms match theirs", { skip }, async
   await signDialog(registrar);
   await part(registrar, "Progress").getByText("1 created.").waitFor();
   await goTo(registrar, T_560);
-  await button(registrar, "Mark as settled").click();
+  await button(registrar, "Settle").click();
   await signDialog(registrar);
 
   // The statement leads to the trade, and its proof verifies offline.
@@ -113,7 +113,7 @@ test("a depository settles a trade, and two firms match theirs", { skip }, async
   await signDialog(seller);
   await seller.getByText("The other party has yet to report 2 records.").waitFor();
   await goTo(buyer, `record/trade/${encodeURIComponent("T-902/Harbour/Northwind")}`);
-  await button(buyer, "Mark as matched").waitFor();
+  await button(buyer, "Match").waitFor();
   await loadTrades(buyer, HEADING, trade("T-901", 30), trade("T-902", 32));
   await buyer.getByText("1 match, 1 break").waitFor();
   await buyer.getByText("Price: 31.00 USD → 32.00 USD").waitFor();

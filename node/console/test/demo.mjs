@@ -12,9 +12,10 @@ let demo;
 
 export const userOf = (name) => join(chain, "users", name);
 
-/** Returns the link that the demo prints. */
+/** Returns the link that the demo prints. With `null`, it is the quick start, which has no types. */
 export function startDemo(example = "food") {
-  demo = spawn(program, ["demo", "--example", example, "--dir", chain, "--base-port", port(0)]);
+  const choice = example === null ? [] : ["--example", example];
+  demo = spawn(program, ["demo", ...choice, "--dir", chain, "--base-port", port(0)]);
   let printed = "";
   return new Promise((resolve, reject) => {
     demo.stderr.on("data", (more) => (printed += more));

@@ -134,11 +134,11 @@ test("an e-invoice goes from a hosted supplier, by mail, to the buyer and an out
   await button(buyer, "Tick all 3").click();
   await buyer.getByLabel("Tick Farm/invoice/R-1002").uncheck();
   await look(buyer, "inbox-steps");
-  await button(buyer, "Mark 2 as approved").click();
+  await button(buyer, "Approve 2").click();
   await signDialog(buyer);
-  await buyer.getByText("2 records marked as approved.").waitFor();
+  await buyer.getByText("2 records approved.").waitFor();
   await button(buyer, "Tick all 1").click();
-  await button(buyer, "Mark 1 as rejected").click();
+  await button(buyer, "Reject 1").click();
   await buyer.locator('[name="/reason"]').fill("Billed twice");
   await button(buyer, "Check and sign").click();
   await signDialog(buyer);

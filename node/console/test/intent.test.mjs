@@ -75,13 +75,13 @@ describe("what a person means", { skip }, () => {
     await receive(BILL, bill("B-1"), bill("B-2"));
 
     const page = await people.show("trader", `record/${BILL}/B-1@Org03`);
-    await button(page, "Mark as disputed").click();
+    await button(page, "Dispute").click();
     await page.getByRole("radio", { name: ONLY_CHANGE, checked: true }).waitFor();
     await sign(page, "trader");
     assert.equal(await hasAgreed("B-1"), false);
 
     await people.show("trader", `record/${BILL}/B-2@Org03`);
-    await button(page, "Mark as approved").click();
+    await button(page, "Approve").click();
     await page.getByRole("radio", { name: "Agree to pay", checked: true }).waitFor();
     await payments(page)
       .getByRole("row", { name: /^Org01 pays EUR .* 80.00$/ })
@@ -117,14 +117,14 @@ describe("what a person means", { skip }, () => {
 
     const page = await people.show("trader", "inbox");
     for (const name of ["B-4", "B-5"]) await part(page, `Next steps: ${BILL}`).getByLabel(`Tick ${name}@Org03`).check();
-    await button(page, "Mark 2 as approved").click();
+    await button(page, "Approve 2").click();
     await payments(page)
       .getByRole("row", { name: /160.00$/ })
       .waitFor();
     await ours.records(BILL).set("B-5", { remark: "wait" }, { noConsent: true, endorsers: [theirs.user] });
     await sign(page, "trader", SUBMIT);
 
-    await page.getByText("1 record marked as approved.").waitFor();
+    await page.getByText("1 record approved.").waitFor();
     await page.getByText("1 record skipped: B-5@Org03").waitFor();
     assert.deepEqual([await hasAgreed("B-4"), await hasAgreed("B-5")], [true, false]);
   });
@@ -137,7 +137,7 @@ describe("what a person means", { skip }, () => {
     const statusesOf = (name) => Promise.all([hidden, open].map(async (one) => (await one.get(name)).content.status));
 
     const page = await people.show("trader", `record/${DEALS}/D-1@Org01`);
-    await button(page, "Mark as closed").click();
+    await button(page, "Close").click();
     await sign(page, "trader");
     assert.deepEqual(await statusesOf("D-1"), ["open", "closed"]);
 
@@ -147,10 +147,10 @@ describe("what a person means", { skip }, () => {
       .filter({ hasText: "private" })
       .getByLabel("Tick D-2@Org01")
       .check();
-    await button(page, "Mark 1 as closed").click();
+    await button(page, "Close 1").click();
     await page.getByRole("dialog").getByText("Only Org01 and Org02 can read it.").waitFor();
     await sign(page, "trader", SUBMIT);
-    await page.getByText("1 record marked as closed.").waitFor();
+    await page.getByText("1 record closed.").waitFor();
     assert.deepEqual(await statusesOf("D-2"), ["closed", "open"]);
   });
 

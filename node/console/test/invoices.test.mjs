@@ -142,7 +142,7 @@ test("a supplier and a buyer work on invoices in two currencies", { skip }, asyn
   const south = await device(browser, await linkOf("south"));
   await isIn(south, "south");
   await goTo(south, "record/financing/F-2@Supplier");
-  await button(south, "Mark as accepted").click();
+  await button(south, "Accept").click();
   await signDialog(south);
   await south.getByText(/failed in block \d+ and changed nothing: .*Registry, the keeper of its books/).waitFor();
 

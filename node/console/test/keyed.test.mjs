@@ -203,7 +203,7 @@ describe("keyed records", { skip }, () => {
     await look(page, "step");
     await page.getByRole("button", { name: "Check and sign" }).click();
     await sign(page, "trader");
-    const title = new RegExp(`Amend ${SHIPMENT} S-1: (?=.*status "packed" → "received")(?=.*note none → "wet")`);
+    const title = new RegExp(`[Mm]ark ${SHIPMENT} S-1.* as received: .*note none → "wet"`);
     const inbox = (await people.read("admin-Org02", title)).page();
     await inbox
       .getByRole("article", { name: title })

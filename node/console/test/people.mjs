@@ -144,3 +144,24 @@ export function pagesOf(browser) {
 
   return { show, reset, read, signInInbox, assertAccessible, leave };
 }
+
+/** Fails unless all of an element is in the window, before anybody scrolls. */
+export async function assertInSight(locator) {
+  await locator.waitFor();
+  await rendered(locator.page());
+  const isInSight = await locator.evaluate((element) => {
+    const { bottom, right } = element.getBoundingClientRect();
+    return bottom + scrollY <= innerHeight && right <= innerWidth;
+  });
+  assert.ok(isInSight, `${locator} is out of sight at ${locator.page().viewportSize().width} px`);
+}
+
+/** Presses Tab until an element has the focus. */
+export async function tabTo(locator) {
+  await locator.waitFor();
+  for (let presses = 0; presses < 100; presses++) {
+    if (await locator.evaluate((element) => element === document.activeElement)) return;
+    await locator.page().keyboard.press("Tab");
+  }
+  assert.fail(`the keyboard does not reach ${locator}`);
+}

@@ -109,7 +109,7 @@ describe("the pages of records", { skip }, () => {
     await people.show("baker", "home");
     await part(page, "Recent changes")
       .getByRole("listitem")
-      .filter({ hasText: new RegExp(`^Shipment ${number} was amended\\s*Status: packed → received`) })
+      .filter({ hasText: new RegExp(`^Shipment ${number} was marked as received\\s*Status: packed → received`) })
       .waitFor();
     await waiting.getByRole("link", { name: "Shipment S-3" }).waitFor();
     assert.equal(await waiting.getByRole("link", { name: number }).count(), 0);
@@ -154,7 +154,7 @@ describe("the pages of records", { skip }, () => {
       await look(page, `record-proposed-${holders ? "private" : "public"}`);
 
       await part(other, "Waiting for you")
-        .getByRole("link", { name: /^Amend / })
+        .getByRole("link", { name: /^Mark .* as received/ })
         .click();
       await other.getByRole("navigation", { name: "Pages of records" }).getByRole("link", { name: number }).click();
       await other.getByRole("link", { name: "Open the proposal" }).click();

@@ -1,5 +1,7 @@
 /** Amounts with their decimals and units. No digit is ever hidden or rounded. */
 
+import type { api } from "minidlt/browser";
+
 import { type Decimal, amountOf, isNumber, writeDecimal } from "./decimal.js";
 import { clipped, isObject } from "./json.js";
 import { stepsOf } from "./pointer.js";
@@ -48,13 +50,22 @@ export function writeAmount(field: RecordField | undefined, amount: Decimal, uni
     const format = new Intl.NumberFormat("en", { style: "currency", currency: unit });
     currencyPlaces.set(unit, format.resolvedOptions().minimumFractionDigits);
   }
-  const digits = writeDecimal(amount, field?.places ?? currencyPlaces.get(unit) ?? places);
+  return withUnit(writeDecimal(amount, field?.places ?? currencyPlaces.get(unit) ?? places), unit);
+}
+
+function withUnit(digits: string, unit: string): string {
   // A unit such as "000 EUR" must not read as more digits.
   return unit === "" ? digits : `${digits} ${/^[\p{L}\p{S}%]/u.test(unit) ? unit : `(${unit})`}`;
 }
 
 export function bookAmount(text: string, decimals: number): string {
   return writeDecimal(amountOf(text)!, decimals);
+}
+
+/** With the book's unit, or the asset if that is a currency. */
+export function amountInBook(text: string, { decimals, unit }: api.Book, asset: string): string {
+  const digits = bookAmount(text, decimals);
+  return withUnit(digits, unit ?? (CURRENCIES.has(asset) ? asset : ""));
 }
 
 /** Such as `1,250.00 EUR`, if the field is an amount and holds one. */

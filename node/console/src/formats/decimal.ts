@@ -47,6 +47,13 @@ export function approximate({ units, places }: Decimal): number {
   return Number(`${units}e-${places}`);
 }
 
+/** As the API writes it, such as `-1250.5`. */
+export function plainText({ units, places }: Decimal): string {
+  const digits = String(units < 0n ? -units : units).padStart(places + 1, "0");
+  const point = digits.length - places;
+  return `${units < 0n ? "-" : ""}${digits.slice(0, point)}${places > 0 ? "." : ""}${digits.slice(point)}`;
+}
+
 /** Writes all its digits as the reader does, and at least `least` of them behind the point. */
 export function writeDecimal(value: Decimal, least = 0): string {
   const { units, places } = widened(value, least);

@@ -30,16 +30,20 @@ interface MenuProps {
   /** The title of the link under which the screen is found that is shown. */
   readonly title: string;
   readonly who?: Identity;
+  /** Whether the person only works with records. The network's pages are then folded away. */
+  readonly isClerk?: boolean;
 }
 
 /** The screens: a list at the side, or behind a button where there is no room for it. */
-export function Menu({ links, type, title, who }: MenuProps) {
+export function Menu({ links, type, title, who, isClerk = false }: MenuProps) {
   const waiting = useInbox().count;
   const { names } = useDisplayNames();
   const types = useKnownTypes();
   const [wanted, setWanted] = useState("");
   const found = types.filter(({ name, title }) => `${title} ${name}`.toLowerCase().includes(wanted.toLowerCase()));
   const [isOpen, setOpen] = useState(false);
+  const [isUnfolded, unfold] = useState(false);
+  const isFoldable = isClerk && !links.some(({ section, isCurrent }) => section === "network" && isCurrent);
   const place = useRef<HTMLElement>(null);
   const button = useRef<HTMLButtonElement>(null);
   useLayoutEffect(() => {
@@ -123,10 +127,16 @@ export function Menu({ links, type, title, who }: MenuProps) {
         )}
         {links.length > 0 && (
           <div class="network" role="group" aria-labelledby="network">
-            <p class="caption" id="network">
-              Network
-            </p>
-            {linksOf("network")}
+            {isFoldable ? (
+              <button class="plain caption" id="network" aria-expanded={isUnfolded} onClick={() => unfold(!isUnfolded)}>
+                Network<span aria-hidden="true">{isUnfolded ? " ▴" : " ▾"}</span>
+              </button>
+            ) : (
+              <p class="caption" id="network">
+                Network
+              </p>
+            )}
+            {(!isFoldable || isUnfolded) && linksOf("network")}
           </div>
         )}
         {who && (

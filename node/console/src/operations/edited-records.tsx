@@ -21,11 +21,14 @@ export interface EditedRecord extends RecordAddress {
   readonly title: string;
   /** Of a private record. */
   readonly tag?: string | undefined;
+  /** The revision that the edit makes, and its content. */
+  readonly revision: number;
+  readonly content: unknown;
 }
 
 /** Leaves out records that do not exist until it is committed. */
 function editedRecords(of: Revising, isCommitted: boolean, types: readonly RecordType[]): readonly EditedRecord[] {
-  const recordOf = (type: string, content: unknown, owner: string | undefined): readonly EditedRecord[] => {
+  const recordOf = (type: string, content: unknown, owner: string | undefined) => {
     const { keyed, title = type } = types.find(({ name }) => name === type) ?? {};
     const key = keyOf(keyed?.key ?? [], content);
     if (key === undefined) return [];
@@ -34,15 +37,23 @@ function editedRecords(of: Revising, isCommitted: boolean, types: readonly Recor
   const own = of.author.organisation;
   const edits = editsIn(of.operation).filter(({ replaces }) => isCommitted || replaces);
   return [
-    ...edits.flatMap((edit) => recordOf(edit.type, edit.before ?? edit.content, edit.owner ?? own)),
+    ...edits.flatMap(({ type, before, content, owner = own, replaces = 0 }) =>
+      recordOf(type, before ?? content, owner).map((one) => ({
+        ...one,
+        revision: replaces + 1,
+        content: content ?? before,
+      })),
+    ),
     ...privateRowsOf(of).flatMap(({ terms, content, owner }) => {
-      const { is, tag } = privateEditOf(terms) ?? {};
+      const { is, tag, revision = 1 } = privateEditOf(terms) ?? {};
       if (is === "create" && !isCommitted) return [];
       const holders = isCommitted ? firstHolders(terms) : holdersBefore(terms);
       return recordOf(terms.type ?? "", content, is === "create" ? own : owner).map((one) => ({
         ...one,
         holders,
         tag,
+        revision,
+        content,
       }));
     }),
   ];

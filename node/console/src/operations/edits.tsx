@@ -9,12 +9,13 @@ import { changesOf } from "../formats/keys.js";
 import type { FieldContent } from "../formats/record-fields.js";
 import { counted } from "../formats/words.js";
 import { useKeys } from "../registry/keys.js";
+import { mainAmountText } from "../registry/main-fields.js";
 import { useTypeFields } from "../registry/record-types.js";
 import { LineTable, fitsLineTable } from "../ui/line-table.js";
 import { More } from "../ui/more.js";
 import { usePage } from "../ui/pager.js";
 import { Table } from "../ui/table.js";
-import { editName, typesOf, upgradeOf, verbOf } from "./edit-titles.js";
+import { editName, stepOf, typesOf, upgradeOf, verbOf } from "./edit-titles.js";
 import { ExactValue } from "./exact-value.js";
 import { Records } from "./records.js";
 import "./records.css";
@@ -47,6 +48,7 @@ export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
                 <strong>
                   <bdi>{editName(edit, keys)}</bdi>
                 </strong>
+                {stepOf(edit, keys) && <MainAmount of={edit} />}
                 <span class="quiet">
                   {edit.owner && ` of ${edit.owner}`}
                   {verbOf(edit) !== "Create" && `, at revision ${edit.replaces}`}
@@ -66,6 +68,17 @@ export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
       {pager}
     </div>
   );
+}
+
+/** A step leaves the amount among the unchanged fields, which are folded away. */
+function MainAmount({ of: { type, content } }: { readonly of: api.Edit }) {
+  const described = useKeys().get(type);
+  const amount = described && mainAmountText(described, content);
+  return amount ? (
+    <strong>
+      : <bdi>{visible(amount)}</bdi>
+    </strong>
+  ) : null;
 }
 
 function Amendment({ of: { type, before, content } }: { readonly of: api.Edit }) {

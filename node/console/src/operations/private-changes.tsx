@@ -1,17 +1,18 @@
-/** A private amendment carries only the new content, so the revision that it replaces comes from the signer's node. */
+/** What private amendments change. */
 
 import { visible } from "minidlt/browser";
 
 import { differencesOf } from "../formats/differences.js";
 import { changesOf, keyOf, privateEditOf } from "../formats/keys.js";
-import { type PrivateRow, holdersBefore } from "../formats/operation.js";
+import type { PrivateRow } from "../formats/operation.js";
 import { useSession } from "../ledger/session.js";
 import { type RecordType, useKnownTypes } from "../registry/record-types.js";
 import { useResource } from "../ui/load.js";
 import { ResourceView } from "../ui/notice.js";
 import { usePage } from "../ui/pager.js";
-import { upgradeText } from "./edit-titles.js";
+import { upgradeOf } from "./edit-titles.js";
 import { Changes } from "./edits.js";
+import { amendmentOf } from "./private-amendment.js";
 
 const PAGE = 5;
 
@@ -34,18 +35,17 @@ export function PrivateChanges({ of: rows }: { readonly of: readonly PrivateRow[
 function Amendment({ terms, content, type }: PrivateRow & { readonly type: RecordType }) {
   const { ledger } = useSession();
   const key = keyOf(type.keyed?.key ?? [], content) ?? "";
-  const [loaded] = useResource(async () => ledger.records(type.name, { privateTo: holdersBefore(terms) }).get(key), []);
+  const [loaded] = useResource(() => amendmentOf(ledger, terms, content, key), []);
   if (loaded.state === "loading") return <ResourceView of={loaded} />;
-  const now = loaded.state === "ready" ? loaded.value : undefined;
-  // The draft does not name the owner, so a key that several have could be another record.
-  if (!now || now.revision + 1 !== privateEditOf(terms)?.revision || now.other_owners?.length) {
+  const edit = loaded.state === "ready" ? loaded.value : undefined;
+  if (!edit) {
     return <p class="quiet">Could not compare {visible(key)} with its previous revision. Read its full content.</p>;
   }
-  const changes = changesOf(now.content, content);
-  const upgrade = upgradeText(now.consent, terms.consent);
+  const changes = changesOf(edit.before, content);
+  const upgrade = upgradeOf(edit);
   return (
     <>
-      <strong>{visible(`Changes to ${key} since revision ${now.revision}`)}</strong>
+      <strong>{visible(`Changes to ${key} since revision ${edit.replaces}`)}</strong>
       {upgrade && <p class="notice warn">This upgrades the record {upgrade}.</p>}
       {!upgrade && changes.length === 0 && type.versions && type.keyed?.moves && (
         <p class="notice">

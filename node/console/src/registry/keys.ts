@@ -1,9 +1,10 @@
 import { useMemo } from "preact/hooks";
 
-import { type RecordType, useKnownTypes } from "./record-types.js";
+import type { Described } from "./main-fields.js";
+import { useKnownTypes } from "./record-types.js";
 
 /** The key and the fields of each record type. */
-export type Keys = ReadonlyMap<string, Pick<RecordType, "keyed" | "fields">>;
+export type Keys = ReadonlyMap<string, Described>;
 
 export const NO_KEYS: Keys = new Map();
 

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 
 import { href } from "../browser/router.js";
 import { useSession } from "../ledger/session.js";
-import { useTitle } from "../operations/use-title.js";
+import { usePrivateTitle, useTitle } from "../operations/use-title.js";
 import { asError, useResource } from "../ui/load.js";
 import { ResourceView, Notice } from "../ui/notice.js";
 import { PlaceholderProvider, usePlaceholders } from "../ui/placeholders.js";
@@ -36,11 +36,13 @@ export function SigningDialog({ wanted, end }: { readonly wanted: SignRequest; r
   const [chosen, choice] = useOffer(offer, state.at === "working" || state.at === "lost");
   const [placeholders, addPlaceholder] = usePlaceholders();
   const [isByJson, setByJson] = useState(false);
-  const title = useTitle((chosen ?? offer?.answers.values().next().value)?.draft.operation) ?? "Sign";
+  const { operation, record } = (chosen ?? offer?.answers.values().next().value)?.draft ?? {};
+  const storedTitle = useTitle(operation) ?? "Sign";
+  const title = usePrivateTitle(operation, record) ?? storedTitle;
   const attempt = async (id: string, work: () => Promise<SignResult>) => {
     setState({ at: "working" });
     const { owner } = session.keys;
-    remember(owner, { title, id });
+    remember(owner, { title: storedTitle, id });
     try {
       const signed = await work();
       forget(owner, id);

@@ -58,8 +58,8 @@ export function Verification({ proof, noun, file, again }: VerificationProps) {
       </div>
       <p class="quiet small">
         Anyone with the genesis file can verify the {noun} offline:{" "}
-        <code>minidlt verify-receipt FILE --genesis genesis.yaml</code>. They should confirm the network id above with
-        another member.
+        <code>minidlt verify FILE --genesis genesis.yaml</code>. They should confirm the network id above with another
+        member.
       </p>
     </>
   );

@@ -5,6 +5,7 @@ import type { ComponentChildren } from "preact";
 
 import { isObject, textOf } from "../formats/json.js";
 import { membersIn } from "../formats/record-fields.js";
+import { mainAmountText, mainFieldsOf, recordTitle } from "../registry/main-fields.js";
 import type { RecordType } from "../registry/record-types.js";
 import { keyRulesOf } from "../registry/type-versions.js";
 import { FieldValue } from "./field-value.js";
@@ -12,7 +13,7 @@ import "./items.css";
 import { Mark } from "./notice.js";
 import { type RecordAddress, RecordLink } from "./record-link.js";
 
-/** Limit: how many fields an item shows, besides amounts with a unit. */
+/** Limit: how many fields an item shows, besides its amount. */
 const FIELDS = 4;
 
 type Summary = Pick<api.KeyedRecord, "content"> &
@@ -44,14 +45,19 @@ interface RecordItemProps {
 }
 
 export function RecordItem({ of, type, found, children }: RecordItemProps) {
-  const shown = membersIn(isObject(of.content) ? of.content : {}, type.fields)
-    .filter(({ name, field }) => !field?.isKey && name !== type.keyed?.states?.field)
-    .filter(({ name, field }, at) => at < FIELDS || name === found || field?.unit !== undefined);
+  const { number, kinds, parties, amount, dates, state } = mainFieldsOf(type);
+  const figure = mainAmountText(type, of.content);
+  const elsewhere = [...number, ...kinds, state, figure && amount];
+  const members = membersIn(isObject(of.content) ? of.content : {}, type.fields).filter(
+    ({ field }) => !field || !elsewhere.includes(field),
+  );
+  const first = [...parties, ...dates].flatMap((main) => members.filter(({ field }) => field === main));
+  const shown = [...new Set([...first, ...members])].filter(({ name }, at) => at < FIELDS || name === found);
   return (
     <li>
       <div>
         <RecordLink to={of}>
-          <bdi>{visible(`${type.title} ${of.key}`)}</bdi>
+          <bdi>{recordTitle(type, of.key, of.content)}</bdi>
         </RecordLink>{" "}
         {of.owner && <span class="quiet">of {of.owner} </span>}
         <StateMark of={of} type={type} /> {of.holders && <Mark>private</Mark>}
@@ -64,6 +70,7 @@ export function RecordItem({ of, type, found, children }: RecordItemProps) {
           ))}
         </p>
       </div>
+      {figure && <bdi class="figure">{visible(figure)}</bdi>}
       {children}
     </li>
   );

@@ -1,4 +1,4 @@
-/** Closing a dated book, and whether a figure is final. */
+/** Closing a dated book. */
 
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
@@ -9,7 +9,6 @@ import { leavesOf } from "../../registry/policy.js";
 import { Form } from "../../signing/form.js";
 import { FormButton } from "../../ui/form-button.js";
 import { DAY_INPUT, InputField } from "../../ui/inputs.js";
-import { Mark } from "../../ui/notice.js";
 
 /** Offered to everybody whose signature counts for the authority. */
 export function CloseBook({ entry: { name = "", authority, closed_through } }: { readonly entry: api.Book }) {
@@ -38,15 +37,5 @@ export function CloseBook({ entry: { name = "", authority, closed_through } }: {
         </Form>
       )}
     </FormButton>
-  );
-}
-
-export function Finality({ of: page }: { readonly of: Pick<api.Balances, "value_date" | "final"> }) {
-  if (!page.value_date) return null;
-  return (
-    <p role="status">
-      By value date {page.value_date}:{" "}
-      <Mark tone={page.final ? "good" : "warn"}>{page.final ? "final" : "not final"}</Mark>
-    </p>
   );
 }

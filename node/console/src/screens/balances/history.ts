@@ -1,9 +1,9 @@
-/** The points of a balance's chart, by time in ms. Margins let the first and the last balance be seen. */
+/** The course of a balance over time. */
 
 import type { api } from "minidlt/browser";
 
 import { DAY_MS, dayOf } from "../../formats/days.js";
-import { add, amountOf, approximate } from "../../formats/decimal.js";
+import { add, amountOf, approximate, plainText } from "../../formats/decimal.js";
 
 const MIN_MARGIN_MS = 5000;
 
@@ -11,7 +11,17 @@ export function valueDateOf({ date, created }: api.AccountMovement): string {
   return date ?? dayOf(created);
 }
 
-/** One for each block, or by value date for each day. */
+/** Puts all movements of a statement in the order of their value dates, with the balances that follow from that. */
+export function byValueDate({ opening, movements }: api.Movements): readonly api.AccountMovement[] {
+  let balance = amountOf(opening.balance)!;
+  const ordered = movements.toSorted((one, other) => valueDateOf(one).localeCompare(valueDateOf(other)));
+  return ordered.map((movement) => {
+    balance = add(balance, amountOf(movement.amount)!);
+    return { ...movement, after: { ...movement.after, balance: plainText(balance) } };
+  });
+}
+
+/** The points of a chart, by time in ms: one for each block, or by value date for each day. Margins show both ends. */
 export function pointsOf({ opening, movements, value_date }: api.Movements): ReadonlyMap<number, number> {
   const changes = movements.map((movement) => ({
     time: value_date ? Date.parse(valueDateOf(movement)) : movement.created,

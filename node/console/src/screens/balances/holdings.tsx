@@ -5,19 +5,21 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
-import { bookAmount } from "../../formats/amounts.js";
+import { amountInBook } from "../../formats/amounts.js";
 import { useRegistry } from "../../registry/registry.js";
-import { Checkbox, DAY_INPUT, InputField } from "../../ui/inputs.js";
-import { Mark, Notice } from "../../ui/notice.js";
+import { Checkbox, InputField } from "../../ui/inputs.js";
+import { More } from "../../ui/more.js";
+import { Mark } from "../../ui/notice.js";
 import { usePage } from "../../ui/pager.js";
 import { Table } from "../../ui/table.js";
-import { Finality } from "./closing.js";
 import { Pages, ROWS } from "./pages.js";
+import { type Bounds, Counting } from "./period.js";
 
 interface HoldingsProps {
   readonly book: string;
   readonly entry: api.Book;
-  readonly valueDate: string | undefined;
+  readonly bounds: Bounds;
+  readonly periodControl: ComponentChildren;
 }
 
 export function Holdings(props: HoldingsProps) {
@@ -30,33 +32,34 @@ export function Holdings(props: HoldingsProps) {
 }
 
 /** `own` is the only organisation whose accounts the node has. */
-function Lists({ book, entry, valueDate, own }: HoldingsProps & { readonly own?: string | undefined }) {
+function Lists({ book, entry, bounds, periodControl, own }: HoldingsProps & { readonly own?: string | undefined }) {
   const [filters, setFilters] = useState<Readonly<Record<string, string | undefined>>>({});
   const [zero, setZero] = useState(false);
   const set = (name: string) => (text: string) => setFilters({ ...filters, [name]: text.trim() || undefined });
-  const holdings = { ...filters, zero, value_date: valueDate };
+  const { valueDate, until } = bounds;
+  const holdings = { ...filters, zero, value_date: valueDate, at: until };
   const lists = {
     Holdings: holdings,
     ...(!own && { Outstanding: { ...holdings, account: undefined, outstanding: true } }),
   };
+  const filterInput = (label: string, name: string) => (
+    <InputField label={label} defaultValue={filters[name]} onChange={(event) => set(name)(event.currentTarget.value)} />
+  );
+  const filterInputs = (
+    <div class="row">
+      {filterInput("Organisation or account", "account")}
+      {filterInput("Asset", "asset")}
+      <Checkbox label="Show zero balances" checked={zero} set={setZero} />
+    </div>
+  );
   return (
     <>
-      {own && (
-        <Notice>Only the accounts of {own} are shown. The keeper has the others, and the amounts outstanding.</Notice>
-      )}
-      <div class="row">
-        <InputField label="Organisation or account" onChange={(event) => set("account")(event.currentTarget.value)} />
-        <InputField label="Asset" onChange={(event) => set("asset")(event.currentTarget.value)} />
-        <InputField
-          label={entry.dated ? "As committed by this day, in UTC" : "At the end of this day, in UTC"}
-          {...DAY_INPUT}
-          set={set("at")}
-        />
-        <Checkbox label="Show zero balances" checked={zero} set={setZero} />
-      </div>
       {Object.entries(lists).map(([title, query]) => (
-        <section key={title} class="card" aria-label={title}>
-          <h2>{title}</h2>
+        <section key={title} class="card figure-list" aria-label={title}>
+          <div class="head">
+            <h2>{title}</h2>
+            {query === holdings && periodControl}
+          </div>
           <Pages<api.Balances>
             key={JSON.stringify([query, entry.closed_through])}
             path={`${book}/balances`}
@@ -64,26 +67,33 @@ function Lists({ book, entry, valueDate, own }: HoldingsProps & { readonly own?:
           >
             {(pages) => (
               <>
-                <Finality of={pages[0]} />
                 <Rows {...{ book, entry, valueDate }} of={pages.flatMap((page) => page.balances)} />
+                <Counting of={pages[0]} entry={entry} until={until} />
               </>
             )}
           </Pages>
+          {query === holdings && <More title="Filters">{() => filterInputs}</More>}
         </section>
       ))}
+      {own && (
+        <p class="quiet small">
+          Only the accounts of {own} are shown. The keeper has the others, and the amounts outstanding.
+        </p>
+      )}
     </>
   );
 }
 
-function Rows({
-  book,
-  entry,
-  valueDate,
-  of: balances,
-}: HoldingsProps & { readonly of: readonly api.AccountBalance[] }) {
+interface RowsProps extends Pick<HoldingsProps, "book" | "entry"> {
+  readonly valueDate: string | undefined;
+  readonly of: readonly api.AccountBalance[];
+}
+
+function Rows({ book, entry, valueDate, of: balances }: RowsProps) {
   const [shown, pager] = usePage(balances, ROWS);
   if (!shown[0]) return <p class="quiet">No balances found.</p>;
-  const write = (amount: string) => bookAmount(amount, entry.decimals);
+  // A currency has its own column.
+  const write = (amount: string) => visible(amountInBook(amount, entry, ""));
   const hasLimits = Boolean(entry.authority) && !entry.assets;
   const amountsOf = (row: api.AccountBalance): Record<string, ComponentChildren> => {
     if (!row.account) return { Outstanding: write(row.balance) };

@@ -4,7 +4,7 @@ import { type Control, type api, visible } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { href } from "../../browser/router.js";
-import { ROUNDED, bookAmount } from "../../formats/amounts.js";
+import { ROUNDED, amountInBook, bookAmount } from "../../formats/amounts.js";
 import { Fact } from "../../ui/fact.js";
 import { Mark } from "../../ui/notice.js";
 import { usePage } from "../../ui/pager.js";
@@ -12,8 +12,7 @@ import { RecordLink } from "../../ui/record-link.js";
 import { Table } from "../../ui/table.js";
 import { Time } from "../../ui/time.js";
 import { Chart } from "../../ui/time-chart.js";
-import { Finality } from "./closing.js";
-import { pointsOf, valueDateOf } from "./history.js";
+import { byValueDate, pointsOf, valueDateOf } from "./history.js";
 import { ROWS } from "./pages.js";
 
 /** What a private book has in place of the key of a record that was destroyed. */
@@ -25,18 +24,27 @@ interface MovementsProps {
   /** With the movements of all pages that were read. */
   readonly statement: api.Movements;
   readonly entry: api.Book;
+  readonly asset: string;
   readonly control: Control | undefined;
+  /** What stands between the figures and the lines. */
+  readonly children: ComponentChildren;
 }
 
 type Columns = Record<string, (movement: api.AccountMovement) => ComponentChildren>;
 
-export function Movements({ statement, entry, control }: MovementsProps) {
+export function Movements({ statement, entry, asset, control, children }: MovementsProps) {
   const { opening, closing, movements, value_date, next } = statement;
-  const [shown, pager] = usePage(movements, ROWS);
+  const [shown, pager] = usePage(value_date && !next ? byValueDate(statement) : movements, ROWS);
   const figure = FIGURES[control ?? "balance"];
   const write = (amount: string) => bookAmount(amount, control === "freeze" ? 0 : entry.decimals);
-  const summary = ({ balance, reserved }: api.Balance) =>
-    write(balance) + (reserved === "0" ? "" : `, with ${write(reserved)} reserved`);
+  const withUnit = (amount: string) =>
+    control === "freeze" ? write(amount) : visible(amountInBook(amount, entry, asset));
+  const summary = ({ balance, reserved }: api.Balance) => (
+    <>
+      <bdi class="number">{withUnit(balance)}</bdi>
+      {reserved !== "0" && <p class="small">with {withUnit(reserved)} reserved</p>}
+    </>
+  );
 
   const texts = textColumns(entry, control);
   const amounts: Columns = { [control ? "Change" : "Amount"]: ({ amount }) => write(amount) };
@@ -49,14 +57,14 @@ export function Movements({ statement, entry, control }: MovementsProps) {
   const hasChart = rows.length > 0 && !control && !(value_date && next);
   return (
     <>
-      <Finality of={statement} />
-      <dl>
+      <dl class="balances">
         <Fact name={`Opening ${figure.toLowerCase()}`}>{summary(opening)}</Fact>
         <Fact name={`Closing ${figure.toLowerCase()}`}>{summary(closing)}</Fact>
       </dl>
-      {hasChart && <BalanceChart of={statement} />}
+      {children}
       <Table columns={Object.keys(texts)} amounts={Object.keys(amounts)} rows={rows} />
       {pager}
+      {hasChart && <BalanceChart of={statement} />}
     </>
   );
 }

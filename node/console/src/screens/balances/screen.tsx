@@ -1,6 +1,5 @@
 /** The holdings of a book, `#/balances/BOOK`, and the statement of one, `#/balances/BOOK/ACCOUNT/ASSET[/CONTROL]`. */
 
-import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 
 import { type ScreenProps, href } from "../../browser/router.js";
@@ -8,11 +7,12 @@ import { RowTable } from "../../operations/rows.js";
 import { bookRows } from "../../operations/rules.js";
 import { authorityNotice } from "../../registry/authority.js";
 import { WithRegistry, useRegistry } from "../../registry/registry.js";
-import { DAY_INPUT, InputField } from "../../ui/inputs.js";
 import { More } from "../../ui/more.js";
 import { Notice } from "../../ui/notice.js";
 import { CloseBook } from "./closing.js";
 import { Holdings } from "./holdings.js";
+import { PeriodControl, WHOLE, boundsOf } from "./period.js";
+import "./screen.css";
 import { AccountStatement } from "./statement.js";
 
 export function Balances({ path }: ScreenProps) {
@@ -29,11 +29,18 @@ function Book({ path }: ScreenProps) {
   const [book = books[0]?.name ?? "", account = "", asset = "", view] = path;
   const control = view === "limit" || view === "freeze" ? view : undefined;
   // It is kept here, so that a statement explains the figure that led to it.
-  const [day, setDay] = useState("");
+  const [chosen, choose] = useState({ book, period: WHOLE });
   const entry = books.find(({ name }) => name === book);
   if (!entry) return <Notice>There is no such book. Create one with “minidlt book set”.</Notice>;
-  const hasDates = entry.dated && !control;
-  const valueDate = hasDates && day ? day : undefined;
+
+  const isStatement = Boolean(asset || control);
+  const hasValueDates = entry.dated === true && !control;
+  const { first, last, isByValueDate } = chosen.book === book ? chosen.period : WHOLE;
+  const period = { first: isStatement ? first : "", last, isByValueDate: hasValueDates && isByValueDate };
+  const bounds = boundsOf(period);
+  const periodControl = (
+    <PeriodControl {...{ period, hasValueDates }} set={(period) => choose({ book, period })} hasStart={isStatement} />
+  );
   return (
     <>
       <nav class="tabs" aria-label="Books">
@@ -43,25 +50,18 @@ function Book({ path }: ScreenProps) {
           </a>
         ))}
       </nav>
-      {entry.keeper && <p class="quiet">This book is private. Its keeper is {entry.keeper}.</p>}
+      {isStatement ? (
+        <AccountStatement key={href(...path)} {...{ book, entry, account, asset, bounds, control, periodControl }} />
+      ) : (
+        <Holdings key={href(book)} {...{ book, entry, bounds, periodControl }} />
+      )}
+      {entry.keeper && <p class="quiet small">This book is private. Its keeper is {entry.keeper}.</p>}
       {entry.authority && (
-        <p class="quiet">
+        <p class="quiet small">
           {authorityNotice(entry)} {entry.closed_through && `The book is closed through ${entry.closed_through}.`}
         </p>
       )}
-      {hasDates && (
-        <Fragment key={book}>
-          <CloseBook entry={entry} />
-          <div class="row">
-            <InputField label="Value date" {...DAY_INPUT} value={day} set={setDay} />
-          </div>
-        </Fragment>
-      )}
-      {asset || control ? (
-        <AccountStatement key={href(...path)} {...{ book, entry, account, asset, valueDate }} control={control} />
-      ) : (
-        <Holdings key={href(book)} {...{ book, entry, valueDate }} />
-      )}
+      {hasValueDates && <CloseBook key={book} entry={entry} />}
       <More title="Rules of this book">{() => <RowTable rows={bookRows(entry)} />}</More>
     </>
   );

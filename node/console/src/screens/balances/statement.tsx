@@ -1,50 +1,44 @@
 /** The history of one balance, credit limit or freeze. The empty account is the amount outstanding. */
 
 import { type Control, type api, visible } from "minidlt/browser";
-import { useState } from "preact/hooks";
+import type { ComponentChildren } from "preact";
 
 import { href } from "../../browser/router.js";
-import { useSession } from "../../ledger/session.js";
-import { StatementButton, StatementForm } from "../../statements/dialog.js";
-import { Checkbox, DAY_INPUT, InputField } from "../../ui/inputs.js";
+import { amountInBook } from "../../formats/amounts.js";
+import { getIfThere } from "../../ledger/requests.js";
+import { useResource } from "../../ui/load.js";
 import { RecordLink } from "../../ui/record-link.js";
-import { FIGURES, Movements } from "./movements.js";
+import { Movements } from "./movements.js";
 import { Pages } from "./pages.js";
+import { type Bounds, Counting } from "./period.js";
+import { BalanceProofButton } from "./proof.js";
 
 interface StatementProps {
   readonly book: string;
   readonly entry: api.Book;
   readonly account: string;
   readonly asset: string;
-  readonly valueDate: string | undefined;
+  readonly bounds: Bounds;
   readonly control: Control | undefined;
+  readonly periodControl: ComponentChildren;
 }
 
 export function AccountStatement(props: StatementProps) {
-  const { book, entry, account, valueDate, control } = props;
+  const { book, entry, account, bounds, control, periodControl } = props;
+  const { since, until, valueDate } = bounds;
   const asset = control === "freeze" ? "" : props.asset;
-  const [firstDay, setFirstDay] = useState("");
-  const [lastDay, setLastDay] = useState("");
-  const since = firstDay || undefined;
-  const until = lastDay && !valueDate ? lastDay : undefined;
   const query = { asset, account: account || undefined, since, until, value_date: valueDate, control };
   return (
-    <section class="card" aria-label="Statement">
+    <section class="card figure-list" aria-label="Statement">
       <div class="head">
         <h2>
           <bdi>{visible(account || "Outstanding")}</bdi>
-          {asset && [
-            ": ",
-            entry.assets ? <RecordLink to={{ type: entry.assets, name: asset }} /> : <bdi>{visible(asset)}</bdi>,
-          ]}
+          {asset && [": ", <Asset name={asset} entry={entry} />]}
         </h2>
-        <ProofButton {...{ ...props, asset, since, until }} />
+        <BalanceProofButton {...{ book, entry, account, asset, bounds, control }} />
       </div>
       {entry.authority && account && <Views {...props} />}
-      <div class="row">
-        <InputField label={valueDate ? "First value date" : "First day, in UTC"} {...DAY_INPUT} set={setFirstDay} />
-        {!valueDate && <InputField label="Last day, in UTC" {...DAY_INPUT} value={lastDay} set={setLastDay} />}
-      </div>
+      {periodControl}
       <Pages<api.Movements>
         key={JSON.stringify([query, entry.closed_through])}
         path={`${book}/movements`}
@@ -52,10 +46,37 @@ export function AccountStatement(props: StatementProps) {
       >
         {(pages) => {
           const movements = pages.flatMap((page) => page.movements);
-          return <Movements statement={{ ...pages[0], movements, next: pages.at(-1)!.next }} {...{ entry, control }} />;
+          const statement = { ...pages[0], movements, next: pages.at(-1)!.next };
+          return (
+            <Movements {...{ statement, entry, asset, control }}>
+              {!control && <Counting of={statement} entry={entry} until={until} />}
+              {valueDate && account && <Reserved {...props} />}
+            </Movements>
+          );
         }}
       </Pages>
     </section>
+  );
+}
+
+/** Who buys an asset does not get its private record, so the name is a link only if the record can be read. */
+function Asset({ name, entry: { assets: type } }: { readonly name: string; readonly entry: api.Book }) {
+  const path = `/v1/records/${type}/${encodeURIComponent(name)}?private=true`;
+  const [record] = useResource(async (signal) => type && getIfThere<unknown>(path, signal, [403, 404]), [path]);
+  const isReadable = record.state === "failed" || (record.state === "ready" && Boolean(record.value));
+  return type && isReadable ? <RecordLink to={{ type, name }} /> : <bdi>{visible(name)}</bdi>;
+}
+
+/** A reservation has no value date, so figures by value date leave it out. */
+function Reserved({ book, entry, account, asset }: StatementProps) {
+  return (
+    <Pages<api.Balances> path={`${book}/balances`} query={{ account, asset, zero: true }} isFirstOnly>
+      {([{ balances }]) => {
+        const { reserved = "0" } = balances.find((balance) => balance.account === account) ?? {};
+        const amount = reserved === "0" ? "Nothing" : visible(amountInBook(reserved, entry, asset));
+        return <p class="quiet small">{amount} is reserved today. A balance includes reserved amounts.</p>;
+      }}
+    </Pages>
   );
 }
 
@@ -83,32 +104,5 @@ function Views({ book, entry, account, asset, control }: StatementProps) {
         </p>
       )}
     </>
-  );
-}
-
-type ProofProps = StatementProps & Readonly<Record<"since" | "until", string | undefined>>;
-
-function ProofButton({ book, account, asset, valueDate, control, since, until }: ProofProps) {
-  const { ledger } = useSession();
-  const [hasMovements, setHasMovements] = useState(true);
-  const proven = {
-    account,
-    asset,
-    valueDate,
-    control,
-    at: until,
-    ...(hasMovements && { since: since ?? new Date(0) }),
-  };
-  const revealed = valueDate ? "later balances, and can reveal movements of other days" : "next and latest figures";
-  return (
-    <StatementButton label="Proof" title={`Proof of the closing ${FIGURES[control ?? "balance"].toLowerCase()}`}>
-      <StatementForm
-        name={[book, account || "outstanding", asset, valueDate, control].filter(Boolean).join("-")}
-        fetch={({ onProgress, signal }) => ledger.balanceProof(book, { ...proven, onProgress, signal })}
-      >
-        <p>Anyone with the genesis file can verify it. It also reveals the account’s {revealed}.</p>
-        <Checkbox label="Include all movements of the period" checked={hasMovements} set={setHasMovements} />
-      </StatementForm>
-    </StatementButton>
   );
 }

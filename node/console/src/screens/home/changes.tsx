@@ -4,12 +4,13 @@ import { type api, editsIn, privateRecordsIn, visible } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
 import { changesOf, privateEditOf } from "../../formats/keys.js";
-import { counted, enumerate } from "../../formats/words.js";
+import { counted } from "../../formats/words.js";
 import { useRecordUpdates } from "../../ledger/record-updates.js";
 import { get } from "../../ledger/requests.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { typesOf, verbOf } from "../../operations/edit-titles.js";
-import { useEditedRecords } from "../../operations/edited-records.js";
+import { type EditedRecord, useEditedRecords } from "../../operations/edited-records.js";
+import { mainAmountText, mainFieldsOf, recordName, senderOf } from "../../registry/main-fields.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { useLiveResource } from "../../ui/load.js";
 import { Mark, ResourceView } from "../../ui/notice.js";
@@ -18,6 +19,7 @@ import { Time } from "../../ui/time.js";
 import { Member } from "../../ui/values.js";
 import { ChangeList } from "../submit/changes.js";
 import { concerns } from "./concerns.js";
+import { useDeed } from "./deed.js";
 
 /** Limit: how many are shown, and how many of the last transactions of each operation are looked at for them. */
 const SHOWN = 8;
@@ -27,7 +29,6 @@ const OPERATIONS = ["revise", "private", "record"];
 const REFRESH_MS = 5000;
 /** Limit: most records, and most changes of one, that an item names. */
 const NAMED = 3;
-const DEEDS = { create: "created", amend: "amended", cancel: "cancelled" };
 
 export function Changes({ types }: { readonly types: readonly RecordType[] }) {
   const session = useSession();
@@ -86,6 +87,16 @@ function Change({ of, types }: { readonly of: api.FoundTransaction; readonly typ
   const changes = count === 1 && edit && verbOf(edit) === "Amend" ? changesOf(edit.before, edit.content) : [];
   const named = records.slice(0, records.length > NAMED ? 1 : NAMED);
   const more = count - named.length;
+  const deed = useDeed(operation, records);
+  const figure = count === 1 && first && type && mainAmountText(type, first.content);
+  const nameOf = ({ type, title, key, content }: EditedRecord, at: number) => {
+    const described = types.find(({ name }) => name === type) ?? { fields: [] };
+    const isSenderInKey = mainFieldsOf(described).parties.some(({ isKey }) => isKey);
+    const sender = isSenderInKey ? senderOf(described, content) : undefined;
+    const own = recordName(described, key, content, { hasParties: true });
+    const name = sender ? `${own} from ${sender}` : own;
+    return visible(named[at - 1]?.type === type ? name : `${title} ${name}`);
+  };
   return (
     <li>
       <div>
@@ -93,7 +104,7 @@ function Change({ of, types }: { readonly of: api.FoundTransaction; readonly typ
           {named.map((one, at) => [
             at > 0 && (at === count - 1 ? " and " : ", "),
             <RecordLink to={one}>
-              <bdi>{visible(named[at - 1]?.type === one.type ? one.key : `${one.title} ${one.key}`)}</bdi>
+              <bdi>{nameOf(one, at)}</bdi>
             </RecordLink>,
           ])}
           {first && more > 0 && " and "}
@@ -103,7 +114,7 @@ function Change({ of, types }: { readonly of: api.FoundTransaction; readonly typ
               {!first && type && <bdi> of {visible(type.title)}</bdi>}
             </a>
           )}{" "}
-          {count === 1 ? "was" : "were"} {deedOf(operation)}{" "}
+          {count === 1 ? "was" : "were"} {visible(deed)}{" "}
           {secrets.length > 0 && <Mark>{edit ? "partly private" : "private"}</Mark>}
         </p>
         {changes.length > 0 && changes.length <= NAMED && (
@@ -115,18 +126,9 @@ function Change({ of, types }: { readonly of: api.FoundTransaction; readonly typ
           <Time ms={of.created} short /> · <Member of={author} />
         </p>
       </div>
+      {figure && <bdi class="figure">{visible(figure)}</bdi>}
     </li>
   );
-}
-
-/** What an operation did to its records. */
-function deedOf(operation: api.SignedOperation): string {
-  const verbs = new Set([
-    ...privateRecordsIn(operation).map((one) => privateEditOf(one)?.is),
-    ...editsIn(operation).map((edit) => verbOf(edit).toLowerCase()),
-  ]);
-  const deeds = Object.entries(DEEDS).flatMap(([verb, deed]) => (verbs.has(verb) ? deed : []));
-  return enumerate(deeds, "or") || "submitted";
 }
 
 async function newest(signal: AbortSignal): Promise<readonly api.FoundTransaction[]> {

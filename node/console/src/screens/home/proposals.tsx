@@ -7,10 +7,10 @@ import { clipped } from "../../formats/json.js";
 import { nameOf } from "../../formats/words.js";
 import { useProposalResource } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
-import { useTitle } from "../../operations/use-title.js";
 import { ResourceView } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { Member } from "../../ui/values.js";
+import { ProposalTitle } from "../inbox/proposal-title.js";
 import { State } from "../inbox/state.js";
 
 /** Limit: how many of a folder are shown. */
@@ -53,8 +53,7 @@ export function OwnProposals() {
 }
 
 export function ProposalItem({ of }: { readonly of: api.WaitingProposal }) {
-  const { id, operation, author, created, ended, asks_you, waits_for, refusal } = of;
-  const title = useTitle(operation ?? undefined) ?? "A large proposal";
+  const { id, author, created, ended, asks_you, waits_for, refusal } = of;
   const reason =
     (ended?.outcome === "committed" ? "" : ended?.reason) ??
     refusal?.detail ??
@@ -62,7 +61,9 @@ export function ProposalItem({ of }: { readonly of: api.WaitingProposal }) {
   return (
     <li>
       <div>
-        <a href={href("inbox", id)}>{title}</a>
+        <a href={href("inbox", id)}>
+          <ProposalTitle of={of} />
+        </a>
         <p class="quiet small">
           <Time ms={ended?.time ?? created} short />
           {(asks_you || reason) && " · "}

@@ -1,4 +1,4 @@
-/** What concerns this person: what waits, what came of their proposals, and what changed lately. */
+/** What concerns this person: what waits, what their organisation has and owes, and what changed lately. */
 
 import { nameOf } from "../../formats/words.js";
 import { useDisplayNames } from "../../ledger/display-names.js";
@@ -6,9 +6,13 @@ import { useSession } from "../../ledger/session.js";
 import { useRecordTypes } from "../../registry/record-types.js";
 import { ResourceView } from "../../ui/notice.js";
 import { InvitationNotice } from "../members/invitations.js";
+import { UntypedRecords } from "../records/untyped.js";
 import { Changes } from "./changes.js";
+import { NodeStrip } from "./nodes.js";
+import { Positions } from "./positions.js";
 import { OwnProposals } from "./proposals.js";
 import "./screen.css";
+import { Unposted } from "./unposted.js";
 import { Waiting } from "./waiting.js";
 
 export function Home() {
@@ -27,16 +31,36 @@ export function Home() {
       </div>
       <InvitationNotice />
       <ResourceView of={types} again={again}>
-        {(types) => (
-          <div class="columns wide home">
-            <div class="stack">
-              <Waiting isQuiet={isReader} />
-              <OwnProposals />
-            </div>
-            <Changes types={types} />
-          </div>
-        )}
+        {(types) =>
+          types.length === 0 ? (
+            <NewLedger />
+          ) : (
+            <>
+              <Positions types={types} />
+              <div class="columns wide home">
+                <div class="stack">
+                  <Waiting isQuiet={isReader} />
+                  <Unposted types={types} />
+                  <OwnProposals />
+                </div>
+                <Changes types={types} />
+              </div>
+            </>
+          )
+        }
       </ResourceView>
+    </>
+  );
+}
+
+/** Until a ledger has types, the menu leads to no table, so its records stand here. */
+function NewLedger() {
+  return (
+    <>
+      <NodeStrip />
+      <Waiting isQuiet />
+      <OwnProposals />
+      <UntypedRecords />
     </>
   );
 }

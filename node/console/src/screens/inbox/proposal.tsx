@@ -16,7 +16,7 @@ import { get } from "../../ledger/requests.js";
 import { type Session, hasRole, useSession } from "../../ledger/session.js";
 import { DraftView } from "../../operations/draft-view.js";
 import { EditedRecords } from "../../operations/edited-records.js";
-import { useTitle } from "../../operations/use-title.js";
+import { usePrivateTitle } from "../../operations/use-title.js";
 import { SignaturesTree } from "../../registry/policy-tree.js";
 import { WithRegistry } from "../../registry/registry.js";
 import { useSigning } from "../../signing/provider.js";
@@ -46,7 +46,7 @@ function Card({ proposal }: { readonly proposal: api.WaitingProposal }) {
   const policies = proposal.policies.filter((policy) => !isOfPeers(policy));
   const [loaded, again] = useDraft(id);
   const draft = loaded.state === "ready" ? loaded.value : undefined;
-  const title = useTitle(draft?.operation) ?? "Proposal";
+  const title = usePrivateTitle(draft?.operation, draft?.record) ?? "Proposal";
   const [isCorrecting, setCorrecting] = useState(false);
   if (isCorrecting && draft) return <Correction of={draft} close={() => setCorrecting(false)} />;
   const canCorrect = draft !== undefined && isCorrectable(draft);

@@ -3,6 +3,7 @@
 import { type api, visible } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
+import { stepPhrase } from "../../formats/steps.js";
 import { enumerate } from "../../formats/words.js";
 import { useInbox } from "../../ledger/inbox.js";
 import { useKnownTypes } from "../../registry/record-types.js";
@@ -15,7 +16,15 @@ export function StepItem({ of, children }: { readonly of: api.WaitingStep; reado
   if (!type) return null;
   return (
     <RecordItem of={of.record} type={type}>
-      <Mark tone="warn">next: {visible(enumerate(of.next, "or"))}</Mark>
+      <Mark tone="warn">
+        to{" "}
+        {visible(
+          enumerate(
+            of.next.map((state) => stepPhrase(state)),
+            "or",
+          ),
+        )}
+      </Mark>
       {children}
     </RecordItem>
   );

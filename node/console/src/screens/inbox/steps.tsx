@@ -4,6 +4,8 @@ import { type Fields, type KeyedRecord, type api, visible } from "minidlt/browse
 import { useState } from "preact/hooks";
 
 import { omitted } from "../../formats/json.js";
+import { stepPhrase, usualState } from "../../formats/steps.js";
+import { capitalised } from "../../formats/words.js";
 import { useWaitingSteps } from "../../ledger/inbox.js";
 import { type RecordType, useKnownTypes } from "../../registry/record-types.js";
 import { WithRegistry } from "../../registry/registry.js";
@@ -50,6 +52,8 @@ function StepsOfType({ type, steps, report }: StepsProps) {
   const [ids, setIds] = useState<readonly string[]>([]);
   const ticked = steps.filter(({ id }) => ids.includes(id));
   const toggle = (id: string) => setIds(ids.includes(id) ? ids.filter((other) => other !== id) : [...ids, id]);
+  // A step that is being prepared must not come up after the person has chosen another.
+  const [isBusy, setBusy] = useState(false);
   const isAll = ticked.length === steps.length;
   return (
     <section class="card" aria-label={`Next steps: ${type.title}`}>
@@ -57,7 +61,7 @@ function StepsOfType({ type, steps, report }: StepsProps) {
         <h2>
           <bdi>{visible(type.title)}</bdi>
         </h2>
-        <button class="plain" onClick={() => setIds(isAll ? [] : steps.map(({ id }) => id))}>
+        <button class="plain" disabled={isBusy} onClick={() => setIds(isAll ? [] : steps.map(({ id }) => id))}>
           {isAll ? "Tick none" : `Tick all ${steps.length}`}
         </button>
       </div>
@@ -68,18 +72,25 @@ function StepsOfType({ type, steps, report }: StepsProps) {
               type="checkbox"
               aria-label={`Tick ${step.record.name}`}
               checked={ids.includes(step.id)}
+              disabled={isBusy}
               onChange={() => toggle(step.id)}
             />
           </StepItem>
         ))}
       </ul>
       {pager}
-      {ticked.length > 0 && (isAtHome ? <StepActions type={type} steps={ticked} report={report} /> : <KeyChoice />)}
+      {ticked.length > 0 &&
+        (isAtHome ? <StepActions steps={ticked} {...{ type, report, isBusy, setBusy }} /> : <KeyChoice />)}
     </section>
   );
 }
 
-function StepActions({ type, steps, report }: StepsProps) {
+interface StepActionsProps extends StepsProps {
+  readonly isBusy: boolean;
+  readonly setBusy: (isBusy: boolean) => void;
+}
+
+function StepActions({ type, steps, report, isBusy, setBusy }: StepActionsProps) {
   const takeStep = useStep(type);
   const [opened, open] = useState<string>();
   const choices = [...new Set(steps.flatMap(({ next }) => next))].map((state) => {
@@ -87,8 +98,15 @@ function StepActions({ type, steps, report }: StepsProps) {
     const first = records[0]!;
     const states = keyRulesOf(first, type)?.states;
     const step = states?.steps.find(({ from, to }) => to === state && from === stateOf(first, type));
-    const submit = async (fields: Fields) => report(await takeStep(records, state, fields));
-    const start = async () => (step?.fields?.length ? open(state) : submit({}));
+    const submit = async (fields: Fields) => {
+      setBusy(true);
+      report(await takeStep(records, state, fields).finally(() => setBusy(false)));
+    };
+    const start = async () => {
+      if (isBusy) return;
+      open(step?.fields?.length ? state : undefined);
+      if (!step?.fields?.length) await submit({});
+    };
     // The values of one record must not be copied to the others.
     const blank = { ...first, content: omitted(first.content, step?.fields ?? []) };
     return {
@@ -101,13 +119,14 @@ function StepActions({ type, steps, report }: StepsProps) {
       start,
     };
   });
+  const usual = usualState(choices.map(({ state }) => state));
   const form = choices.find(({ state }) => state === opened);
   return (
     <>
       <div class="row">
-        {choices.map(({ state, count, start }, at) => (
-          <Action key={state} class={at === 0 ? "main" : ""} run={start}>
-            Mark {count} as <bdi>{visible(state)}</bdi>
+        {choices.map(({ state, count, start }) => (
+          <Action key={state} class={state === usual ? "main" : ""} run={start}>
+            <bdi>{visible(capitalised(stepPhrase(state, String(count))))}</bdi>
           </Action>
         ))}
       </div>

@@ -7,14 +7,14 @@ import { amountText, isAmount } from "../../formats/amounts.js";
 import { clipped, isObject } from "../../formats/json.js";
 import { type RecordField, isLines, membersIn } from "../../formats/record-fields.js";
 import { plain } from "../../operations/edit-titles.js";
-import { type Operation, titleOf } from "../../operations/titles.js";
-import { useTitle } from "../../operations/use-title.js";
+import { titleOf } from "../../operations/titles.js";
 import { useKeys } from "../../registry/keys.js";
 import { useTypeFields } from "../../registry/record-types.js";
 import { Mark } from "../../ui/notice.js";
 import { Table } from "../../ui/table.js";
 import { Time } from "../../ui/time.js";
 import { Member } from "../../ui/values.js";
+import { ProposalTitle } from "./proposal-title.js";
 import { State } from "./state.js";
 
 /** Limit: most characters of a record, or of a reason, in a row. */
@@ -43,7 +43,9 @@ export function ProposalTable({ proposals, isEnded, selection }: TableProps) {
       <div class="entry" data-id={id}>
         {selection && <Tick id={id} label={`${title} ${excerpt}`} {...selection} />}
         <div>
-          <a href={href("inbox", id)}>{operation?.change ? <ChangeTitle of={operation} /> : title}</a>{" "}
+          <a href={href("inbox", id)}>
+            <ProposalTitle of={proposal} />
+          </a>{" "}
           {replaces && <Mark>correction</Mark>}
           <p class="quiet small">
             <bdi>{excerpt}</bdi>
@@ -64,11 +66,6 @@ export function ProposalTable({ proposals, isEnded, selection }: TableProps) {
       <Table columns={columns} rows={rows} />
     </div>
   );
-}
-
-/** That of a record type needs the type as it is now. */
-function ChangeTitle({ of }: { readonly of: Operation }) {
-  return <>{useTitle(of)}</>;
 }
 
 function Tick({ id, label, selected, select }: Selection & { readonly id: string; readonly label: string }) {

@@ -6,6 +6,7 @@
 import type { ConsentOptions, Fields, KeyedRecord, Ledger, LoadReport } from "minidlt/browser";
 
 import { listsOf } from "../../formats/lists.js";
+import { stepOutcome } from "../../formats/steps.js";
 import { counted } from "../../formats/words.js";
 import { useInbox } from "../../ledger/inbox.js";
 import { useSession } from "../../ledger/session.js";
@@ -119,7 +120,7 @@ function summaryOf(reports: readonly Partial<LoadReport>[], state: string): stri
   const total = (count: "changed" | "matched" | "proposed" | "signed" | "declined") =>
     reports.reduce((sum, report) => sum + (report[count] ?? 0), 0);
   const outcomes = [
-    [total("changed") + total("matched"), `marked as ${state}`],
+    [total("changed") + total("matched"), stepOutcome(state)],
     [total("proposed"), "proposed to others"],
     [total("signed"), "signed in proposals"],
     [total("declined"), "skipped, because the same proposal was declined"],

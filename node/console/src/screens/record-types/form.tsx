@@ -15,7 +15,7 @@ import { useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
 import { Checkbox, InputField } from "../../ui/inputs.js";
 import { Notice } from "../../ui/notice.js";
-import { holderFieldsOf, partiesOf } from "../submit/form/shape.js";
+import { holderFieldsOf, partiesOf } from "../../registry/parties.js";
 import { CheckList, useCompilation } from "./checks.js";
 import { FieldList } from "./field-list.js";
 import { type Field, type Fields, fieldsOf, orderedSchemaOf, schemaOf, withKeyword } from "./fields.js";

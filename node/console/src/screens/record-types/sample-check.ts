@@ -9,7 +9,7 @@ import { recordFields } from "../../formats/record-fields.js";
 import { inParallel } from "../../ledger/parallel.js";
 import type { Batch } from "../submit/batch.js";
 import { titled } from "../submit/field-errors.js";
-import { partiesOf } from "../submit/form/shape.js";
+import { partiesOf } from "../../registry/parties.js";
 import type { SampleContext } from "./inference.js";
 
 /** Limit: so many different references are looked up. */

@@ -7,6 +7,7 @@ import { type ScreenProps, href } from "../../browser/router.js";
 import { useRecordUpdates } from "../../ledger/record-updates.js";
 import { useSession } from "../../ledger/session.js";
 import { audienceOf } from "../../operations/audience.js";
+import { recordTitle } from "../../registry/main-fields.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
 import { WithRegistry } from "../../registry/registry.js";
 import { WithVersion, earlierVersionOf } from "../../registry/type-versions.js";
@@ -18,11 +19,14 @@ import { StateMark } from "../../ui/record-item.js";
 import { type RecordAddress, RecordLink } from "../../ui/record-link.js";
 import { Actions } from "./actions.js";
 import { Documents } from "./documents.js";
+import { Figures } from "./figures.js";
+import { FinalActions } from "./final-actions.js";
 import { Links } from "./links.js";
 import { Proposals } from "./proposals.js";
 import { type AddressedRecord, recordAt } from "./reading.js";
 import "./screen.css";
 import { Timeline } from "./timeline.js";
+import { useEditing } from "./use-editing.js";
 
 const REFRESH_MS = 1000;
 
@@ -53,7 +57,10 @@ export function RecordScreen({ path }: ScreenProps) {
 function Lookup({ type, address }: { readonly type: RecordType; readonly address: RecordAddress }) {
   const { ledger } = useSession();
   const [record, again] = useLiveResource(() => recordAt(ledger, address), [], useRecordUpdates(REFRESH_MS));
-  const title = visible(`${type.title} ${record.state === "ready" ? record.value.key : address.name}`);
+  const title =
+    record.state === "ready"
+      ? recordTitle(type, record.value.key, record.value.content)
+      : visible(`${type.title} ${address.name}`);
   useEffect(() => void (document.title = `${title} · minidlt`), [title]);
   if (record.state === "ready") {
     return (
@@ -98,6 +105,7 @@ function Details({ record, type, title, again }: DetailsProps) {
     links,
     other_owners: others = [],
   } = record;
+  const editing = useEditing(record, type, again);
   const earlier = earlierVersionOf(record, type);
   const current = type.versions?.current ?? 0;
   return (
@@ -109,12 +117,13 @@ function Details({ record, type, title, again }: DetailsProps) {
             <StateMark of={record} type={type} />
             {holders && <Mark>private</Mark>}
           </div>
+          <Figures content={content} type={type} />
           <p class="quiet">
             Created by {owner}. {audienceOf(record)}
             {current > 0 && ` Version ${earlier ?? current} of its type applies.`}
           </p>
         </div>
-        <Actions record={record} type={type} title={title} again={again} />
+        <Actions record={record} type={type} title={title} editing={editing} />
       </header>
       {cancelled && (
         <Notice tone="warn">This record was permanently cancelled. Its last content is shown below.</Notice>
@@ -153,6 +162,7 @@ function Details({ record, type, title, again }: DetailsProps) {
         </div>
         <Links record={record} />
       </WithRegistry>
+      <FinalActions record={record} editing={editing} />
     </>
   );
 }

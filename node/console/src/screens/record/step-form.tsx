@@ -3,6 +3,8 @@
 import { type Fields, type KeyedRecord, type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
+import { stepPhrase } from "../../formats/steps.js";
+import { capitalised } from "../../formats/words.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { activeOrganisations, useRegistry } from "../../registry/registry.js";
 import { recordIn } from "../submit/form/check.js";
@@ -38,7 +40,7 @@ export function StepForm({ record: { content, owner, holders }, type, step, chan
   };
   return (
     <div class="card">
-      <h2>Details for “{visible(step.to)}”</h2>
+      <h2>{visible(capitalised(stepPhrase(step.to)))}</h2>
       <RecordForm label={step.to} shape={shape} written={written} set={set} action="Check and sign" submit={check} />
     </div>
   );

@@ -6,7 +6,8 @@ import { useState } from "preact/hooks";
 import { href } from "../../browser/router.js";
 import { differencesOf } from "../../formats/differences.js";
 import { textOf } from "../../formats/json.js";
-import { enumerate } from "../../formats/words.js";
+import { stepOutcome } from "../../formats/steps.js";
+import { capitalised, enumerate } from "../../formats/words.js";
 import { audienceOf } from "../../operations/audience.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { memberOf, useRegistry } from "../../registry/registry.js";
@@ -68,7 +69,8 @@ function Revision({ of, record, type }: TimelineProps & { readonly of: api.Histo
     links,
   } = of;
   const step = changes.find(({ field }) => field === type.keyed?.states?.field);
-  const deed = cancelled ? "Cancelled" : revision === 1 ? "Created" : step ? `Marked as ${textOf(step.to)}` : "Amended";
+  const change = step ? capitalised(stepOutcome(textOf(step.to))) : "Amended";
+  const deed = cancelled ? "Cancelled" : revision === 1 ? "Created" : change;
   const version = type.versions?.current ? ` under version ${of.consent?.terms ?? 0}` : "";
   const added = documents.filter((one) => one.transaction === transaction).map(({ name }) => name);
   // Nodes do not know them of a block from before a recovery.

@@ -7,6 +7,8 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 export function useFolding(ids: readonly string[], main: readonly string[]) {
   const frame = useRef<HTMLDivElement>(null);
   const [folded, fold] = useState<readonly string[]>([]);
+  // With fewer columns, a folded one may fit again.
+  useLayoutEffect(() => fold((before) => (before.length > 0 ? [] : before)), [ids.join()]);
   useLayoutEffect(() => {
     let width = innerWidth;
     const unfold = (): void => {

@@ -92,6 +92,7 @@ export function useList(type: RecordType, { filters, owner, day, cancelled, sort
 }
 
 function touches({ transactions }: Block, type: string): boolean {
+  if (type === "") return transactions.some(({ operation }) => operation.record);
   // A share or a purge does not name the type.
   return transactions.some(({ operation }) => operation.custody ?? recordTypesIn(operation).includes(type));
 }

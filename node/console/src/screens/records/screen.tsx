@@ -1,12 +1,10 @@
 /** The records of one type: filters, totals and a table. */
 
 import { visible } from "minidlt/browser";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 
 import { save } from "../../browser/download.js";
 import { type ScreenProps, href } from "../../browser/router.js";
-import type { RecordField } from "../../formats/record-fields.js";
-import { counted } from "../../formats/words.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
 import { PrivateElsewhere } from "../../signing/foreign-node.js";
@@ -14,20 +12,24 @@ import { PeriodStatement } from "../../statements/period.js";
 import { Action } from "../../ui/action.js";
 import { Mark, Notice, ResourceView } from "../../ui/notice.js";
 import { Breaks } from "./breaks.js";
-import { columnsOf, otherFields } from "./columns.js";
 import { ExportDialog } from "./export.js";
-import { Filters } from "./filters.js";
-import { type List, MAX_SHOWN, useList } from "./list.js";
+import { useList } from "./list.js";
+import { Listing, useFields } from "./listing.js";
 import { lineFields, template } from "./sheet.js";
-import { PAGE } from "./source.js";
-import { RecordTable } from "./table.js";
-import { Totals } from "./totals.js";
-import { type View, isFiltered, useView, withoutCancelled } from "./view.js";
-import "./screen.css";
+import { UntypedRecords } from "./untyped.js";
+import { useView, withoutCancelled } from "./view.js";
 
 export function Records({ path: [name = ""] }: ScreenProps) {
   const [types, again] = useRecordTypes();
   const { isAtHome } = useSession().keys;
+  if (name === "") {
+    return (
+      <>
+        <h1>Records without a type</h1>
+        <UntypedRecords />
+      </>
+    );
+  }
   return (
     <ResourceView of={types} again={again}>
       {(types) => {
@@ -52,7 +54,6 @@ function OfType({ type }: { readonly type: RecordType }) {
   const [view, show] = useView(type.name);
   const list = useList(type, view);
   const fields = useFields(type, list);
-  const columns = useMemo(() => columnsOf(fields), [fields]);
   const [exporting, setExporting] = useState<{ readonly lines?: string }>();
   const [title, isKeyed] = [visible(type.title), type.keyed !== undefined];
   const isSuspended = type.standing === "suspended";
@@ -93,15 +94,7 @@ function OfType({ type }: { readonly type: RecordType }) {
         </div>
       </div>
       {hasMatch && <Breaks type={type} />}
-      <Filters fields={columnsOf(fields, true)} isKeyed={isKeyed} view={view} show={show} />
-      <Totals list={list} columns={columns} view={view} show={show} />
-      <section class="card record-list" aria-label="Records" aria-busy={list.isPending}>
-        <div class="changes" role="status">
-          {list.isBehind && <button onClick={list.again}>Show the latest changes</button>}
-        </div>
-        {list.rows.length > 0 && <RecordTable fields={columns} list={list} view={view} show={show} />}
-        <Footer list={list} view={view} />
-      </section>
+      <Listing {...{ fields, list, view, show }} />
       {isKeyed && (
         <p class="quiet small">
           {view.cancelled && "Totals and exports exclude cancelled records. "}
@@ -117,55 +110,5 @@ function OfType({ type }: { readonly type: RecordType }) {
         />
       )}
     </>
-  );
-}
-
-/** Those of the schema. If it names none but the key, also those of the first records that were seen. */
-function useFields(type: RecordType, { rows }: List): readonly RecordField[] {
-  const seen = useRef(rows);
-  if (seen.current.length === 0) seen.current = rows;
-  return useMemo(() => {
-    if (type.fields.some(({ isKey }) => !isKey)) return type.fields;
-    return [
-      ...type.fields,
-      ...otherFields(
-        type.fields,
-        seen.current.map(({ content }) => content),
-      ),
-    ];
-  }, [type, seen.current.length > 0]);
-}
-
-function Footer({ list, view }: { readonly list: List; readonly view: View }) {
-  const { scan, rows, wanted, more, again } = list;
-  const { state, error, cost } = scan;
-  if (error) return <ResourceView of={{ state: "failed", error }} again={again} />;
-  if (state === "complete" && rows.length === 0) {
-    return (
-      <p class="quiet empty">{isFiltered(view) ? "No records match these filters." : "There are no records yet."}</p>
-    );
-  }
-  if (state === "complete" && rows.length <= wanted) return null;
-  const count = Math.min(rows.length, wanted);
-  const [isReading, isFull] = [state === "reading", count === wanted];
-  const records = counted(count, "record");
-  return (
-    <div class={`row ${isReading && count === 0 ? "loading" : ""}`}>
-      {count < MAX_SHOWN && (
-        <button onClick={() => (isReading ? scan.pause() : more())}>
-          {isReading ? "Stop" : isFull ? "Show more" : "Continue"}
-        </button>
-      )}
-      <span class="quiet small">
-        {isFull && view.sort && `The first ${records} in this order.`}
-        {isFull && !view.sort && (scan.source.type.keyed ? `The first ${records}, by key.` : `The newest ${records}.`)}
-        {count === MAX_SHOWN && " To see the rest, add a filter or export them."}
-        {!isFull &&
-          `${isReading ? "Searching, step" : "Stopped at step"} ${(Math.floor(cost / PAGE) + 1).toLocaleString()}: ${records} so far.`}
-        {!isFull &&
-          view.filters.some(({ test }) => test === "contains") &&
-          " “Is” and “begins with” are faster than “contains”."}
-      </span>
-    </div>
   );
 }

@@ -101,7 +101,7 @@ async function* searched({ user, type, selection, height }: Source, signal: Abor
     let gaps: api.Gaps | undefined;
     const all = ledger.transactions({
       onGaps: (page) => (gaps = mergeGaps(gaps, page)),
-      recordType: type.name,
+      ...(type.name ? { recordType: type.name } : { operation: "record" }),
       where,
       newest: true,
       ...(selection.owner !== undefined && { organisation: selection.owner }),
@@ -109,9 +109,11 @@ async function* searched({ user, type, selection, height }: Source, signal: Abor
       ...(height !== undefined && { to: height }),
     });
     for await (const found of all) {
-      const { id, author, records } = found.transaction;
+      const { id, author, records, operation } = found.transaction;
+      // No query finds only the records without a type.
+      const isListed = type.name !== "" || operation.record?.type === undefined;
       const rows = rowsOf(found)
-        .filter(({ record }) => record !== undefined && keeps(record))
+        .filter(({ record }) => isListed && record !== undefined && keeps(record))
         .map(({ index, record: content }) => {
           return { id: `${id} ${index}`, path: ["transaction", id], content, author, created: found.created.getTime() };
         });

@@ -2,20 +2,24 @@ import { visible } from "minidlt/browser";
 import { type ComponentChildren, Fragment } from "preact";
 import { useMemo } from "preact/hooks";
 
+import { usePreference } from "../../browser/preferences.js";
 import { go, href } from "../../browser/router.js";
 import { alignmentOf, placesOf, unitOf } from "../../formats/amounts.js";
 import { type RecordField, isLines } from "../../formats/record-fields.js";
-import { counted } from "../../formats/words.js";
+import { counted, nameOf } from "../../formats/words.js";
+import { numberOf } from "../../registry/main-fields.js";
 import { VersionMark } from "../../registry/type-versions.js";
 import { FieldValue } from "../../ui/field-value.js";
 import { Mark } from "../../ui/notice.js";
 import { SortButton, SortHeading } from "../../ui/sort-heading.js";
 import { Time } from "../../ui/time.js";
-import { sortedBy, valueAt } from "../ledger/rows.js";
+import { sortedBy } from "../ledger/rows.js";
+import { ColumnChooser } from "./column-chooser.js";
 import { useFolding } from "./folding.js";
 import type { List } from "./list.js";
 import { mainColumns } from "./main-columns.js";
 import type { RecordRow } from "./source.js";
+import { type Column, requiredColumns, tableColumns, usualColumns } from "./table-columns.js";
 import type { View } from "./view.js";
 
 interface TableProps {
@@ -25,16 +29,19 @@ interface TableProps {
   readonly show: (view: View) => void;
 }
 
-interface Column {
-  readonly id: string;
-  readonly title: string;
-  readonly field?: RecordField;
-  readonly value: (row: RecordRow) => unknown;
-}
-
 /** A row begins with the link to its record: the key, or else the time. */
 export function RecordTable({ fields, list: { rows, wanted, scan }, view, show }: TableProps) {
-  const columns = useMemo(() => tableColumns(fields, rows), [fields, rows, rows.length]);
+  const type = { ...scan.source.type, fields };
+  const offered = useMemo(() => tableColumns(type, rows), [fields, rows, rows.length]);
+  const required = useMemo(() => requiredColumns(type, offered, rows), [offered]);
+  const usual = useMemo(() => usualColumns(type, offered, rows), [offered]);
+  const [chosen, choose] = usePreference(`columns ${nameOf(scan.source.user.identity)} ${type.name}`);
+  // A link may sort by a column that its reader has not chosen.
+  const columns = useMemo(
+    () => offered.filter(({ id }) => [...required, view.sort, ...(chosen ?? usual)].includes(id)),
+    [offered, chosen, view.sort],
+  );
+
   const ids = columns.map(({ id }) => id);
   const [frame, folded] = useFolding(ids, mainColumns(fields, scan.source.type.keyed?.states?.field));
   const [by, isFalling] = [columns.find(({ id }) => id === view.sort), view.order !== undefined];
@@ -84,7 +91,11 @@ export function RecordTable({ fields, list: { rows, wanted, scan }, view, show }
               <tr onClick={(event) => isPlainClick(event) && go(...row.path)}>
                 <th scope="row">
                   <a href={href(...row.path)}>
-                    {row.keyed ? <bdi>{visible(row.keyed.key)}</bdi> : <Time ms={row.created} short />}
+                    {row.keyed ? (
+                      <bdi>{visible(numberOf(type, row.keyed.key, row.content))}</bdi>
+                    ) : (
+                      <Time ms={row.created} short />
+                    )}
                   </a>{" "}
                   {row.keyed?.cancelled && <Mark tone="bad">cancelled</Mark>}
                   {row.keyed?.superseded_by && <Mark tone="warn">superseded</Mark>}
@@ -117,27 +128,12 @@ export function RecordTable({ fields, list: { rows, wanted, scan }, view, show }
         {isPartial && `This covers only the ${counted(rows.length, "record")} read so far. `}
         {isPartial && scan.state === "paused" && "Add a filter to sort a whole selection."}
       </p>
+      <ColumnChooser all={offered} shown={ids} required={required} choose={choose} />
       <div ref={frame} class="table" tabIndex={0} role="group" aria-label="Table of records">
         {table}
       </div>
     </>
   );
-}
-
-function tableColumns(fields: readonly RecordField[], rows: readonly RecordRow[]): readonly Column[] {
-  // One key field is the link. Several have their own columns beside it.
-  const [key, ...moreKeys] = fields.filter(({ isKey }) => isKey);
-  const [sole, isKeyed] = [moreKeys.length === 0 ? key : undefined, rows[0]?.keyed !== undefined];
-  const own = (id: string, title: string, value: Column["value"]): Column => ({ id, title, value });
-  const audience = ({ keyed }: RecordRow) => keyed?.holders?.concat(keyed.readers ?? []).join(", ") ?? "all members";
-  return [
-    own("_key", isKeyed ? (sole?.title ?? "Key") : "Committed", ({ keyed, created }) => keyed?.key ?? created),
-    ...fields
-      .filter((field) => field !== sole)
-      .map((field) => ({ ...own(field.path, field.title, ({ content }) => valueAt(content, field.path)), field })),
-    own("_owner", isKeyed ? "Owner" : "Submitted by", ({ keyed, author }) => keyed?.owner ?? author.organisation),
-    ...(rows.some(({ keyed }) => keyed?.holders) ? [own("_audience", "Visible to", audience)] : []),
-  ];
 }
 
 /** Amounts in different units cannot be compared, so each unit stays together. Lines sort by their number. */

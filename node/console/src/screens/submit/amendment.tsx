@@ -210,6 +210,7 @@ function Editor({ type, first, read, page }: EditorProps) {
       )}
       <RecordForm
         label="Amendment"
+        type={type}
         shape={shape}
         written={written}
         set={(all) => {

@@ -29,6 +29,9 @@ export function typed(kind: Kind, text: string, hasDecimalComma = HAS_DECIMAL_CO
     }
     const json = hasDecimalComma ? value.replace(",", ".") : value;
     if (kind === "decimal" && amountOf(json)) return { json: writeJson(json) };
+    if (/^-?\d{1,3}([.,' ]\d{3})+[.,]\d+$/.test(value)) {
+      return { wrong: `“${text}” is not a number here. Leave out the thousands separators` };
+    }
     if (kind === "decimal" || !NUMBER.test(json)) return { wrong: `“${text}” is not a number. Write it like 1234.5` };
     if (!isExact(json)) return { wrong: "This number cannot be stored exactly. Use at most 15 significant digits." };
     return { json };

@@ -24,7 +24,7 @@ export const NO_SET_TIME = "Keyed records cannot have a retention period.";
 const SECRET = " For the holders’ first record of this type, you also create the secret that hides the keys.";
 /** Limit: how many accepted terms are shown at once. */
 const PAGE = 20;
-const VERBS = { changed: "amend", break: "propose your terms for", match: "match", "to sign": "sign the proposal of" };
+const VERBS = { changed: "change", break: "propose your terms for", match: "match", "to sign": "sign the proposal of" };
 
 /** The function gives nothing if the person does not sign. */
 export function useKeyedSubmission(): (what: PreviewProps, skipped?: number) => Promise<Load | undefined> {

@@ -86,6 +86,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
       {type && <h2>{visible(type.title)}: a new record</h2>}
       <RecordForm
         label="New record"
+        type={type}
         shape={shape}
         written={written}
         set={(written) => {

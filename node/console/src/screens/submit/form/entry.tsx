@@ -1,16 +1,17 @@
 /** The inputs for a value: one, or those of a group or a list. */
 
-import { visible, writeJson } from "minidlt/browser";
+import { type Fields, visible, writeJson } from "minidlt/browser";
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useId, useLayoutEffect, useRef } from "preact/hooks";
 
 import { unitOf } from "../../../formats/amounts.js";
-import { childOf, readJson } from "../../../formats/json.js";
+import { childOf, readJson, textOf } from "../../../formats/json.js";
 import { pointerTo, stepsOf } from "../../../formats/pointer.js";
 import { wordsOf } from "../../../ui/field-value.js";
 import { Notice } from "../../../ui/notice.js";
 import { RemoveButton } from "../../../ui/remove-button.js";
 import { Table } from "../../../ui/table.js";
+import { AssetInput } from "./held-assets.js";
 import { ReferenceInput } from "./reference-input.js";
 import type { Field, Shape } from "./shape.js";
 import { TimeInput } from "./time-input.js";
@@ -22,6 +23,8 @@ const MAX_COLUMNS = 8;
 interface FormState {
   /** As far as it can be read. */
   readonly record?: unknown;
+  /** What the computed fields will get, as far as that is known. */
+  readonly computed?: Fields;
   readonly faults: FieldFaults;
   /** Is told which place the person changes. */
   readonly forget: (at: string) => void;
@@ -187,7 +190,8 @@ function useNotes({ description }: Field, at: string) {
 function Single({ field, at, written, set }: EntryProps) {
   const { isRequired, isLocked = false, shape } = field;
   const id = useId();
-  const { forget, record } = useContext(FormContext);
+  const { forget, record, computed } = useContext(FormContext);
+  const result = field.isComputed ? memberOf(computed, field.name) : undefined;
   const unit = visible(unitOf(shape.amount, enclosing(record, at)));
   const isNumeric = shape.is === "number" || shape.is === "decimal";
   const { id: notesId, fault, notes } = useNotes(field, at);
@@ -210,7 +214,9 @@ function Single({ field, at, written, set }: EntryProps) {
       <label for={id} class={field.cellLabel && "unseen"}>
         <span>{field.cellLabel ?? labelOf(field)}</span>
       </label>
-      {isLocked ? (
+      {result !== undefined && result !== null ? (
+        <input {...named} readOnly value={textOf(result)} />
+      ) : isLocked ? (
         <input {...named} readOnly value={shape.is === "choice" && value ? choiceText(value) : value} />
       ) : shape.is === "choice" ? (
         <select {...plain}>
@@ -224,7 +230,9 @@ function Single({ field, at, written, set }: EntryProps) {
       ) : shape.is === "json" || value.includes("\n") ? (
         <textarea class={shape.is === "json" ? "mono" : ""} rows={at ? 3 : 8} {...plain} />
       ) : reference ? (
-        <ReferenceInput to={reference} attributes={named} value={value} set={write} />
+        <ReferenceInput to={reference} book={shape.book} attributes={named} value={value} set={write} />
+      ) : shape.book ? (
+        <AssetInput book={shape.book} attributes={plain} />
       ) : format === "date" ? (
         <input {...plain} type="date" max="9999-12-31" />
       ) : format ? (

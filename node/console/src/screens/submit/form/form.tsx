@@ -4,18 +4,22 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import { readJson } from "../../../formats/json.js";
+import type { RecordType } from "../../../registry/record-types.js";
 import { asError } from "../../../ui/load.js";
 import { Notice } from "../../../ui/notice.js";
 import { BadFields, inputAt } from "./check.js";
 import { Entry, FormContext, Group } from "./entry.js";
 import "./form.css";
 import type { Field, Shape } from "./shape.js";
+import { useComputed } from "./use-computed.js";
 import { type FieldFaults, type FormValue, jsonOf } from "./value.js";
 
 interface RecordFormProps {
   readonly label: string;
   /** Which record it shows, if it turns between several. */
   readonly nth?: number;
+  /** With it, computed fields follow what is typed. */
+  readonly type?: RecordType | undefined;
   readonly shape: Shape;
   readonly written: FormValue;
   readonly set: (written: FormValue) => void;
@@ -33,7 +37,7 @@ const NONE: FieldFaults = new Map();
 const WHOLE: Field = { name: "", title: "The record", isRequired: true, shape: { is: "json" } };
 
 export function RecordForm(given: RecordFormProps) {
-  const { label, nth, shape, written, set, action, submit, isReady = true, children, beside } = given;
+  const { label, nth, type, shape, written, set, action, submit, isReady = true, children, beside } = given;
   const form = useRef<HTMLFormElement>(null);
   const [found, setFaults] = useState(NONE);
   const faulty = useRef(nth);
@@ -42,6 +46,7 @@ export function RecordForm(given: RecordFormProps) {
   // `submit` may turn to the record that has the faults.
   useMemo(() => (faulty.current = nth), [refusals]);
   const record = shape.is === "group" ? readJson(jsonOf(shape, written).json) : undefined;
+  const computed = useComputed(type, shape, written);
   const faults = faulty.current === nth ? new Map([...found].map((one) => placed(shape, record, ...one))) : NONE;
   const focus = (what: string) => form.current?.querySelector<HTMLElement>(what)?.focus();
   useLayoutEffect(() => {
@@ -77,7 +82,7 @@ export function RecordForm(given: RecordFormProps) {
           .finally(() => setWorking(false));
       }}
     >
-      <FormContext.Provider value={{ faults, forget, record }}>
+      <FormContext.Provider value={{ faults, forget, record, computed }}>
         {shape.is === "group" ? (
           <Group key={nth} fields={shape.fields} at="" written={written} set={set} />
         ) : (

@@ -9,19 +9,31 @@ import { type RecordType, useKnownTypes } from "../../../registry/record-types.j
 import { wordsOf } from "../../../ui/field-value.js";
 import { useResource } from "../../../ui/load.js";
 import { OFFERED, candidatesOf } from "./candidates.js";
+import { type HeldAsset, useHeldAssets } from "./held-assets.js";
 import type { Reference } from "./shape.js";
 
 /** Limits: how many fields tell the records apart, and how many characters of each. */
 const TOLD = { fields: 3, characters: 40 };
 
+/** A record that can be chosen. */
+interface Option {
+  /** `KEY`, or `KEY@OWNER`. */
+  readonly name: string;
+  readonly key: string;
+  readonly owner: string | undefined;
+  readonly summary: string;
+}
+
 interface ReferenceInputProps {
   readonly to: Reference;
+  /** The book in which the record is an asset that is paid. */
+  readonly book: string | undefined;
   readonly attributes: object;
   readonly value: string;
   readonly set: (value: string) => void;
 }
 
-export function ReferenceInput({ to, attributes, value, set }: ReferenceInputProps) {
+export function ReferenceInput({ to, book, attributes, value, set }: ReferenceInputProps) {
   const id = useId();
   const type = useKnownTypes().find(({ name }) => name === to.type);
   const [isOpen, setOpen] = useState(false);
@@ -31,7 +43,9 @@ export function ReferenceInput({ to, attributes, value, set }: ReferenceInputPro
     [isOpen, type, value],
   );
   const found = isOpen && answer.state === "ready" && answer.value ? answer.value : undefined;
-  const offered = found?.records.slice(0, OFFERED) ?? [];
+  const held = useHeldAssets(book);
+  const options = found && type ? optionsOf(type, found.value.trim(), held, found.records) : [];
+  const offered = options.slice(0, OFFERED);
   // Enter takes nothing of the answer to an earlier question.
   const current = found?.value === value ? offered : [];
   useLayoutEffect(() => document.getElementById(`${id}-${active}`)?.scrollIntoView({ block: "nearest" }), [active]);
@@ -39,7 +53,7 @@ export function ReferenceInput({ to, attributes, value, set }: ReferenceInputPro
     setOpen(isOpen);
     setActive(-1);
   };
-  const choose = ({ key, name, owner }: api.KeyedRecord) => {
+  const choose = ({ key, name, owner }: Option) => {
     // A key alone would name the owner's own record first.
     set(owner === to.owner || type?.fields.find(({ isKey }) => isKey)?.kind === "number" ? key : name);
     show(false);
@@ -60,9 +74,9 @@ export function ReferenceInput({ to, attributes, value, set }: ReferenceInputPro
   const note =
     isOpen && answer.state === "failed"
       ? answer.error.message
-      : found?.records.length === 0
+      : found && options.length === 0
         ? "No matching keys."
-        : found && found.records.length > OFFERED && "Keep typing to narrow the list.";
+        : options.length > OFFERED && "Keep typing to narrow the list.";
   return (
     <div class="combobox">
       <input
@@ -88,18 +102,12 @@ export function ReferenceInput({ to, attributes, value, set }: ReferenceInputPro
       <div class="offers" hidden={offered.length === 0 && !note} onMouseDown={(event) => event.preventDefault()}>
         <ul id={id} class="bare" role="listbox" aria-label={type?.title ?? to.type} hidden={offered.length === 0}>
           {offered.map((record, at) => (
-            <li
-              key={record.private_id ?? record.name}
-              id={`${id}-${at}`}
-              role="option"
-              aria-selected={at === active}
-              onClick={() => choose(record)}
-            >
+            <li key={at} id={`${id}-${at}`} role="option" aria-selected={at === active} onClick={() => choose(record)}>
               <strong>
                 <bdi>{visible(record.key)}</bdi>
               </strong>{" "}
-              <span class="quiet">of {record.owner}</span>{" "}
-              <bdi class="quiet small">{type && summaryOf(type, record)}</bdi>
+              {record.owner && <span class="quiet">of {record.owner}</span>}{" "}
+              <bdi class="quiet small">{record.summary}</bdi>
             </li>
           ))}
         </ul>
@@ -110,6 +118,26 @@ export function ReferenceInput({ to, attributes, value, set }: ReferenceInputPro
       </span>
     </div>
   );
+}
+
+/** Held assets come first. Who has bought one can pay with it, even without its private record. */
+function optionsOf(
+  type: RecordType,
+  start: string,
+  held: readonly HeldAsset[],
+  records: readonly api.KeyedRecord[],
+): readonly Option[] {
+  const readable = records.map((record): Option => ({ ...record, summary: summaryOf(type, record) }));
+  const matching = held.filter(({ name }) => name.toUpperCase().startsWith(start.toUpperCase()));
+  const assets = matching.map(({ name, holdings }): Option => {
+    const record = readable.find((option) => option.name === name);
+    if (record) return { ...record, summary: `${holdings} · ${record.summary}` };
+
+    const at = type.keyed?.common ? -1 : name.lastIndexOf("@");
+    const owner = at < 0 ? undefined : name.slice(at + 1);
+    return { name, key: at < 0 ? name : name.slice(0, at), owner, summary: holdings };
+  });
+  return [...assets, ...readable.filter(({ name }) => !assets.some((asset) => asset.name === name))];
 }
 
 function summaryOf({ fields }: RecordType, { content }: api.KeyedRecord): string {

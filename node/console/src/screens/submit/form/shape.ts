@@ -4,10 +4,9 @@ import type { Fields, api } from "minidlt/browser";
 
 import { computedFieldsOf } from "../../../formats/computed.js";
 import { isObject } from "../../../formats/json.js";
-import { stepsOf } from "../../../formats/pointer.js";
 import { type RecordField, keywordsOf, recordFields } from "../../../formats/record-fields.js";
 import { ORGANISATION } from "../../../formats/schema.js";
-import { leavesOf } from "../../../registry/policy.js";
+import { accountFieldsOf, holderFieldsOf, partiesOf, pathOf } from "../../../registry/parties.js";
 
 export type TimeFormat = "date" | "date-time" | "time";
 
@@ -29,6 +28,8 @@ export type Shape = (
   readonly orNull?: boolean;
   /** The field that names its unit. */
   readonly amount?: RecordField;
+  /** The book in which it names the asset that is paid. */
+  readonly book?: string | undefined;
 };
 
 export interface Field {
@@ -59,9 +60,11 @@ type Definition = Pick<api.RecordType, "schema" | "keyed" | "policy" | "checks">
 export function shapeOf(type: Definition, { organisations, owner, amended }: Setting): Shape {
   const { key = [], fixed = [], moves = [], states } = type.keyed ?? {};
   // An account may be a sub-account, which no list of organisations has.
-  const accounts = moves.flatMap(({ from, to }) => [from, to]).map((pointer) => pointer?.slice(1).replaceAll("/", "."));
+  const accounts = accountFieldsOf(type);
   const parties = [...partiesOf(type), ...holderFieldsOf(type).filter((path) => !accounts.includes(path))];
   const computed = computedFieldsOf(type);
+  const bookOf = (path: string) =>
+    moves.find(({ from, asset = "", each = "" }) => from && [pathOf(asset), pathOf(each + asset)].includes(path))?.book;
   const ofOne = (field: RecordField, keywords: Readonly<Record<string, unknown>>): Shape => {
     const { path, kind, choices, reference, fields, isKey } = field;
     const { format } = keywords;
@@ -72,9 +75,10 @@ export function shapeOf(type: Definition, { organisations, owner, amended }: Set
     if (kind === "group") return { is: "group", fields: fields.map(fieldOf) };
     if (format === ORGANISATION || parties.includes(path)) return { is: "choice", of: organisations };
     const is = kind === "number" ? "number" : field.isDecimal ? "decimal" : "text";
-    if (reference !== undefined) return { is, reference: { type: reference, owner } };
+    const book = bookOf(path);
+    if (reference !== undefined) return { is, reference: { type: reference, owner }, book };
     if (format === "date" || format === "date-time" || format === "time") return { is: "text", format };
-    return { is: kind === "any" && !isKey && !field.isDecimal ? "json" : is, amount: field };
+    return { is: kind === "any" && !isKey && !field.isDecimal ? "json" : is, amount: field, book };
   };
   const ofList = (field: RecordField): Shape => {
     const { items, prefixItems, maxItems = Infinity } = field.keywords;
@@ -113,18 +117,6 @@ export function withFieldsOf(shape: Shape, record: unknown): Shape {
   return { is: "group", fields: [...shape.fields, ...fields] };
 }
 
-/** The fields in which the type's policies look for an organisation, named as in searches. */
-export function partiesOf({ policy, keyed }: Omit<Definition, "schema">): readonly string[] {
-  const steps = keyed?.states?.steps.map((step) => step.policy) ?? [];
-  const leaves = [policy, keyed?.amend, keyed?.cancel, ...steps].flatMap(leavesOf);
-  return [...new Set(leaves.flatMap(({ organisation_in }) => pathOf(organisation_in) ?? []))];
-}
-
-/** The same for the fields that name the holders of a private record. */
-export function holderFieldsOf({ keyed }: Pick<Definition, "keyed">): readonly string[] {
-  return keyed?.private?.holders.flatMap((entry) => (entry.startsWith("/") ? stepsOf(entry).join(".") : [])) ?? [];
-}
-
 function statesAfter({ first, steps }: api.States, state: unknown): readonly unknown[] {
   return state === undefined ? first : [state, ...steps.filter(({ from }) => from === state).map(({ to }) => to)];
 }
@@ -132,8 +124,4 @@ function statesAfter({ first, steps }: api.States, state: unknown): readonly unk
 function takesNull(keywords: Readonly<Record<string, unknown>>): boolean {
   const alternatives = [keywords.anyOf ?? keywords.oneOf ?? []].flat().map((one) => keywordsOf(one).type);
   return [keywords.type, alternatives].flat().includes("null") || [keywords.enum].flat().includes(null);
-}
-
-function pathOf(pointer: string | undefined): string | undefined {
-  return pointer && stepsOf(pointer).join(".");
 }

@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-use minidlt_parse::unicode::as_utf_8;
+use minidlt_parse::{unicode::as_utf_8, yaml};
 use minidlt_protocol::crypto::may_be_secret;
 use serde::de::DeserializeOwned;
 
@@ -98,32 +98,15 @@ pub fn read_file(path: &Path) -> Result<String, ConfigError> {
 
 /// Parses YAML. `yaml_serde` refuses repeated keys, and its errors name the key or the line.
 pub(crate) fn parse_yaml<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, ConfigError> {
-    yaml_serde::from_str(text).map_err(|error| match dotted_key(text) {
+    yaml::from_str(text).map_err(|error| match dotted_key(text) {
         Some(key) => ConfigError::dotted(&key, Origin::File(path.to_owned())),
-        None => ConfigError::file(path, Problem::Syntax(explain_yaml(&error, text))),
+        None => ConfigError::file(path, Problem::Syntax(one_line(&error.to_string()))),
     })
-}
-
-/// Returns the message of an error in `text`. It names a character that the parser only describes.
-pub fn explain_yaml(error: &yaml_serde::Error, text: &str) -> String {
-    let message = one_line(&error.to_string());
-    let Some(place) = error.location() else { return message };
-    if !message.contains("cannot start any token") {
-        return message;
-    }
-
-    let line = text.lines().nth(place.line().saturating_sub(1)).unwrap_or_default();
-    let cause = match line.chars().nth(place.column().saturating_sub(1)) {
-        Some('\t') => "YAML is indented with spaces, so replace the tab".into(),
-        Some(sign) => format!("put quotes around the value that begins with {sign:?}"),
-        None => return message,
-    };
-    format!("{cause} at line {} column {}", place.line(), place.column())
 }
 
 /// A key with a dot at the top level, where no file has one.
 fn dotted_key(text: &str) -> Option<String> {
-    let keys = yaml_serde::from_str::<yaml_serde::Mapping>(text).ok()?.into_iter();
+    let keys = yaml::from_str::<yaml_serde::Mapping>(text).ok()?.into_iter();
     keys.filter_map(|(key, _)| Some(key.as_str()?.to_owned())).find(|key| key.contains('.'))
 }
 

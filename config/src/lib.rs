@@ -48,7 +48,7 @@ mod wrapping;
 pub use administrators::Administrators;
 pub use endorse::Endorse;
 pub use error::{ConfigError, Origin, Problem};
-pub use files::{explain_yaml, read_file, read_private, sync_parent};
+pub use files::{read_file, read_private, sync_parent};
 pub use founder::Founder;
 pub use genesis::{load_genesis, load_unsigned_genesis};
 pub use keys::{
@@ -59,6 +59,8 @@ pub use layers::{ENVIRONMENT_PREFIX, Flags, USER_VARIABLE};
 pub use limits::{Limits, PrivateLimits};
 pub use lock::Lock;
 pub use mail::{Mail, MailLogin, MailSecurity};
+#[doc(hidden)]
+pub use minidlt_parse::yaml;
 pub use origins::is_protected;
 pub use private::{PrivateReading, Readers};
 pub use raw::{MAX_FIELD_BYTES, MAX_INDEXES};

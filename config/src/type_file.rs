@@ -183,7 +183,7 @@ fn privacy<'de, D: serde::Deserializer<'de>>(source: D) -> Result<Option<Privacy
 /// where replacing them removes no number.
 fn check_numbers(yaml: &str) -> Result<(), exact::ExactError> {
     let count = |yaml: &str| {
-        let json: Value = yaml_serde::from_str(yaml).ok()?;
+        let json: Value = crate::yaml::from_str(yaml).ok()?;
         Some(exact::number_spans(json.to_string().as_bytes()).count())
     };
     let is_number = |word: &str| count(&yaml.replace(word, &format!("x{word}"))) != count(yaml);
@@ -197,7 +197,7 @@ fn check_numbers(yaml: &str) -> Result<(), exact::ExactError> {
 /// Returns the line number of a rule that needs quotes. YAML drops a leading `!` as a tag, which
 /// would invert the rule.
 fn unquoted_rule(yaml: &str) -> Option<usize> {
-    let is_invalid = yaml_serde::from_str::<yaml_serde::Value>(yaml).is_err();
+    let is_invalid = crate::yaml::from_str::<yaml_serde::Value>(yaml).is_err();
     yaml.match_indices("rule:").find_map(|(at, key)| {
         let before = yaml[..at].rsplit('\n').next()?.trim();
         let rule = yaml[at + key.len()..].trim_start();

@@ -17,7 +17,6 @@ pub mod explain;
 pub mod export;
 mod folder;
 mod founding;
-mod locator;
 mod mistake;
 pub mod months;
 mod plan;

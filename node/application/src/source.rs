@@ -1,19 +1,24 @@
 //! A YAML file that can tell the lines of its parts, and be read in spite of some wrong ones.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::OnceLock,
+};
 
-use minidlt_config::{ConfigError, Problem, read_file};
+use minidlt_config::{
+    ConfigError, Problem, read_file,
+    yaml::{self, Outline},
+};
 use yaml_serde::{Mapping, Value};
 
-use crate::{
-    locator,
-    mistake::{Mistake, Mistakes},
-};
+use crate::mistake::{Mistake, Mistakes};
 
 #[derive(Debug, Clone)]
 pub struct Source {
     pub path: PathBuf,
     pub text: String,
+    /// Made at the first mistake.
+    outline: OnceLock<Outline>,
 }
 
 /// What was read of a file.
@@ -38,12 +43,17 @@ type Parser<T> = fn(&Path, &str) -> Result<T, ConfigError>;
 
 impl Source {
     pub fn read(path: PathBuf) -> Result<Self, ConfigError> {
-        Ok(Self { text: read_file(&path)?, path })
+        let text = read_file(&path)?;
+        Ok(Self::new(path, text))
+    }
+
+    pub fn new(path: PathBuf, text: String) -> Self {
+        Self { path, text, outline: OnceLock::new() }
     }
 
     /// The line of a part such as `states.steps.0`, or else of what would contain it.
     pub fn line_of(&self, place: &str) -> Option<usize> {
-        locator::line_of(&self.text, place)
+        self.outline.get_or_init(|| Outline::of(&self.text)).line_of(place)
     }
 
     /// A mistake in a part. Its line is the first there that has a name which the cause quotes.
@@ -99,8 +109,8 @@ impl Source {
             Err(error) => error,
         };
         mistakes.add(self.mistake_of(&first));
-        let parts: Mapping = yaml_serde::from_str(&self.text).ok()?;
-        let smallest: Mapping = yaml_serde::from_str(smallest).ok()?;
+        let parts: Mapping = yaml::from_str(&self.text).ok()?;
+        let smallest: Mapping = yaml::from_str(smallest).ok()?;
         let parse =
             |parts: &Mapping| parser(&self.path, &yaml_serde::to_string(parts).unwrap_or_default());
         let mut unmatched = Some(ParserMessage::of(&first).cause);

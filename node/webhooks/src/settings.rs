@@ -109,7 +109,7 @@ fn parse(text: &str, directory: &Path) -> Result<BTreeMap<Name, Settings>, Strin
     }
     // A mapping refuses a name that stands twice, where a map would drop a receiver.
     let File { receivers } =
-        yaml_serde::from_str(text).map_err(|error| minidlt_config::explain_yaml(&error, text))?;
+        minidlt_config::yaml::from_str(text).map_err(|error| error.to_string())?;
     if !(1..=MAX_RECEIVERS).contains(&receivers.len()) {
         return Err(format!("receivers: expected 1 to {MAX_RECEIVERS}"));
     }

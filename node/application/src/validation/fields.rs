@@ -50,7 +50,8 @@ pub fn check(
 
 /// The schema may have a file of its own.
 fn in_schema(source: &Source, error: &SchemaError) -> Mistake {
-    let written: yaml_serde::Value = yaml_serde::from_str(&source.text).unwrap_or_default();
+    let written: yaml_serde::Value =
+        minidlt_config::yaml::from_str(&source.text).unwrap_or_default();
     match written["schema"]
         .as_str()
         .and_then(|file| Source::read(source.path.with_file_name(file)).ok())

@@ -211,7 +211,7 @@ impl NodePlaces {
 fn node_keys(text: &str) -> Result<NodeKeys, yaml_serde::Error> {
     let mut keys: Mapping = yaml_serde::from_value(yaml_serde::to_value(Defaults::default())?)?;
     if !text.trim().is_empty() {
-        keys.extend(yaml_serde::from_str::<Mapping>(text)?);
+        keys.extend(minidlt_config::yaml::from_str::<Mapping>(text)?);
     }
     yaml_serde::from_value(Value::Mapping(keys))
 }

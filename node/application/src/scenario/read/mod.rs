@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use minidlt_config::{ConfigError, Problem, explain_yaml, network::Network};
+use minidlt_config::{ConfigError, Problem, network::Network};
 use minidlt_protocol::types::Timestamp;
 use serde_json::{Map, Value};
 
@@ -115,9 +115,8 @@ impl Folder<'_> {
         let source =
             Source::read(file.clone()).inspect_err(|error| mistakes.add(unreadable(error))).ok()?;
         let document = verbatim::parse(&source.text);
-        let document = document.map_err(|error| {
-            ConfigError::file(&file, Problem::Syntax(explain_yaml(&error, &source.text)))
-        });
+        let document =
+            document.map_err(|error| ConfigError::file(&file, Problem::Syntax(error.to_string())));
         let document = document.inspect_err(|error| mistakes.add(source.mistake_of(error))).ok()?;
 
         let empty = Map::new();

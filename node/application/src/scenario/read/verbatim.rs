@@ -3,6 +3,7 @@
 
 use std::fmt;
 
+use minidlt_config::yaml;
 use serde::de::{
     Deserialize as _, DeserializeSeed, Deserializer, Error as _, MapAccess, SeqAccess, Visitor,
 };
@@ -14,7 +15,7 @@ const MERGE_KEY: &str = "<<";
 /// The parser gives the text only if it is asked for one, so a first pass finds the lists and
 /// mappings.
 pub fn parse(text: &str) -> Result<Value, yaml_serde::Error> {
-    Shape(&yaml_serde::from_str(text)?).deserialize(yaml_serde::Deserializer::from_str(text))
+    Shape(&yaml::from_str(text)?).deserialize(yaml_serde::Deserializer::from_str(text))
 }
 
 struct Shape<'a>(&'a Yaml);

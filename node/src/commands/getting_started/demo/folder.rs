@@ -13,9 +13,9 @@ use actix_rt::{task::spawn_blocking, time::sleep};
 use minidlt_application::{NETWORK_FILE, examples};
 use minidlt_client::Session;
 use minidlt_config::{
-    Administrators, ConfigError, Problem, explain_yaml, load_genesis,
+    Administrators, ConfigError, Problem, load_genesis,
     network::{DEFAULT_BASE_PORT, Network, NetworkFile},
-    read_file, typed,
+    read_file, typed, yaml,
 };
 use minidlt_networks::nodes::READY_WITHIN;
 use minidlt_protocol::{types::Height, vote::ConsensusMode};
@@ -53,9 +53,8 @@ impl Commands {
         if !path.exists() {
             return Ok(Self::default());
         }
-        let text = read_file(&path)?;
-        yaml_serde::from_str(&text)
-            .map_err(|error| ConfigError::file(path, Problem::Syntax(explain_yaml(&error, &text))))
+        yaml::from_str(&read_file(&path)?)
+            .map_err(|error| ConfigError::file(path, Problem::Syntax(error.to_string())))
     }
 }
 

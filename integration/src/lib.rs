@@ -14,6 +14,7 @@
 //! | [`peer`] | TLS and signed messages of the peer protocol, for a test that acts as a node |
 //! | `line` | [`Line`]: a session with a node, in the name of another node |
 //! | `token` | keys of nodes in SoftHSM, which can be slow or away |
+//! | `postfix` | [`Postfix`]: a mail server of its own |
 //! | `postgres` | [`Postgres`]: a database server of its own |
 //! | `process` | starts the program and other processes, and waits for them |
 //! | `foreground` | [`Foreground`]: runs a command as a terminal does, until Ctrl-C |
@@ -47,6 +48,7 @@ mod load;
 mod memory;
 mod net;
 pub mod peer;
+mod postfix;
 mod postgres;
 mod private;
 pub mod probe;
@@ -69,6 +71,7 @@ pub use line::{Delivery, Line, Route};
 pub use load::{Load, Plan};
 pub use memory::{Fate, Memory, Place};
 pub use net::{Link, LinkState, Links, Net, PacketCounts, WayIn, alone};
+pub use postfix::Postfix;
 pub use postgres::Postgres;
 pub use private::{PrivateAuthor, PrivateRow};
 pub use process::{

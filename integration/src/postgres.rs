@@ -4,10 +4,7 @@
 use std::{
     fs::{self, File},
     net::TcpStream,
-    os::unix::{
-        fs::{MetadataExt as _, chown},
-        process::CommandExt as _,
-    },
+    os::unix::{fs::chown, process::CommandExt as _},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
 };
@@ -18,7 +15,7 @@ use nix::{
 };
 use tempfile::TempDir;
 
-use crate::{Foreground, free_base_port, run, until};
+use crate::{Foreground, free_base_port, process::is_root, run, until};
 
 /// The server refuses to run as root. Then it runs as `nobody`.
 const NOBODY: u32 = 65_534;
@@ -251,10 +248,6 @@ impl Drop for Postgres {
             let _reaped = server.wait();
         }
     }
-}
-
-fn is_root() -> bool {
-    fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0)
 }
 
 /// Debian keeps the server's programs out of `PATH`.

@@ -54,6 +54,7 @@ mod load_vectors;
 mod log;
 mod loss;
 mod lost_gossip;
+mod mail;
 mod main_job;
 mod manual;
 mod members;

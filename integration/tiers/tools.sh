@@ -44,6 +44,7 @@ all_tools() {
     # Up to Debian 12, the first package has both tools.
     ensure_server prometheus prometheus promtool
     ensure_pgbouncer
+    ensure_postfix
 }
 
 lint_tools() {
@@ -57,18 +58,20 @@ lint_tools() {
         die "cargo fmt and cargo clippy are needed; run: rustup component add rustfmt clippy"
 }
 
-# ensure_server NAME TOOL…: puts a server's tools in PATH. Debian's packages are only unpacked: installing them would start
-# a system service.
+# ensure_server NAME TOOL[:PACKAGE]…: puts a server's tools in PATH. Debian's packages are only unpacked: installing them
+# would start a system service.
 ensure_server() {
-    local place="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt/$1" tool
+    local place="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt/$1" tool package
     PATH="$PATH:$place/usr/bin:$place/usr/sbin"
     for tool in "${@:2}"; do
+        package="${tool#*:}"
+        tool="${tool%:*}"
         ! command -v "$tool" >/dev/null || continue
         command -v apt-get >/dev/null || die "$tool is needed: install $1"
         as_root apt-get update -qq || say "the list of packages could not be updated; trying with the one there is"
         mkdir -p "$place"
-        (cd "$place" && apt-get download -qq "$tool" && dpkg-deb --extract "$tool"_*.deb . && rm "$tool"_*.deb) ||
-            die "Debian's package $tool could not be unpacked in $place"
+        (cd "$place" && apt-get download -qq "$package" && dpkg-deb --extract "$package"_*.deb . && rm "$package"_*.deb) ||
+            die "Debian's package $package could not be unpacked in $place"
     done
 }
 
@@ -79,4 +82,16 @@ ensure_pgbouncer() {
     # Their names differ between releases of Debian.
     mapfile -t libraries < <(LC_ALL=C apt-cache depends pgbouncer | sed -n 's/^ *Depends: \(lib.*\(ares\|event\).*\)/\1/p')
     install_packages "${libraries[@]}"
+}
+
+ensure_postfix() {
+    local libraries missing=() library
+    ensure_server postfix postfix saslpasswd2:sasl2-bin
+    command -v apt-cache >/dev/null || return 0
+    # Their names differ between releases of Debian.
+    mapfile -t libraries < <(LC_ALL=C apt-cache depends postfix sasl2-bin | sed -n 's/^ *Depends: \(lib.*\)/\1/p')
+    for library in "${libraries[@]}" libsasl2-modules libsasl2-modules-db; do
+        dpkg-query --show --showformat '${Status}' "$library" 2>/dev/null | grep -q ' installed' || missing+=("$library")
+    done
+    [ "${#missing[@]}" -eq 0 ] || install_packages "${missing[@]}"
 }

@@ -158,6 +158,10 @@ metrics! {
         pub decision_wait_seconds: Gauge,
         /// Private books in which this node has found a decision that its records contradict.
         pub book_differences: Gauge,
+        /// 1 if the SMTP server was unreachable at the last attempt, or refused the node.
+        pub mail_server_failing: Gauge,
+        /// Messages to users that the SMTP server has accepted.
+        pub mail_sent: Counter,
         /// Faults of the program that ended a request or a connection. The log says where: please
         /// report it.
         pub panics: Counter,
@@ -182,6 +186,8 @@ metrics! {
         /// Refused requests to the API, by the kind of problem. One whose head does not come is not
         /// counted.
         pub requests_refused: ByReason,
+        /// Attempts to send mail that failed. The log has the server's answer.
+        pub mail_failed: ByReason,
     }
 }
 
@@ -191,6 +197,7 @@ impl Metrics {
     fn show_alerting_reasons(&self) {
         for (family, reason) in [
             (&self.connections_refused, "time-window"),
+            (&self.mail_failed, "rejected"),
             (&self.messages_refused, "equivocation"),
             (&self.submissions_refused, "mempool-full"),
             (&self.submissions_refused, "user-share-full"),

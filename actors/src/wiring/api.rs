@@ -108,7 +108,7 @@ pub fn start(
     };
     let signer = network.signer.clone().recipient();
     let mail = sign_in.as_ref().and_then(|(settings, _)| settings.mail.clone());
-    let mailer = mail.map(|settings| api::Mailer::open(settings, &node.data_dir)).transpose();
+    let mailer = mail.map(|settings| api::Mailer::open(&settings, &node.data_dir)).transpose();
     let mailer = mailer.map_err(|error| StartError::Serve("mail", error))?;
     let sign_in = sign_in.map(|(settings, listener)| SignInAddress {
         settings,

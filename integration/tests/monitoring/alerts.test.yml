@@ -176,3 +176,18 @@ tests:
         exp_samples:
           - {labels: '{alertname="MinidltPrivateSingleCopy", instance="bad"}', value: 1}
       - {expr: *firing, eval_time: 80m, exp_samples: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'minidlt_mail_server_failing{instance="down"}', values: 1x20}
+      - {series: 'minidlt_mail_server_failing{instance="back"}', values: 1x9 0x10}
+      - {series: 'minidlt_mail_failed_total{instance="no-relay", reason="rejected"}', values: 0 5x19}
+      - {series: 'minidlt_mail_sent_total{instance="no-relay"}', values: 0x20}
+      - {series: 'minidlt_mail_failed_total{instance="typos", reason="rejected"}', values: 0 5x19}
+      - {series: 'minidlt_mail_sent_total{instance="typos"}', values: 0+1x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="MinidltMailFailing", instance="down"}', value: 1}
+          - {labels: '{alertname="MinidltMailFailing", instance="no-relay"}', value: 1}

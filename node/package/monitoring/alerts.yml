@@ -26,6 +26,16 @@ groups:
           summary: "{{ $labels.instance }} refuses a node whose clock is more than 30 s from its own"
           description: Its log names that node. Set both clocks by NTP.
 
+      - alert: MinidltMailFailing
+        expr: >-
+          minidlt_mail_server_failing == 1
+          or (increase(minidlt_mail_failed_total{reason="rejected"}[1d]) >= 3 and ignoring(reason) increase(minidlt_mail_sent_total[1d]) == 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Users of {{ $labels.instance }} get no mail about their inboxes"
+          description: The node's log has the SMTP server's answer. After correcting `sign_in.mail`, restart the node.
+
       - alert: MinidltCertificateEnds
         expr: >-
           (minidlt_certificate_expires_seconds{certificate!~"peer|sign_in"} - time()) / 86400 < 30

@@ -5,23 +5,20 @@ use std::{
     collections::BTreeMap,
     fs, io,
     path::{Path, PathBuf},
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::Mutex,
 };
 
-use lettre::Address;
 use minidlt_protocol::types::Identity;
 use minidlt_storage::atomic_file;
 use minidlt_wire::MailRequest;
 
-use super::subscription::Subscription;
+use super::{address::parse_address, lock, subscription::Subscription};
 use crate::server::problem::Problem;
 
 const FILE: &str = "mail.json";
 const MODE: u32 = 0o600;
 /// Limit: most users of one organisation who have subscribed to mail at a node. Others are refused.
 const MAX_SUBSCRIBERS: usize = 200;
-/// That of SMTP.
-const MAX_ADDRESS_BYTES: usize = 254;
 
 type Subscriptions = BTreeMap<Identity, Subscription>;
 
@@ -31,28 +28,27 @@ pub struct SubscriptionStore {
     subscriptions: Mutex<Subscriptions>,
 }
 
-fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl SubscriptionStore {
+    /// A damaged file is set aside, because mail must not keep the node from starting.
     pub fn open(directory: &Path) -> io::Result<Self> {
         let path = directory.join(FILE);
-        let stored: Vec<_> =
-            match fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
-                Ok(stored) => stored,
-                Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
-                Err(error) => {
-                    let what = format!(
-                        "{}: {error}; if you remove it, users must subscribe again",
-                        path.display()
-                    );
-                    return Err(io::Error::other(what));
-                }
-            };
+        let subscriptions = match read(&path) {
+            Ok(subscriptions) => subscriptions,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Subscriptions::new(),
+            Err(error) => {
+                let aside = path.with_extension("damaged");
+                fs::rename(&path, &aside)?;
+                log::warn!(
+                    "{FILE} cannot be read, and was moved to {}: {error}; users must subscribe to \
+                     mail again",
+                    aside.display()
+                );
+                Subscriptions::new()
+            }
+        };
         Ok(Self {
             directory: Mutex::new(directory.into()),
-            subscriptions: Mutex::new(Subscriptions::from_iter(stored)),
+            subscriptions: Mutex::new(subscriptions),
         })
     }
 
@@ -71,9 +67,7 @@ impl SubscriptionStore {
         MailRequest { address, daily, .. }: &MailRequest,
         is_served: impl Fn(&Identity) -> bool,
     ) -> Result<(), Problem> {
-        let is_plain = address.len() <= MAX_ADDRESS_BYTES
-            && !address.contains(|letter| letter <= ' ' || letter == '"');
-        if !(address.is_empty() || (is_plain && address.parse::<Address>().is_ok())) {
+        if !address.is_empty() && parse_address(address).is_none() {
             return Err(Problem::bad_request(
                 "address: give one address, such as anna@example.com",
             ));
@@ -110,4 +104,9 @@ impl SubscriptionStore {
             .and_then(|bytes| atomic_file::write(&directory, FILE, MODE, &bytes));
         written.map_err(|error| Problem::not_ready(format!("{FILE} cannot be written: {error}")))
     }
+}
+
+fn read(path: &Path) -> io::Result<Subscriptions> {
+    let stored: Vec<_> = serde_json::from_slice(&fs::read(path)?)?;
+    Ok(Subscriptions::from_iter(stored))
 }

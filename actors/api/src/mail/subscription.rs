@@ -1,13 +1,18 @@
 //! When a user gets mail. There is no queue: each message tells what waits at that moment.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
 use minidlt_protocol::types::{Hash, Timestamp};
 use serde::{Deserialize, Serialize};
 
-/// Limit: the least time between two messages to a user, and the longest between two tries.
-const INTERVAL_MILLIS: u64 = 300_000;
-const FIRST_RETRY_MILLIS: u64 = 2_000;
+use super::{
+    backoff::{Backoff, between},
+    smtp::FailureKind,
+};
+
+/// Limit: the least time between two messages to a user, and the longest pause after a temporary
+/// failure.
+pub const INTERVAL: Duration = Duration::from_secs(300);
 const DAY_MILLIS: u64 = 86_400_000;
 /// The day of a daily message begins at 06:00 UTC.
 const DAY_START_MILLIS: u64 = DAY_MILLIS / 4;
@@ -22,13 +27,7 @@ pub struct Subscription {
     /// The fingerprints of what waited then.
     announced: BTreeSet<u64>,
     #[serde(skip)]
-    retry: Option<Retry>,
-}
-
-#[derive(Debug, Clone, Copy)]
-struct Retry {
-    failed: Timestamp,
-    pause_millis: u64,
+    backoff: Option<Backoff>,
 }
 
 /// The private ids of a batch differ only at their ends.
@@ -45,18 +44,20 @@ impl Subscription {
         if self.address != address {
             self.announced.clear();
         }
+        if let Some(backoff) = &mut self.backoff {
+            backoff.shorten();
+        }
         self.address = address.into();
         self.daily = daily;
     }
 
-    /// Whether a message may be sent now. A clock that was set back stops none.
+    /// Whether a message may be sent now.
     pub fn is_due(&self, now: Timestamp) -> bool {
-        let since = |time: Timestamp| now.millis().abs_diff(time.millis());
-        !self.address.is_empty()
-            && self.retry.is_none_or(|retry| since(retry.failed) >= retry.pause_millis)
-            && self.last_sent.is_none_or(|sent| {
-                since(sent) >= INTERVAL_MILLIS && !(self.daily && day(sent) == day(now))
-            })
+        if self.address.is_empty() || self.backoff.is_some_and(|backoff| !backoff.is_over(now)) {
+            return false;
+        }
+        let Some(sent) = self.last_sent else { return true };
+        between(sent, now) >= INTERVAL && !(self.daily && day(sent) == day(now))
     }
 
     pub fn wants(&self, waiting: &BTreeSet<u64>) -> bool {
@@ -64,20 +65,17 @@ impl Subscription {
     }
 
     pub fn is_failing(&self) -> bool {
-        self.retry.is_some() && !self.address.is_empty()
+        self.backoff.is_some()
     }
 
     pub fn note_sent(&mut self, waiting: BTreeSet<u64>, now: Timestamp) {
         self.announced = waiting;
         self.last_sent = Some(now);
-        self.retry = None;
+        self.backoff = None;
     }
 
-    pub fn note_failure(&mut self, now: Timestamp) {
-        let pause_millis = self
-            .retry
-            .map_or(FIRST_RETRY_MILLIS, |retry| INTERVAL_MILLIS.min(2 * retry.pause_millis));
-        self.retry = Some(Retry { failed: now, pause_millis });
+    pub fn note_failure(&mut self, failure: FailureKind, now: Timestamp) {
+        self.backoff = Some(Backoff::after(failure, self.backoff, now));
     }
 }
 

@@ -9,8 +9,8 @@ use std::{
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::types::Identity;
-use minidlt_services::clock::now;
-use minidlt_wire::{MailRequest, MailStatus};
+use minidlt_services::{clock::now, metrics::count};
+use minidlt_wire::{Inbox, MailRequest, MailStatus};
 use tokio::time::sleep;
 
 use super::search::inbox_of;
@@ -64,7 +64,8 @@ fn status(state: &State, user: &Identity) -> MailStatus {
     };
     let subscription = mailer.subscriptions.get(user);
     status.available = true;
-    status.failing = subscription.is_failing();
+    let is_subscribed = !subscription.address.is_empty();
+    status.failing = is_subscribed && (subscription.is_failing() || mailer.is_server_failing());
     status.daily = subscription.daily;
     status.address = subscription.address;
     status
@@ -88,6 +89,9 @@ pub async fn notify(state: web::Data<State>, mailer: Arc<Mailer>) {
 async fn round(state: &web::Data<State>, mailer: &Arc<Mailer>) -> Duration {
     let mut work = Duration::ZERO;
     for user in mailer.subscriptions.users() {
+        if mailer.is_paused() {
+            break;
+        }
         let subscription = mailer.subscriptions.get(&user);
         if !subscription.is_due(now())
             || !is_served(state, &user)
@@ -100,26 +104,45 @@ async fn round(state: &web::Data<State>, mailer: &Arc<Mailer>) -> Duration {
         work += began.elapsed();
         // The next round tries again.
         let Ok(inbox) = found.map(|found| found.answer) else { continue };
-        let ids = inbox.proposals.iter().chain(inbox.steps.iter().map(|step| &step.id));
-        let mut waiting: BTreeSet<_> = ids.map(fingerprint).collect();
-        // Arrivals beyond the limit are not seen, so each day counts as one.
-        waiting.extend(inbox.more.then(|| day(now())));
-        if !subscription.wants(&waiting) {
-            continue;
-        }
-        let sent = mailer.send(&user, &subscription.address, &inbox).await;
-        if let Err(error) = &sent {
-            log::warn!(user:%, error:%; "mail for {user} was not sent, and is tried again: \
-                                         {error}");
-        }
-        let note = move |subscription: &mut Subscription| match sent {
-            Ok(()) => subscription.note_sent(waiting, now()),
-            Err(_) => subscription.note_failure(now()),
-        };
-        let mailer = mailer.clone();
-        if let Err(error) = blocking(move || mailer.subscriptions.update(user, note)).await {
-            log::warn!(error:%; "a restart may repeat mail: {error}");
+        if subscription.wants(&fingerprints(&inbox)) {
+            send(state, mailer, user, &subscription.address, &inbox).await;
         }
     }
     work
+}
+
+fn fingerprints(inbox: &Inbox) -> BTreeSet<u64> {
+    let ids = inbox.proposals.iter().chain(inbox.steps.iter().map(|step| &step.id));
+    let mut waiting: BTreeSet<_> = ids.map(fingerprint).collect();
+    // Arrivals beyond the limit are not seen, so each day counts as one.
+    waiting.extend(inbox.more.then(|| day(now())));
+    waiting
+}
+
+/// Sends one message, and notes its outcome.
+async fn send(state: &State, mailer: &Arc<Mailer>, user: Identity, address: &str, inbox: &Inbox) {
+    let outcome = mailer.send(&user, address, inbox).await;
+
+    let metrics = &state.api.metrics;
+    metrics.mail_server_failing.set(mailer.is_server_failing().into());
+    if let Err(failure) = &outcome {
+        count(&metrics.mail_failed, failure.kind.name());
+        log::warn!(user:%, error:% = failure; "mail for {user} was not sent: {failure}");
+    } else {
+        metrics.mail_sent.inc();
+    }
+    // The mailer has paused, and the user's subscription is as it was.
+    if outcome.as_ref().is_err_and(|failure| failure.kind.concerns_all_users()) {
+        return;
+    }
+
+    let waiting = fingerprints(inbox);
+    let note = move |subscription: &mut Subscription| match outcome {
+        Ok(()) => subscription.note_sent(waiting, now()),
+        Err(failure) => subscription.note_failure(failure.kind, now()),
+    };
+    let mailer = mailer.clone();
+    if let Err(error) = blocking(move || mailer.subscriptions.update(user, note)).await {
+        log::warn!(error:%; "a restart may repeat mail: {error}");
+    }
 }

@@ -5,7 +5,7 @@ mod production;
 use std::{io::Write, path::PathBuf};
 
 use clap::Args;
-use minidlt_actors::vault::Vault;
+use minidlt_actors::{api::Mailer, vault::Vault};
 use minidlt_config::{
     Problem,
     tls::ExpiryNotice,
@@ -71,6 +71,9 @@ impl CheckConfig {
             }
             node.warnings.extend(node.tls.without_hosts());
             Vault::check_wrapping(&node.data_dir, &node.wrapping).map_err(Failure::usage)?;
+            if let Some(mail) = node.sign_in.as_ref().and_then(|sign_in| sign_in.mail.as_ref()) {
+                Mailer::check(mail).map_err(Failure::usage)?;
+            }
             if self.review.production {
                 node.warnings.drain(..).for_each(say::warn);
                 self.review.run(&node)?;

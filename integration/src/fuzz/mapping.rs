@@ -6,35 +6,47 @@ use std::sync::LazyLock;
 use minidlt_mapping::{Mapper, Parties};
 use serde_json::json;
 
-static SHIPPED: LazyLock<Mapper> =
-    LazyLock::new(|| mapper(None).expect("the shipped mappings are valid"));
+/// By these fields, a type selects today's mappings or those of release 0.5.0.
+const VERSIONS: [&[&str]; 2] = [&["booking", "direct_debit"], &[]];
 
-fn mapper(mapping: Option<&str>) -> Result<Mapper, String> {
+static SHIPPED: LazyLock<[Mapper; 2]> = LazyLock::new(|| {
+    VERSIONS.map(|fields| mapper(None, fields).expect("the shipped mappings are valid"))
+});
+
+fn mapper(mapping: Option<&str>, fields: &[&str]) -> Result<Mapper, String> {
     let mut parties = Parties::default();
     parties.add_table(include_str!("../../../node/samples/e-invoices/members.csv"))?;
-    let properties = json!({
+    let mut properties = json!({
         "amount": {"type": "number"},
         "payable": {"type": "string", "format": "decimal"},
         "issued": {"type": "string", "format": "date"},
     });
+    for field in fields {
+        properties[field] = json!({});
+    }
     Mapper::new(mapping, &json!({ "properties": properties }), parties)
 }
 
 pub fn run(bytes: &[u8]) {
     let mut parts = bytes.rsplitn(2, |byte| *byte == b'\x0c');
     let document = parts.next().unwrap_or_default();
-    let Ok(own) = parts.next().map(|text| mapper(Some(&String::from_utf8_lossy(text)))).transpose()
-    else {
+    let Some(mapping) = parts.next() else {
+        SHIPPED.iter().for_each(|mapper| check(mapper, document, true));
         return;
     };
-    let mapper = own.as_ref().unwrap_or(&SHIPPED);
+    if let Ok(own) = mapper(Some(&String::from_utf8_lossy(mapping)), &[]) {
+        check(&own, document, false);
+    }
+}
+
+fn check(mapper: &Mapper, document: &[u8], is_shipped: bool) {
     let read = mapper.read("file", document);
     assert_eq!(read, mapper.read("file", document));
     match read {
         Err(error) => assert!(error.message.starts_with("file: "), "{error}"),
         // References, comments and UTF-16 can spell an indicator in other ways.
         Ok(read)
-            if own.is_none() && !document.iter().skip(100).any(|byte| b"&!?\0".contains(byte)) =>
+            if is_shipped && !document.iter().skip(100).any(|byte| b"&!?\0".contains(byte)) =>
         {
             let credits =
                 read.records.iter().filter(|entry| entry.value["amount"].as_f64() > Some(0.0));

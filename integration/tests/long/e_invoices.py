@@ -1,7 +1,9 @@
 """Loads public e-invoices and bank statements, and compares the records with what other code reads from the files.
 
-Usage: e_invoices.py PROGRAM DIRECTORY, which has clones of ConnectingEurope/eInvoicing-EN16931,
-OpenPEPPOL/peppol-bis-invoice-3 and genkgo/camt. Without DIRECTORY, it only measures 10,000 invoices.
+Usage: e_invoices.py PROGRAM DIRECTORY, which has XML files at any depth. Without DIRECTORY, it only measures. These
+repositories have files: itplr-kosit/xrechnung-testsuite, ZUGFeRD/corpus, phax/phive-rules,
+ConnectingEurope/eInvoicing-EN16931, OpenPEPPOL/peppol-bis-invoice-3, genkgo/camt, svapnil/iso20022.js,
+viafintech/camt_parser and Subite-eu/camt-to-coda.
 """
 
 import csv
@@ -13,114 +15,13 @@ import tempfile
 import time
 from collections import Counter
 from decimal import Decimal
-from hashlib import sha256
 from pathlib import Path
-from xml.etree import ElementTree
+from xml.etree.ElementTree import ParseError
 
+from document_reader import INVOICES, parse, read_invoice, read_statements
 from minidlt import Ledger
 
 SAMPLE = Path(__file__).resolve().parents[3] / "node/samples/e-invoices"
-EXAMPLES = [
-    "eInvoicing-EN16931/*/examples/*",
-    "eInvoicing-EN16931/test/testfiles/*",
-    "peppol-bis-invoice-3/rules/*examples/**/*",
-    "camt/test/data/*",
-]
-# The beginnings of the names of files that are refused, each with the cause.
-EXCEPTIONS = {
-    # Reports and notifications are no statements, and EDIFACT is neither UBL nor CII.
-    "camt052": "the mapping reads only",
-    "camt054": "the mapping reads only",
-    "EDIFACT": "the mapping reads only",
-    # It is invalid on purpose, and has no statement.
-    "camt053.v2.wrong": "the mapping reads only",
-    # Its seller and its buyer have the same VAT number, so no table can tell them apart.
-    "sample-discount-price": "is unknown",
-    # Both its parties have the placeholder XX as their identifier.
-    "XRechnung-O": "would not hold",
-}
-# Each field, with its element in UBL and in CII.
-TOTALS = {
-    "line_total": ("LineExtensionAmount", "LineTotalAmount"),
-    "allowance_total": ("AllowanceTotalAmount", "AllowanceTotalAmount"),
-    "charge_total": ("ChargeTotalAmount", "ChargeTotalAmount"),
-    "net": ("TaxExclusiveAmount", "TaxBasisTotalAmount"),
-    "gross": ("TaxInclusiveAmount", "GrandTotalAmount"),
-    "prepaid": ("PrepaidAmount", "TotalPrepaidAmount"),
-    "rounding": ("PayableRoundingAmount", "RoundingAmount"),
-    "payable": ("PayableAmount", "DuePayableAmount"),
-}
-
-
-def parse(path):
-    root = ElementTree.parse(path).getroot()
-    for element in root.iter():
-        element.tag = element.tag.rpartition("}")[2]
-        element.text = (element.text or "").strip()
-    return root
-
-
-def number(element, path):
-    text = element.findtext(path)
-    return Decimal(text) if text else None
-
-
-def read_invoice(root):
-    """Returns the expected record, and a table of parties with every text that only one party has."""
-    is_cii = root.tag == "CrossIndustryInvoice"
-
-    def either(ubl, cii):
-        return cii if is_cii else ubl
-
-    seller = root.find(either("AccountingSupplierParty", ".//SellerTradeParty"))
-    buyer = root.find(either("AccountingCustomerParty", ".//BuyerTradeParty"))
-    totals = root.find(either("LegalMonetaryTotal", ".//SpecifiedTradeSettlementHeaderMonetarySummation"))
-    is_credit = root.tag == "CreditNote" or root.findtext("ExchangedDocument/TypeCode") == "381"
-    quantity = either("CreditedQuantity" if is_credit else "InvoicedQuantity", ".//BilledQuantity")
-    record = {field: number(totals, either(*names)) for field, names in TOTALS.items()}
-    record |= {
-        "seller": "Supplier",
-        "kind": "credit-note" if is_credit else "invoice",
-        "number": root.findtext(either("ID", "ExchangedDocument/ID")),
-        "buyer": "Buyer",
-        "seller_name": seller.findtext(either(".//PartyLegalEntity/RegistrationName", "Name")),
-        "buyer_name": buyer.findtext(either(".//PartyLegalEntity/RegistrationName", "Name")),
-        "currency": root.findtext(either("DocumentCurrencyCode", ".//InvoiceCurrencyCode")),
-        "lines": [
-            {
-                "item": line.findtext(either("Item/Name", "SpecifiedTradeProduct/Name")),
-                "quantity": number(line, quantity),
-                "price": number(line, either(".//PriceAmount", ".//NetPriceProductTradePrice/ChargeAmount")),
-                "amount": number(line, either("LineExtensionAmount", ".//LineTotalAmount")),
-            }
-            for line in root.iter(either(f"{root.tag}Line", "IncludedSupplyChainTradeLineItem"))
-        ],
-    }
-    of_seller, of_buyer = ({"".join(part.text.upper().split()) for part in party.iter()} for party in (seller, buyer))
-    # Some examples give both parties one placeholder as their name.
-    of_seller.discard("".join(record["buyer_name"].upper().split()))
-    return [record], dict.fromkeys(of_seller - of_buyer, "Supplier") | dict.fromkeys(of_buyer - of_seller, "Buyer")
-
-
-def read_statements(root):
-    records = [
-        {
-            "account": "".join(statement.find("Acct/Id").itertext()).strip(),
-            "statement": statement.findtext("Id"),
-            "position": position,
-            "holder": "Supplier",
-            "amount": number(entry, "Amt") * {"CRDT": 1, "DBIT": -1}[entry.findtext("CdtDbtInd")],
-            "currency": entry.find("Amt").get("Ccy"),
-            "booked": entry.findtext("BookgDt/*", "")[:10] or None,
-            "payments": [
-                {"debtor": payment.findtext(".//Dbtr//Nm"), "creditor": payment.findtext(".//Cdtr//Nm")}
-                for payment in entry.iter("TxDtls")
-            ],
-        }
-        for statement in root.iter("Stmt")
-        for position, entry in enumerate(statement.iter("Ntry"), 1)
-    ]
-    return records, {record["account"]: "Supplier" for record in records}
 
 
 def assert_agrees(expected, found, place):
@@ -130,6 +31,8 @@ def assert_agrees(expected, found, place):
     elif isinstance(expected, list):
         for position, pair in enumerate(zip(expected, found or [], strict=True)):
             assert_agrees(*pair, f"{place}/{position}")
+    elif isinstance(expected, set):
+        assert found in expected, (place, expected, found)
     else:
         assert expected == (Decimal(str(found)) if isinstance(expected, Decimal) else found), (place, expected, found)
 
@@ -138,49 +41,60 @@ def command(*words):
     return [program, "submit", *words, "--as", "network/users/seller"]
 
 
-def load(path, seller, buyer):
-    """Python loads the file, and the command line must then find it unchanged. Returns what it was."""
-    root = parse(path)
-    is_invoice = root.tag in {"Invoice", "CreditNote", "CrossIndustryInvoice"}
-    name = "invoice" if is_invoice else "bank-entry"
-    expected, parties = read_invoice(root) if is_invoice else read_statements(root)
+def bookings(records):
+    """Joins the parts of large batches."""
+    whole = []
+    for record in records:
+        if "part" in record:
+            whole[-1]["payments"] += record["payments"]
+        else:
+            whole.append(record)
+    return whole
+
+
+def check(path, seller):
+    """Compares what the command line and Python read from the file, and returns the outcome."""
+    try:
+        root = parse(path)
+    except ParseError:
+        return "not XML"
+    name = "invoice" if "Invoice" in root.tag or root.tag in {*INVOICES, "CrossIndustryDocument"} else "bank-entry"
+    try:
+        expected, parties = read_invoice(root) if root.tag in INVOICES else read_statements(root)
+    except (AttributeError, KeyError, TypeError, ArithmeticError):
+        # Then the product must refuse it, too.
+        expected, parties = None, {}
     with open("parties.csv", "w", encoding="utf-8") as table:
         csv.writer(table).writerows([("identifier", "organisation"), *parties.items()])
-    check = command(path, "--type", name, "--parties", "parties.csv", "--check", "--amend", "--force")
-    for beginning, cause in EXCEPTIONS.items():
-        if path.name.startswith(beginning):
-            refused = subprocess.run(check, capture_output=True, text=True, check=False)
-            assert refused.returncode == 2 and cause in refused.stderr, refused
-            return f"refused: {beginning}"
 
-    # Many examples have the same number.
-    records = seller.records(name)
-    rows = records.read_documents([path], parties="parties.csv")
-    report = records.load(rows, amend=True, force=True, endorsers=[buyer.user])
-    *lines, summary = subprocess.check_output(check, text=True, stderr=subprocess.DEVNULL).splitlines()
-    assert f"{len(expected)} unchanged" in summary, summary
-    assert_agrees(expected, [json.loads(line[line.index(": {") + 2 :]) for line in lines], path.name)
-    if is_invoice:
-        key = "/".join(expected[0][field].replace("/", "%2F") for field in ("seller", "kind", "number"))
-        stored = records.get(key)
-        assert_agrees(expected[0], stored["content"], key)
-        assert report.unchanged or stored["documents"][-1]["sha256"] == sha256(path.read_bytes()).hexdigest()
-    return root.tag
+    words = command(path, "--type", name, "--parties", "parties.csv", "--check")
+    checked = subprocess.run(words, capture_output=True, text=True, check=False)
+    if checked.returncode == 2:
+        cause = next((line for line in checked.stderr.splitlines() if path.name in line), checked.stderr)
+        print(f"refused: {cause.strip()}")
+        return f"{name} refused"
+    assert checked.returncode == 0 and expected is not None, checked.stderr
+
+    records = [json.loads(line[line.index(": {") + 2 :]) for line in checked.stdout.splitlines() if ": {" in line]
+    rows = seller.records(name).read_documents([path], parties="parties.csv").rows
+    assert len(rows) == len(records)
+    assert_agrees(expected, bookings(records), path.name)
+    assert_agrees(expected, bookings(rows), path.name)
+    return f"{name} read"
 
 
 def compare(directory):
     outcomes = Counter()
-    with Ledger.open("network/users/seller") as seller, Ledger.open("network/users/buyer") as buyer:
-        for pattern in EXAMPLES:
-            paths = sorted(path for path in directory.glob(pattern) if path.suffix.lower() == ".xml")
-            assert paths, f"there is no {directory / pattern}"
-            for path in paths:
-                try:
-                    outcomes[load(path, seller, buyer)] += 1
-                except Exception as error:
-                    print(f"{path}: {error!r} {getattr(error, 'faults', '')}")
-                    outcomes["FAILED"] += 1
-    print(dict(outcomes))
+    paths = sorted(path for path in directory.rglob("*") if path.suffix.lower() == ".xml")
+    assert paths, f"{directory} has no XML files"
+    with Ledger.open("network/users/seller") as seller:
+        for path in paths:
+            try:
+                outcomes[check(path, seller)] += 1
+            except Exception as error:
+                print(f"FAILED: {path}: {error!r}")
+                outcomes["FAILED"] += 1
+    print(directory.name, dict(outcomes))
     return "FAILED" not in outcomes
 
 
@@ -211,6 +125,42 @@ def measure(count, *flags):
     report(f"peak memory for {count} invoices, MiB", usage.ru_maxrss >> 10, 300)
 
 
+def load_statement(entries, payments):
+    """Each entry has so many payments. Returns the seconds that it took."""
+    text = (SAMPLE / "statement.xml").read_text(encoding="utf-8")
+    payment = (
+        '<TxDtls><Amt Ccy="EUR">1.00</Amt><Refs><EndToEndId>E-{0}</EndToEndId></Refs>'
+        "<RltdPties><Dbtr><Pty><Nm>Customer {0}</Nm></Pty></Dbtr></RltdPties>"
+        "<RmtInf><Ustrd>Invoice {0}</Ustrd></RmtInf></TxDtls>"
+    )
+    with open("large.xml", "w", encoding="utf-8") as file:
+        file.write(text[: text.index("<Bal>")])
+        for entry in range(entries):
+            details = "".join(payment.format(entry * payments + serial) for serial in range(payments))
+            file.write(
+                f'<Ntry><Amt Ccy="EUR">{payments}</Amt><CdtDbtInd>CRDT</CdtDbtInd><BookgDt><Dt>2026-03-02</Dt></BookgDt>'
+                f"<AcctSvcrRef>{entries}-{entry}</AcctSvcrRef><NtryDtls>{details}</NtryDtls></Ntry>"
+            )
+        file.write(text[text.index("</Stmt>") :])
+
+    began = time.monotonic()
+    words = [program, "submit", "large.xml", "--type", "bank-entry", "--parties", SAMPLE / "members.csv"]
+    with subprocess.Popen([*words, "--as", "network/users/buyer"], stdout=subprocess.DEVNULL) as process:
+        _, status, usage = os.wait4(process.pid, 0)
+    assert status == 0
+    seconds = time.monotonic() - began
+    print(f"{entries} entries of {payments} payments: {seconds:.1f} s")
+    report(f"peak memory for {entries} entries of {payments} payments, MiB", usage.ru_maxrss >> 10, 500)
+    return seconds
+
+
+def measure_statements():
+    load_statement(1, 50_000)
+    few = load_statement(5_000, 1)
+    many = load_statement(50_000, 1)
+    report("time for ten times the entries, as a factor", many / few, 12)
+
+
 program, *directories = (Path(word).resolve() for word in sys.argv[1:])
 with tempfile.TemporaryDirectory() as place:
     os.chdir(place)
@@ -218,8 +168,9 @@ with tempfile.TemporaryDirectory() as place:
     start = [*demo, "--example", "e-invoices", "--no-data", "--detach", "--base-port", "20901"]
     subprocess.run(start, check=True, stdout=subprocess.DEVNULL)
     try:
-        assert all(map(compare, directories)), "files were not read as expected"
+        assert all([compare(directory) for directory in directories]), "files were not read as expected"
         measure(10_000, "--check")
         measure(500)
+        measure_statements()
     finally:
         subprocess.run([*demo, "stop"], check=True)

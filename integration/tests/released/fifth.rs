@@ -76,6 +76,7 @@ pub fn continues(cluster: &Cluster) {
     commands::expect(cluster, "admin-Org03", "book check clearing", 0, &["no difference"]);
     waiting_application_is_approved(cluster);
     e_invoice_has_its_original(cluster);
+    e_invoices_are_unchanged_when_loaded_again(cluster);
     subscriptions_are_kept(cluster);
     webhooks_resume_where_they_stopped(cluster);
 }
@@ -126,6 +127,12 @@ fn e_invoice_has_its_original(cluster: &Cluster) {
         record(cluster, "e-invoice Org02/invoice/R-1001 --as users/trader")["content"]["status"],
         "approved"
     );
+}
+
+fn e_invoices_are_unchanged_when_loaded_again(cluster: &Cluster) {
+    let load = "submit invoice.xml credit-note.xml --type e-invoice --parties members.csv";
+    let said = minidlt(cluster, &format!("{load} --as users/admin-Org02"));
+    assert!(said.contains("2 unchanged"), "{said}");
 }
 
 fn subscriptions_are_kept(cluster: &Cluster) {

@@ -1,34 +1,67 @@
-# The entries of a bank statement, for the type node/samples/e-invoices/bank-entry.yaml.
+# The bookings of a bank statement or report, for the type node/samples/e-invoices/bank-entry.yaml. A record has nothing
+# of its file, such as the statement's id, so each export of a booking gives the same record.
 namespaces:
-  default: urn:iso:std:iso:20022:tech:xsd:camt.053.001.*
+  # Austria and Switzerland have namespaces of their own.
+  default: "*camt.05*"
 documents:
-  - title: a camt.053 bank statement
-    root: /Document/BkToCstmrStmt/Stmt
+  - title: a camt.053 bank statement or a camt.052 report
+    for_types_with: booking
+    # A bank may send it in an envelope.
+    root: >-
+      /Document/BkToCstmrStmt/Stmt | /*/Document/BkToCstmrStmt/Stmt
+      | /Document/BkToCstmrAcctRpt/Rpt | /*/Document/BkToCstmrAcctRpt/Rpt
     records: Ntry
     original: first
+    statement:
+      pending: Ntry[Sts='PDNG'] | Ntry[Sts/*='PDNG'] | Ntry[Sts='INFO'] | Ntry[Sts/*='INFO'] | Ntry[Sts/*='FUTR']
+      partial: >-
+        ../Rpt | StmtPgntn[not(PgNb='1')] | StmtPgntn[LastPgInd='false']
+        | ../GrpHdr/MsgPgntn[not(PgNb='1')] | ../GrpHdr/MsgPgntn[LastPgInd='false']
+      account: Acct/Id/IBAN | Acct/Id/Othr/Id
+      opening:
+        - path: Bal[Tp/CdOrPrtry/Cd='OPBD'][1]
+          fields: &balance
+            amount: {path: Amt, sign: {path: CdtDbtInd, plus: CRDT, minus: DBIT}}
+            currency: Amt/@Ccy
+            day: Dt/*
+        - {path: "Bal[Tp/CdOrPrtry/Cd='PRCD'][1]", fields: *balance}
+      closing: {path: "Bal[Tp/CdOrPrtry/Cd='CLBD'][last()]", fields: *balance}
     fields:
       holder: {path: &account ../Acct/Id/IBAN | ../Acct/Id/Othr/Id, party: true}
-      # Many entries have no reference, so these four are the key.
       account: *account
-      statement: ../Id
-      page: [../StmtPgntn/PgNb, ../../GrpHdr/MsgPgntn/PgNb, {value: 1}]
-      position: {position: true}
       # The indicator of a reversal already has its direction.
       amount: {path: Amt, sign: {path: CdtDbtInd, plus: CRDT, minus: DBIT}}
       currency: Amt/@Ccy
       reversal: RvslInd
-      status: [Sts/Cd, Sts/Prtry, Sts]
-      booked: BookgDt/*
+      booked:
+        - BookgDt/*
+        - ValDt/*
+        # A statement of a single day may leave both out.
+        - ../Bal[Tp/CdOrPrtry/Cd='CLBD']/Dt/*[.=../../../Bal[Tp/CdOrPrtry/Cd='OPBD']/Dt/*]
       value_date: ValDt/*
-      reference: [AcctSvcrRef, NtryRef]
+      # NtryRef is often the entry's position in its file.
+      reference: AcctSvcrRef
       text: AddtlNtryInf
       # A batch booking has several.
       payments:
         each: NtryDtls/TxDtls
         fields:
+          amount:
+            - path: Amt
+              sign: &direction {path: "CdtDbtInd | .[not(CdtDbtInd)]/../../CdtDbtInd", plus: CRDT, minus: DBIT}
+            - {path: AmtDtls/TxAmt/Amt, sign: *direction}
+            - {path: AmtDtls/InstdAmt/Amt, sign: *direction}
+          currency: [Amt/@Ccy, AmtDtls/TxAmt/Amt/@Ccy, AmtDtls/InstdAmt/Amt/@Ccy]
           end_to_end: Refs/EndToEndId
           debtor: RltdPties/Dbtr/Nm | RltdPties/Dbtr/Pty/Nm
           debtor_account: RltdPties/DbtrAcct/Id/IBAN | RltdPties/DbtrAcct/Id/Othr/Id
           creditor: RltdPties/Cdtr/Nm | RltdPties/Cdtr/Pty/Nm
           creditor_account: RltdPties/CdtrAcct/Id/IBAN | RltdPties/CdtrAcct/Id/Othr/Id
-          remittance: {path: RmtInf/Ustrd | RmtInf/Strd/CdtrRefInf/Ref | RmtInf/Strd/RfrdDocInf/Nb, join: " "}
+          remittance:
+            path: RmtInf/Ustrd | RmtInf/Strd/CdtrRefInf/Ref | RmtInf/Strd/RfrdDocInf/Nb | RmtInf/Strd/AddtlRmtInf
+            concat: " "
+          text: AddtlTxInf
+unread:
+  - title: a camt.054 notification
+    root: /Document/BkToCstmrDbtCdtNtfctn
+    advice: the account's statement has the same bookings, so load that

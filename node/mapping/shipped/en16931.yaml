@@ -1,20 +1,26 @@
 # Invoices and credit notes under EN 16931, for the type node/samples/e-invoices/invoice.yaml. Amounts keep their signs:
-# `kind` says who owes them. A party is known by its VAT number; without one, by its other identifiers; and without
-# any, by its name. Customer numbers do not count, because each sender has its own.
+# `kind` says who owes them. Customer numbers name no party, because each sender has its own.
 namespaces:
   invoice: urn:oasis:names:specification:ubl:schema:xsd:Invoice-2
   credit: urn:oasis:names:specification:ubl:schema:xsd:CreditNote-2
   cac: urn:oasis:names:specification:ubl:schema:xsd:CommonAggregateComponents-2
   cbc: urn:oasis:names:specification:ubl:schema:xsd:CommonBasicComponents-2
+  sbdh: http://www.unece.org/cefact/namespaces/StandardBusinessDocumentHeader
   rsm: urn:un:unece:uncefact:data:standard:CrossIndustryInvoice:100
   udt: urn:un:unece:uncefact:data:standard:UnqualifiedDataType:100
+  zugferd1: urn:ferd:CrossIndustryDocument:invoice:*
+  fatturapa: http://ivaservizi.agenziaentrate.gov.it/docs/xsd/fatture/*
   default: urn:un:unece:uncefact:data:standard:ReusableAggregateBusinessInformationEntity:100
 documents:
   - title: a UBL invoice or credit note
-    root: /invoice:Invoice | /credit:CreditNote
+    for_types_with: direct_debit
+    # Peppol's access points exchange it in an envelope.
+    root: >-
+      /invoice:Invoice | /sbdh:StandardBusinessDocument/invoice:Invoice
+      | /credit:CreditNote | /sbdh:StandardBusinessDocument/credit:CreditNote
     fields:
       kind:
-        - {path: "/credit:CreditNote | cbc:CreditNoteTypeCode", value: credit-note}
+        - {path: "../credit:CreditNote | cbc:CreditNoteTypeCode", value: credit-note}
         - path: cbc:InvoiceTypeCode
           # UNTDID 1001
           codes: &kinds
@@ -25,35 +31,35 @@ documents:
       type_code: cbc:InvoiceTypeCode | cbc:CreditNoteTypeCode
       number: cbc:ID
       issued: cbc:IssueDate
-      due: [cbc:DueDate, cac:PaymentMeans/cbc:PaymentDueDate]
+      due: [cbc:DueDate, "cac:PaymentMeans[cbc:PaymentDueDate][1]/cbc:PaymentDueDate"]
+      terms:
+        each: cac:PaymentTerms
+        fields:
+          text: {path: cbc:Note, concat: " "}
+          due: [cbc:PaymentDueDate, cac:SettlementPeriod/cbc:EndDate]
+          discount_percent: cbc:SettlementDiscountPercent
+          discount: cbc:SettlementDiscountAmount
       currency: cbc:DocumentCurrencyCode | cac:LegalMonetaryTotal/*/@currencyID
       seller:
-        - party: true
-          path: cac:AccountingSupplierParty/cac:Party/cac:PartyTaxScheme[cac:TaxScheme/cbc:ID='VAT']/cbc:CompanyID
-        - party: true
-          path: >-
-            cac:AccountingSupplierParty/cac:Party/cac:PartyLegalEntity/cbc:CompanyID
-            | cac:AccountingSupplierParty/cac:Party/cac:PartyIdentification/cbc:ID[@schemeID]
-            | cac:AccountingSupplierParty/cac:Party/cbc:EndpointID
-        - party: true
-          path: cac:AccountingSupplierParty/cac:Party/cac:PartyLegalEntity/cbc:RegistrationName
+        path: cac:AccountingSupplierParty/cac:Party
+        identifiers: &ubl-identifiers
+          - cac:PartyTaxScheme[cac:TaxScheme/cbc:ID='VAT']/cbc:CompanyID
+          - cac:PartyLegalEntity/cbc:CompanyID | cac:PartyIdentification/cbc:ID[@schemeID] | cbc:EndpointID
+          - cac:PartyLegalEntity/cbc:RegistrationName
       seller_name: cac:AccountingSupplierParty/cac:Party/cac:PartyLegalEntity/cbc:RegistrationName
-      buyer:
-        - party: true
-          path: cac:AccountingCustomerParty/cac:Party/cac:PartyTaxScheme[cac:TaxScheme/cbc:ID='VAT']/cbc:CompanyID
-        - party: true
-          path: >-
-            cac:AccountingCustomerParty/cac:Party/cac:PartyLegalEntity/cbc:CompanyID
-            | cac:AccountingCustomerParty/cac:Party/cac:PartyIdentification/cbc:ID[@schemeID]
-            | cac:AccountingCustomerParty/cac:Party/cbc:EndpointID
-        - party: true
-          path: cac:AccountingCustomerParty/cac:Party/cac:PartyLegalEntity/cbc:RegistrationName
+      buyer: {path: cac:AccountingCustomerParty/cac:Party, identifiers: *ubl-identifiers}
       buyer_name: cac:AccountingCustomerParty/cac:Party/cac:PartyLegalEntity/cbc:RegistrationName
       order: cac:OrderReference/cbc:ID
       preceding: {path: cac:BillingReference/cac:InvoiceDocumentReference/cbc:ID, join: ", "}
       payee: cac:PayeeParty/cac:PartyName/cbc:Name
       pay_to: {path: cac:PaymentMeans/cac:PayeeFinancialAccount/cbc:ID, join: ", "}
       payment_reference: {path: cac:PaymentMeans/cbc:PaymentID, join: ", "}
+      # UNTDID 4461
+      direct_debit:
+        path: cac:PaymentMeans[cbc:PaymentMeansCode='49'] | cac:PaymentMeans[cbc:PaymentMeansCode='59']
+        value: "true"
+      mandate: {path: cac:PaymentMeans/cac:PaymentMandate/cbc:ID, join: ", "}
+      debited_account: {path: cac:PaymentMeans/cac:PaymentMandate/cac:PayerFinancialAccount/cbc:ID, join: ", "}
       lines:
         each: cac:InvoiceLine | cac:CreditNoteLine
         fields:
@@ -72,39 +78,43 @@ documents:
       vat_total: cac:TaxTotal/cbc:TaxAmount[@currencyID=../../cbc:DocumentCurrencyCode]
       gross: cac:LegalMonetaryTotal/cbc:TaxInclusiveAmount
       prepaid: cac:LegalMonetaryTotal/cbc:PrepaidAmount
+      # XRechnung lets a seller collect the claims of others, too.
+      third_party: {each: cac:PrepaidPayment/cbc:PaidAmount}
       rounding: cac:LegalMonetaryTotal/cbc:PayableRoundingAmount
       payable: cac:LegalMonetaryTotal/cbc:PayableAmount
 
   - title: a CII invoice or credit note
-    root: /rsm:CrossIndustryInvoice/rsm:SupplyChainTradeTransaction
+    for_types_with: direct_debit
+    root: >-
+      /rsm:CrossIndustryInvoice/rsm:SupplyChainTradeTransaction
+      | /sbdh:StandardBusinessDocument/rsm:CrossIndustryInvoice/rsm:SupplyChainTradeTransaction
     fields:
       kind: {path: ../rsm:ExchangedDocument/TypeCode, codes: *kinds}
       type_code: ../rsm:ExchangedDocument/TypeCode
       number: ../rsm:ExchangedDocument/ID
       issued: ../rsm:ExchangedDocument/IssueDateTime/udt:DateTimeString
-      due: ApplicableHeaderTradeSettlement/SpecifiedTradePaymentTerms/DueDateDateTime/udt:DateTimeString
+      # The first day on which something is due in full. The day of a cash discount is none.
+      due:
+        - "*/SpecifiedTradePaymentTerms[DueDateDateTime][not(ApplicableTradePaymentDiscountTerms)][1]/DueDateDateTime/*"
+        - "*/SpecifiedTradePaymentTerms[DueDateDateTime][last()]/DueDateDateTime/*"
+      terms:
+        each: ApplicableHeaderTradeSettlement/SpecifiedTradePaymentTerms
+        fields:
+          text: {path: Description, concat: " "}
+          due: DueDateDateTime/udt:DateTimeString
+          amount: PartialPaymentAmount
+          discount_percent: ApplicableTradePaymentDiscountTerms/CalculationPercent
+          discount: ApplicableTradePaymentDiscountTerms/ActualDiscountAmount
+          discount_days: ApplicableTradePaymentDiscountTerms/BasisPeriodMeasure[@unitCode='DAY']
       currency: ApplicableHeaderTradeSettlement/InvoiceCurrencyCode
       seller:
-        - party: true
-          path: ApplicableHeaderTradeAgreement/SellerTradeParty/SpecifiedTaxRegistration/ID[@schemeID='VA']
-        - party: true
-          path: >-
-            ApplicableHeaderTradeAgreement/SellerTradeParty/SpecifiedLegalOrganization/ID
-            | ApplicableHeaderTradeAgreement/SellerTradeParty/GlobalID
-            | ApplicableHeaderTradeAgreement/SellerTradeParty/URIUniversalCommunication/URIID
-        - party: true
-          path: ApplicableHeaderTradeAgreement/SellerTradeParty/Name
+        path: ApplicableHeaderTradeAgreement/SellerTradeParty
+        identifiers: &cii-identifiers
+          - SpecifiedTaxRegistration/ID[@schemeID='VA']
+          - SpecifiedLegalOrganization/ID | GlobalID | URIUniversalCommunication/URIID
+          - Name
       seller_name: ApplicableHeaderTradeAgreement/SellerTradeParty/Name
-      buyer:
-        - party: true
-          path: ApplicableHeaderTradeAgreement/BuyerTradeParty/SpecifiedTaxRegistration/ID[@schemeID='VA']
-        - party: true
-          path: >-
-            ApplicableHeaderTradeAgreement/BuyerTradeParty/SpecifiedLegalOrganization/ID
-            | ApplicableHeaderTradeAgreement/BuyerTradeParty/GlobalID
-            | ApplicableHeaderTradeAgreement/BuyerTradeParty/URIUniversalCommunication/URIID
-        - party: true
-          path: ApplicableHeaderTradeAgreement/BuyerTradeParty/Name
+      buyer: {path: ApplicableHeaderTradeAgreement/BuyerTradeParty, identifiers: *cii-identifiers}
       buyer_name: ApplicableHeaderTradeAgreement/BuyerTradeParty/Name
       order: ApplicableHeaderTradeAgreement/BuyerOrderReferencedDocument/IssuerAssignedID
       preceding: {path: ApplicableHeaderTradeSettlement/InvoiceReferencedDocument/IssuerAssignedID, join: ", "}
@@ -115,14 +125,28 @@ documents:
           | ApplicableHeaderTradeSettlement/*/PayeePartyCreditorFinancialAccount/ProprietaryID
         join: ", "
       payment_reference: {path: ApplicableHeaderTradeSettlement/PaymentReference, join: ", "}
+      direct_debit:
+        path: >-
+          ApplicableHeaderTradeSettlement/SpecifiedTradeSettlementPaymentMeans[TypeCode='49']
+          | ApplicableHeaderTradeSettlement/SpecifiedTradeSettlementPaymentMeans[TypeCode='59']
+          | ApplicableHeaderTradeSettlement/SpecifiedTradePaymentTerms/DirectDebitMandateID
+        value: "true"
+      mandate: {path: ApplicableHeaderTradeSettlement/SpecifiedTradePaymentTerms/DirectDebitMandateID, join: ", "}
+      debited_account: {path: ApplicableHeaderTradeSettlement/*/PayerPartyDebtorFinancialAccount/IBANID, join: ", "}
       lines:
-        each: IncludedSupplyChainTradeLineItem
+        # A GROUP is the subtotal of other lines, and INFORMATION is not billed.
+        each: >-
+          IncludedSupplyChainTradeLineItem
+          [not(AssociatedDocumentLineDocument/LineStatusReasonCode='GROUP')]
+          [not(AssociatedDocumentLineDocument/LineStatusReasonCode='INFORMATION')]
         fields:
           item: SpecifiedTradeProduct/Name
           quantity: SpecifiedLineTradeDelivery/BilledQuantity
           unit: SpecifiedLineTradeDelivery/BilledQuantity/@unitCode
           price: SpecifiedLineTradeAgreement/NetPriceProductTradePrice/ChargeAmount
-          price_per: SpecifiedLineTradeAgreement/NetPriceProductTradePrice/BasisQuantity
+          price_per:
+            - SpecifiedLineTradeAgreement/NetPriceProductTradePrice/BasisQuantity
+            - SpecifiedLineTradeAgreement/GrossPriceProductTradePrice/BasisQuantity
           vat_rate: SpecifiedLineTradeSettlement/ApplicableTradeTax/RateApplicablePercent
           amount: SpecifiedLineTradeSettlement/SpecifiedTradeSettlementLineMonetarySummation/LineTotalAmount
       line_total: ApplicableHeaderTradeSettlement/SpecifiedTradeSettlementHeaderMonetarySummation/LineTotalAmount
@@ -136,3 +160,10 @@ documents:
       prepaid: ApplicableHeaderTradeSettlement/SpecifiedTradeSettlementHeaderMonetarySummation/TotalPrepaidAmount
       rounding: ApplicableHeaderTradeSettlement/SpecifiedTradeSettlementHeaderMonetarySummation/RoundingAmount
       payable: ApplicableHeaderTradeSettlement/SpecifiedTradeSettlementHeaderMonetarySummation/DuePayableAmount
+unread:
+  - title: an invoice in ZUGFeRD 1
+    root: /zugferd1:CrossIndustryDocument
+    advice: ask its sender for ZUGFeRD 2, Factur-X or XRechnung
+  - title: an Italian FatturaPA
+    root: /fatturapa:FatturaElettronica
+    advice: ask its sender for UBL or CII, or write a mapping

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use minidlt_parse::yaml;
 use serde::{
     Deserialize, Deserializer,
     de::{self, MapAccess, SeqAccess, Visitor, value::MapAccessDeserializer},
@@ -15,19 +16,50 @@ pub struct Definition {
     #[serde(default)]
     pub namespaces: Namespaces,
     pub documents: Vec<Document>,
+    #[serde(default)]
+    pub unread: Vec<UnreadForm>,
+}
+
+/// A kind of document that is refused by its name.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UnreadForm {
+    pub title: String,
+    pub root: String,
+    pub advice: String,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Document {
     pub title: String,
+    /// It applies only to a type that has this field.
+    pub for_types_with: Option<String>,
     /// A document is of this kind if the path finds something.
     pub root: String,
     /// From the root, which is the only record by default.
     pub records: Option<String>,
     #[serde(default)]
     pub original: Original,
+    pub warning: Option<String>,
+    /// What to do if a record differs from the ledger, unless that is to amend it.
+    pub if_changed: Option<String>,
+    pub statement: Option<Statement>,
     pub fields: FieldSources,
+}
+
+/// Makes the records bookings of an account. Its paths begin at the root.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Statement {
+    /// Finds the entries that are not booked yet.
+    pub pending: Option<String>,
+    /// Finds something if the statement has only a part of a day.
+    pub partial: Option<String>,
+    pub account: Option<Alternatives>,
+    /// These are objects with `amount`, `currency` and `day`.
+    pub opening: Option<Alternatives>,
+    pub closing: Option<Alternatives>,
 }
 
 /// Which record gets the file as its attachment.
@@ -56,8 +88,11 @@ pub struct Source {
     /// Values, each with the codes that stand for it.
     pub codes: Option<BTreeMap<String, Vec<String>>>,
     pub join: Option<String>,
+    pub concat: Option<String>,
     pub sign: Option<Sign>,
     pub party: bool,
+    /// Paths from a party to its identifiers, the most reliable first.
+    pub identifiers: Option<Vec<String>>,
     pub position: bool,
     pub fields: Option<FieldSources>,
 }
@@ -71,14 +106,15 @@ pub struct Sign {
 }
 
 impl Definition {
-    pub fn parse(text: &str) -> Result<Self, String> {
+    /// A text can have several, with `---` between them.
+    pub fn parse_all(text: &str) -> Result<Vec<Self>, String> {
         if text.len() > MAX_MAPPING_BYTES {
             return Err(format!("it is larger than {} KiB", MAX_MAPPING_BYTES >> 10));
         }
         let text = text.trim_start_matches('\u{feff}');
         // Only this refuses a field that stands twice.
-        yaml_serde::from_str::<yaml_serde::Value>(text).map_err(|error| error.to_string())?;
-        yaml_serde::from_str(text).map_err(|error| error.to_string())
+        yaml::documents::<yaml_serde::Value>(text).map_err(|error| error.to_string())?;
+        yaml::documents(text).map_err(|error| error.to_string())
     }
 }
 

@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 use crate::{
     error::{DocumentError, quoted},
     parties::Parties,
+    path::Path,
     rule::{Indicator, Member, Operation, Rule},
     tree::Tree,
 };
@@ -94,8 +95,11 @@ impl<'a> Extraction<'a> {
             Operation::Join(separator) => {
                 Some(self.texts(nodes)?.join(separator)).filter(|text| !text.is_empty())
             }
+            Operation::Concat(separator) => {
+                Some(self.all_texts(nodes)?.join(separator)).filter(|text| !text.is_empty())
+            }
             Operation::Signed(indicator) => self.signed_amount(found, indicator)?,
-            Operation::Party => self.party(found)?,
+            Operation::Party(paths) => self.party(found, paths)?,
             Operation::Code(table) => {
                 let unknown = |code| {
                     tree.error(
@@ -119,12 +123,19 @@ impl<'a> Extraction<'a> {
         rule.conversion.apply(&text).map(Some).map_err(unfit)
     }
 
-    /// Those that are not empty, each once.
-    fn texts(&self, nodes: &[usize]) -> Result<Vec<&'a str>> {
+    /// Those that are not empty.
+    fn all_texts(&self, nodes: &[usize]) -> Result<Vec<&'a str>> {
         let mut texts =
             nodes.iter().map(|node| self.tree.text(*node)).collect::<Result<Vec<_>>>()?;
+        texts.retain(|text| !text.is_empty());
+        Ok(texts)
+    }
+
+    /// The same, each once.
+    fn texts(&self, nodes: &[usize]) -> Result<Vec<&'a str>> {
+        let mut texts = self.all_texts(nodes)?;
         let mut seen = BTreeSet::new();
-        texts.retain(|text| !text.is_empty() && (nodes.len() == 1 || seen.insert(*text)));
+        texts.retain(|text| nodes.len() == 1 || seen.insert(*text));
         Ok(texts)
     }
 
@@ -159,28 +170,39 @@ impl<'a> Extraction<'a> {
         Err(self.tree.error(found.nodes[0], format_args!("{} {what}; {ADVICE}", found.field)))
     }
 
-    fn party(&mut self, Match { field, nodes, .. }: Match<'a, '_>) -> Result<Option<String>> {
-        let identifiers = self.texts(nodes)?;
-        let Some(first) = identifiers.first() else { return Ok(None) };
-        let members: BTreeSet<_> =
-            identifiers.iter().filter_map(|identifier| self.parties.member(identifier)).collect();
-        let refusal = |what: String| {
-            let named: Vec<_> =
-                identifiers.iter().take(NAMED_IDENTIFIERS).map(|text| quoted(text)).collect();
-            self.tree.error(nodes[0], format_args!("the {field} {} {what}", named.join(", ")))
-        };
-        match members.into_iter().collect::<Vec<_>>()[..] {
-            [member] => {
-                self.members.insert((field, member));
-                Ok(Some(member.into()))
+    /// The most reliable identifiers must be known: a sister company may have the same address or
+    /// nearly the same name. The others must not contradict them.
+    fn party(&mut self, found: Match<'a, '_>, paths: &[Path]) -> Result<Option<String>> {
+        let Match { field, nodes, .. } = found;
+        let mut kinds = Vec::new();
+        for path in paths {
+            let nodes = path.select(self.tree, nodes)?;
+            let texts = self.texts(&nodes)?;
+            if !texts.is_empty() {
+                kinds.push(Identifiers { node: nodes[0], texts });
             }
-            [] => {
-                let error = refusal("is unknown; add it to the table of parties".into());
-                Err(DocumentError { unknown_party: Some((*first).into()), ..error })
-            }
-            [one, other, ..] => Err(refusal(format!(
-                "is both {one} and {other}; check the file and the table of parties"
-            ))),
         }
+
+        let Some(first) = kinds.first() else { return Ok(None) };
+        let refusal = |texts: &[&str], what: &str| {
+            let named: Vec<_> =
+                texts.iter().take(NAMED_IDENTIFIERS).map(|text| quoted(text)).collect();
+            self.tree.error(first.node, format_args!("the {field} {} {what}", named.join(", ")))
+        };
+        if !first.texts.iter().any(|text| self.parties.knows(text)) {
+            let error = refusal(&first.texts, "is unknown; add it to the table of parties");
+            return Err(DocumentError { unknown_party: Some(first.texts[0].into()), ..error });
+        }
+
+        let all: Vec<_> = kinds.iter().flat_map(|kind| kind.texts.iter().copied()).collect();
+        let member = self.parties.member_with(&all).map_err(|what| refusal(&all, &what))?;
+        self.members.insert((field, member));
+        Ok(Some(member.into()))
     }
+}
+
+/// The identifiers of one kind that a party has.
+struct Identifiers<'a> {
+    node: usize,
+    texts: Vec<&'a str>,
 }

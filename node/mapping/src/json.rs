@@ -46,7 +46,7 @@ fn add(tree: &mut TreeBuilder, parent: usize, name: &str, value: Value) -> Resul
     }
     let items = if let Value::Array(items) = value { items } else { vec![value] };
     for item in items.into_iter().filter(|item| !item.is_null()) {
-        let node = tree.add(parent, name.into())?;
+        let node = tree.add(parent, name)?;
         fill(tree, node, item)?;
     }
     Ok(())

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! mapping ─ definition ─┬─▶ rules ──────────┐
-//! schema of the type ───┘                   ├─▶ extraction ─▶ records
+//! schema of the type ───┘                   ├─▶ extraction ─▶ records, or a statement's bookings
 //! document ─ xml or json ─▶ tree ─ paths ───┤
 //! table of parties ─────────────────────────┘
 //! ```
@@ -16,40 +16,61 @@ mod conversion;
 mod definition;
 mod error;
 mod extraction;
+mod format;
+#[cfg(test)]
+mod invoice_tests;
 mod json;
+mod omissions;
 mod parties;
 mod path;
 mod rule;
+mod statement;
 #[cfg(test)]
 mod tests;
 mod tree;
 mod xml;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use minidlt_parse::schema::Fields;
 use serde::Serialize;
 use serde_json::Value;
 
 use self::{
-    definition::{Definition, Original},
-    extraction::Extraction,
+    definition::{Definition, UnreadForm},
+    format::Format,
     path::Path,
-    rule::{Compiler, Members},
+    rule::Compiler,
     tree::{ROOT, Tree},
 };
-pub use self::{error::DocumentError, parties::Parties};
+pub use self::{
+    error::DocumentError,
+    parties::Parties,
+    statement::{Period, gaps},
+};
 
 /// Limit: most bytes of a document that a mapping reads.
 pub const MAX_DOCUMENT_BYTES: usize = 32 << 20;
 /// Limit: most bytes of a mapping.
 pub const MAX_MAPPING_BYTES: usize = 256 << 10;
 
+/// The first field of a statement in MT940 follows within so many bytes of headers.
+const MT940_START: usize = 200;
+
+/// Today's version of a mapping, and then the one for the types of release 0.5.0.
+macro_rules! versions {
+    ($file:literal) => {
+        concat!(
+            include_str!(concat!("../shipped/", $file)),
+            "---\n",
+            include_str!(concat!("../shipped/0.5.0/", $file))
+        )
+    };
+}
+
 /// The mappings that are built in, each after its name.
-pub const SHIPPED: [(&str, &str); 2] = [
-    ("en16931", include_str!("../shipped/en16931.yaml")),
-    ("camt.053", include_str!("../shipped/camt.053.yaml")),
-];
+pub const SHIPPED: [(&str, &str); 2] =
+    [("en16931", versions!("en16931.yaml")), ("camt.053", versions!("camt.053.yaml"))];
 
 /// The text of the shipped mapping with this name.
 pub fn shipped(name: &str) -> Option<&'static str> {
@@ -59,33 +80,35 @@ pub fn shipped(name: &str) -> Option<&'static str> {
 /// Reads documents as records of one type.
 pub struct Mapper {
     formats: Vec<Format>,
+    /// The forms that are refused by their names, each after its root.
+    unread: Vec<(Path, UnreadForm)>,
     parties: Parties,
 }
 
-/// One kind of document.
-struct Format {
-    title: String,
-    root: Path,
-    records: Path,
-    original: Original,
-    members: Members,
-    /// The fields that the type does not allow.
-    foreign: Vec<String>,
-}
-
 /// What was read from one document.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct MappedDocument {
     pub records: Vec<MappedRecord>,
     /// The fields that the mapping gives. A record on the ledger keeps its others, such as its
     /// state.
     pub fields: Vec<String>,
-    /// The name under which the file is attached to its first record, if it may be. It is not the
+    /// The name under which the file is attached to one of its records, if it may be. It is not the
     /// file's own, so that two copies make the same transaction.
     pub original: Option<&'static str>,
-    /// What people should know.
+    /// The position of that record.
+    pub attached_to: usize,
+    /// What people should know. A note that names no file is the same for many documents.
     pub notes: Vec<String>,
+    /// How many values the mapping leaves out, by their paths.
+    pub left_out: BTreeMap<String, u64>,
+    /// What to do if a record differs from the ledger, unless that is to amend it.
+    pub if_changed: Option<String>,
+    /// Whether its records are bookings. Another file may then have the same records, and each is
+    /// to be loaded once.
+    pub is_statement: bool,
+    /// For [`gaps`].
+    pub periods: Vec<Period>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -102,26 +125,30 @@ impl Mapper {
         let texts =
             mapping.map_or_else(|| SHIPPED.map(|(_, text)| text).to_vec(), |text| vec![text]);
         let fields = Fields::of(schema);
-        let known = fields.names();
-        let mut formats = Vec::new();
+
+        let mut mapper = Self { formats: Vec::new(), unread: Vec::new(), parties };
         for text in texts {
-            let Definition { namespaces, documents } = Definition::parse(text)?;
-            let compiler = Compiler { namespaces: &namespaces };
-            for document in documents {
-                let is_foreign = |name: &&String| fields.is_closed() && !known.contains(name);
-                let locate = |what| format!("{}: {what}", document.title);
-                formats.push(Format {
-                    root: Path::parse(&document.root, &namespaces).map_err(locate)?,
-                    records: Path::parse(document.records.as_deref().unwrap_or("."), &namespaces)
-                        .map_err(locate)?,
-                    members: compiler.record(&document.fields, &fields).map_err(locate)?,
-                    foreign: document.fields.keys().filter(is_foreign).cloned().collect(),
-                    original: document.original,
-                    title: document.title,
-                });
+            for definition in Definition::parse_all(text)? {
+                mapper.add(definition, &fields)?;
             }
         }
-        Ok(Self { formats, parties })
+        Ok(mapper)
+    }
+
+    fn add(&mut self, definition: Definition, fields: &Fields) -> Result<(), String> {
+        let Definition { namespaces, documents, unread } = definition;
+        let compiler = Compiler { namespaces: &namespaces };
+        for document in documents {
+            let title = document.title.clone();
+            let format = Format::new(document, &compiler, fields);
+            self.formats.push(format.map_err(|what| format!("{title}: {what}"))?);
+        }
+
+        for form in unread {
+            let root = Path::parse(&form.root, &namespaces);
+            self.unread.push((root.map_err(|what| format!("{}: {what}", form.title))?, form));
+        }
+        Ok(())
     }
 
     /// `file` is the document's name in places and errors.
@@ -130,78 +157,47 @@ impl Mapper {
     }
 
     fn map(&self, file: &str, tree: &Tree) -> Result<MappedDocument, DocumentError> {
-        for format in &self.formats {
+        for format in self.formats.iter().filter(|format| format.lacking.is_none()) {
             let roots = format.root.select(tree, &[ROOT])?;
             if !roots.is_empty() {
                 return format.read(file, tree, &roots, &self.parties);
             }
         }
-        let expected =
-            self.formats.iter().map(|format| format.title.as_str()).collect::<Vec<_>>().join("; ");
-        Err(DocumentError::new(format!(
-            "it is {}, and the mapping reads only: {expected}; leave the file out, or use another \
-             mapping",
-            tree.kind()
-        )))
+        Err(self.refusal(tree)?)
     }
-}
 
-impl Format {
-    fn read(
-        &self,
-        file: &str,
-        tree: &Tree,
-        roots: &[usize],
-        parties: &Parties,
-    ) -> Result<MappedDocument, DocumentError> {
-        // No field is dropped: without its kind, a credit note would look like an invoice.
-        if !self.foreign.is_empty() {
-            return Err(DocumentError::new(format!(
-                "it is read as {}, but the record type has no field {}; choose a type that fits, \
-                 such as one of the example e-invoices, or use another mapping",
-                self.title,
-                self.foreign.join(", ")
-            )));
+    /// Says what a document is that no format reads, and what to do.
+    fn refusal(&self, tree: &Tree) -> Result<DocumentError, DocumentError> {
+        let mut kind = tree.kind();
+        let mut advice = String::from("leave the file out, or use another mapping");
+
+        for (root, form) in &self.unread {
+            if !root.select(tree, &[ROOT])?.is_empty() {
+                kind.clone_from(&form.title);
+                advice.clone_from(&form.advice);
+            }
         }
-        let parts = roots
-            .chunks(1)
-            .map(|root| self.records.select(tree, root))
-            .collect::<Result<Vec<_>, _>>()?;
-        let nodes = parts.concat();
-        let mut records = Vec::new();
-        let mut audiences = BTreeSet::new();
-        for node in &nodes {
-            let mut extraction = Extraction::new(tree, parties);
-            let value = extraction.object(&self.members, *node)?.into();
-            audiences.insert(extraction.into_members());
-            let place = if nodes.len() == 1 {
-                file.into()
-            } else {
-                format!("{file}: {}", tree.place(*node))
-            };
-            records.push(MappedRecord { place, value });
+        for format in &self.formats {
+            if let Some(field) = &format.lacking
+                && !format.root.select(tree, &[ROOT])?.is_empty()
+            {
+                advice = format!("this form needs a newer record type, with the field {field}");
+            }
         }
-        // The holders of one record must not learn those of others.
-        let obstacle = match self.original {
-            _ if records.is_empty() => Some("it has no records"),
-            _ if parts.iter().any(Vec::is_empty) => {
-                Some("a part without records may be another party's, so it is not attached")
-            }
-            Original::Single if records.len() > 1 => {
-                Some("it has several records, so it is not attached")
-            }
-            Original::First if audiences.len() > 1 => {
-                Some("its records have different parties, so it is not attached")
-            }
-            _ => None,
-        };
-        let name = if tree.is_xml() { "original.xml" } else { "original.json" };
-        Ok(MappedDocument {
-            records,
-            fields: self.members.iter().map(|member| member.name.clone()).collect(),
-            original: (obstacle.is_none() && self.original != Original::Never).then_some(name),
-            notes: obstacle.iter().map(|note| format!("{file}: {note}")).collect(),
-        })
+
+        let mut titles: Vec<_> = self
+            .formats
+            .iter()
+            .filter(|format| format.lacking.is_none())
+            .map(|format| format.title.as_str())
+            .collect();
+        // An older version of a format has the start of its title.
+        titles.sort_unstable_by(|one, other| other.cmp(one));
+        titles.dedup_by(|title, longer| longer.starts_with(*title));
+        Ok(DocumentError::new(format!(
+            "it is {kind}, and the mapping reads only: {}; {advice}",
+            titles.join("; ")
+        )))
     }
 }
 
@@ -223,6 +219,12 @@ fn parse(bytes: &[u8]) -> Result<Tree, DocumentError> {
              invoice has attached"
         }
         _ if bytes.starts_with(b"PK") => "it is an archive or a workbook; unpack an archive first",
+        _ if bytes.starts_with(b"UNA") || bytes.starts_with(b"UNB") => {
+            "it is EDIFACT; ask its sender for UBL or CII"
+        }
+        _ if bytes.windows(4).take(MT940_START).any(|start| start == b":20:") => {
+            "it is a statement in MT940; export it from the bank as camt.053"
+        }
         _ => "it is neither XML nor JSON; load a sheet by itself, without a mapping",
     };
     Err(DocumentError::new(what))

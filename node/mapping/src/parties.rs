@@ -1,14 +1,17 @@
 //! Which member a VAT number, an IBAN or another identifier stands for. Only the user says so: it
 //! proves no consent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::quoted;
 
 /// What the column of members may be called.
 const HEADINGS: [&str; 3] = ["organisation", "organization", "member"];
+/// What a column may be called whose identifiers several members share.
+const GROUP_HEADINGS: [&str; 2] = ["group", "vat_group"];
 
-/// Identifiers are compared without their spaces and their case.
+/// Identifiers are compared without their spaces and their case. One that a group shares has all
+/// its members, with commas between them.
 #[derive(Debug, Clone, Default, serde::Serialize)]
 pub struct Parties(BTreeMap<String, String>);
 
@@ -21,7 +24,7 @@ impl Parties {
         if known != member {
             return Err(format!(
                 "{} stands for both {known} and {member}; remove one, or the column if it has no \
-                 identifiers",
+                 identifiers; the number of a VAT group belongs in a column vat_group",
                 quoted(identifier)
             ));
         }
@@ -41,26 +44,65 @@ impl Parties {
             .trim(csv::Trim::All)
             .from_reader(text.as_bytes());
         let headings = table.headers().map_err(|error| error.to_string())?;
-        let column =
-            headings.iter().position(|heading| HEADINGS.contains(&heading.to_lowercase().as_str()));
+        let headings: Vec<_> = headings.iter().map(str::to_lowercase).collect();
+        let column = headings.iter().position(|heading| HEADINGS.contains(&heading.as_str()));
         let column = column.ok_or(
             "it has no column \"organisation\"; begin with a line such as: organisation,vat,iban",
         )?;
+
+        let mut groups: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for (row, number) in table.records().zip(2..) {
             let row =
                 row.map_err(|_| format!("row {number} needs as many cells as the heading"))?;
-            for (_, identifier) in
-                row.iter().enumerate().filter(|(at, cell)| *at != column && !cell.is_empty())
-            {
-                self.add(identifier, &row[column])
-                    .map_err(|what| format!("row {number}: {what}"))?;
+            let member = &row[column];
+            for (at, identifier) in row.iter().enumerate() {
+                if at == column || identifier.is_empty() {
+                    continue;
+                }
+                if GROUP_HEADINGS.contains(&headings[at].as_str()) && !member.is_empty() {
+                    groups.entry(normalised(identifier)).or_default().insert(member.into());
+                    continue;
+                }
+                self.add(identifier, member).map_err(|what| format!("row {number}: {what}"))?;
             }
+        }
+
+        for (identifier, mut members) in groups {
+            members.extend(self.members(&identifier).into_iter().map(String::from));
+            self.0.insert(identifier, Vec::from_iter(members).join(","));
         }
         Ok(())
     }
 
-    pub(crate) fn member(&self, identifier: &str) -> Option<&str> {
-        self.0.get(&normalised(identifier)).map(String::as_str)
+    pub(crate) fn knows(&self, identifier: &str) -> bool {
+        !self.members(identifier).is_empty()
+    }
+
+    /// The one member that each known identifier stands for. The error completes a sentence about
+    /// the party.
+    pub(crate) fn member_with(&self, identifiers: &[&str]) -> Result<&str, String> {
+        let named = identifiers.iter().map(|identifier| self.members(identifier));
+        let named: Vec<_> = named.filter(|members| !members.is_empty()).collect();
+        let all: BTreeSet<_> = named.iter().flatten().copied().collect();
+        let is_common = |member: &&str| named.iter().all(|members| members.contains(member));
+        let common: Vec<_> = all.iter().copied().filter(is_common).collect();
+
+        match common[..] {
+            [member] => Ok(member),
+            [one, other, ..] => Err(format!(
+                "may be {one} or {other}; add its register number or its name to the table of \
+                 parties"
+            )),
+            [] => Err(format!(
+                "is both {}; check the file and the table of parties, where the number of a VAT \
+                 group belongs in a column vat_group",
+                Vec::from_iter(all).join(" and ")
+            )),
+        }
+    }
+
+    fn members(&self, identifier: &str) -> BTreeSet<&str> {
+        self.0.get(&normalised(identifier)).into_iter().flat_map(|all| all.split(',')).collect()
     }
 }
 

@@ -4,7 +4,7 @@
 //! path      = route ("|" route)*
 //! route     = "/" | "/"? step ("/" step)*
 //! step      = ("." | ".." | "*" | "@"? (prefix ":")? name) ("[" predicate "]")*
-//! predicate = number | path | path "=" ("'" text "'" | path)
+//! predicate = number | "last()" | "not(" predicate ")" | path | path "=" ("'" text "'" | path)
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +19,7 @@ const DEFAULT: &str = "default";
 /// Limit: deepest nesting of the conditions in a path.
 const MAX_NESTING: usize = 8;
 
-/// URIs by prefix. A URI that ends in `*` matches all URIs that begin with the text before the `*`.
+/// URIs by prefix. A `*` at the end, or at both ends, stands for any text.
 pub type Namespaces = BTreeMap<String, String>;
 
 pub struct Path(Vec<Vec<Step>>);
@@ -39,6 +39,8 @@ enum Axis {
 
 enum Predicate {
     Position(usize),
+    Last,
+    Not(Box<Predicate>),
     Exists(Path),
     HasText(Path, String),
     Equal(Path, Path),
@@ -53,6 +55,11 @@ impl Path {
             Err(what) => what,
         };
         Err(format!("path {text:?}: {what}"))
+    }
+
+    /// The path `.`.
+    pub fn same() -> Self {
+        Self(vec![vec![Step { axis: Axis::Same, predicates: Vec::new() }]])
     }
 
     /// Returns the nodes that the path leads to from any node in `from`, in document order.
@@ -114,24 +121,33 @@ impl Axis {
 
 fn is_in(node: &Node, namespace: &str) -> bool {
     let uri = node.namespace.as_deref().unwrap_or_default();
-    namespace.strip_suffix('*').map_or(uri == namespace, |beginning| uri.starts_with(beginning))
+    let Some(pattern) = namespace.strip_suffix('*') else { return uri == namespace };
+    pattern.strip_prefix('*').map_or(uri.starts_with(pattern), |middle| uri.contains(middle))
 }
 
 impl Predicate {
     fn filter(&self, tree: &Tree, nodes: Vec<usize>) -> Result<Vec<usize>, DocumentError> {
         let mut kept = Vec::new();
-        for (node, position) in nodes.into_iter().zip(1..) {
-            let holds = match self {
-                Self::Position(wanted) => position == *wanted,
-                Self::Exists(path) => !path.select(tree, &[node])?.is_empty(),
-                Self::HasText(path, text) => path.texts(tree, node)?.contains(text.as_str()),
-                Self::Equal(left, right) => {
-                    !left.texts(tree, node)?.is_disjoint(&right.texts(tree, node)?)
-                }
-            };
-            kept.extend(holds.then_some(node));
+        for (at, node) in nodes.iter().enumerate() {
+            if self.holds(tree, &nodes, at)? {
+                kept.push(*node);
+            }
         }
         Ok(kept)
+    }
+
+    fn holds(&self, tree: &Tree, nodes: &[usize], at: usize) -> Result<bool, DocumentError> {
+        let node = nodes[at];
+        Ok(match self {
+            Self::Position(wanted) => at + 1 == *wanted,
+            Self::Last => at + 1 == nodes.len(),
+            Self::Not(inner) => !inner.holds(tree, nodes, at)?,
+            Self::Exists(path) => !path.select(tree, &[node])?.is_empty(),
+            Self::HasText(path, text) => path.texts(tree, node)?.contains(text.as_str()),
+            Self::Equal(left, right) => {
+                !left.texts(tree, node)?.is_disjoint(&right.texts(tree, node)?)
+            }
+        })
     }
 }
 
@@ -209,6 +225,17 @@ impl<'a> Parser<'a> {
             return position
                 .map(Predicate::Position)
                 .ok_or_else(|| "positions are numbers from 1".into());
+        }
+
+        if self.skip("last()") {
+            return Ok(Predicate::Last);
+        }
+        if nesting <= MAX_NESTING && self.skip("not(") {
+            let inner = self.predicate(nesting + 1)?;
+            if !self.skip(")") {
+                return Err(self.expected(")"));
+            }
+            return Ok(Predicate::Not(inner.into()));
         }
 
         let left = self.path(nesting)?;

@@ -32,9 +32,13 @@ pub enum Operation {
     Constant(String),
     /// Values by their codes.
     Code(BTreeMap<String, String>),
+    /// The different texts.
     Join(String),
+    /// All texts.
+    Concat(String),
     Signed(Indicator),
-    Party,
+    /// The member that the texts at these paths name.
+    Party(Vec<Path>),
     Position,
     Object(Members),
 }
@@ -95,7 +99,19 @@ impl Compiler<'_> {
     }
 
     fn rule(&self, source: &Source, field: &Field, scope: &Scope) -> Result<Rule, String> {
-        let Source { path, each, value, codes, join, sign, party, position, fields } = source;
+        let Source {
+            path,
+            each,
+            value,
+            codes,
+            join,
+            concat,
+            sign,
+            party,
+            identifiers,
+            position,
+            fields,
+        } = source;
         let is_list = each.is_some();
         if is_list && path.is_some() {
             return Err("give `path` for one value, or `each` for a list".into());
@@ -105,8 +121,14 @@ impl Compiler<'_> {
             value.clone().map(Operation::Constant),
             codes.as_ref().map(by_code).transpose()?.map(Operation::Code),
             join.clone().map(Operation::Join),
+            concat.clone().map(Operation::Concat),
             sign.as_ref().map(|sign| self.indicator(sign)).transpose()?.map(Operation::Signed),
-            party.then_some(Operation::Party),
+            party.then(|| Operation::Party(vec![Path::same()])),
+            identifiers
+                .as_deref()
+                .map(|texts| self.paths(texts))
+                .transpose()?
+                .map(Operation::Party),
             position.then_some(Operation::Position),
             fields.as_ref().map(object).transpose()?.map(Operation::Object),
         ];
@@ -114,13 +136,18 @@ impl Compiler<'_> {
         let operation = operations.next().unwrap_or(Operation::Text);
         if operations.next().is_some() {
             return Err(
-                "give only one of value, codes, join, sign, party, position and fields".into()
+                "give only one of value, codes, join, concat, sign, party, identifiers, position and \
+ fields".into()
             );
         }
         let path =
             Path::parse(path.as_deref().or(each.as_deref()).unwrap_or("."), self.namespaces)?;
         let conversion = Conversion::of(if is_list { &field.item } else { &field.shape });
         Ok(Rule { path, is_list, operation, conversion })
+    }
+
+    fn paths(&self, texts: &[String]) -> Result<Vec<Path>, String> {
+        texts.iter().map(|text| Path::parse(text, self.namespaces)).collect()
     }
 
     fn indicator(&self, Sign { path, plus, minus }: &Sign) -> Result<Indicator, String> {

@@ -1,3 +1,5 @@
+//! The rules of mappings, and the output for the types of release 0.5.0.
+
 use encoding_rs::WINDOWS_1252;
 use serde_json::json;
 
@@ -7,7 +9,7 @@ const INVOICE: &str = include_str!("../../samples/e-invoices/invoice.xml");
 const CREDIT_NOTE: &str = include_str!("../../samples/e-invoices/credit-note.xml");
 const STATEMENT: &str = include_str!("../../samples/e-invoices/statement.xml");
 
-fn mapper(type_file: &str) -> Mapper {
+pub fn mapper(type_file: &str) -> Mapper {
     let mut parties = Parties::default();
     parties.add_table(include_str!("../../samples/e-invoices/members.csv")).unwrap();
     Mapper::new(None, &yaml_serde::from_str::<Value>(type_file).unwrap()["schema"], parties)
@@ -15,19 +17,19 @@ fn mapper(type_file: &str) -> Mapper {
 }
 
 fn invoice(bytes: impl AsRef<[u8]>) -> Result<Value, String> {
-    let read =
-        mapper(include_str!("../../samples/e-invoices/invoice.yaml")).read("a.xml", bytes.as_ref());
+    let read = mapper(include_str!("../../../integration/data/e-invoices-0.5.0/invoice.yaml"))
+        .read("a.xml", bytes.as_ref());
     read.map(|mut read| read.records.remove(0).value).map_err(|error| error.message)
 }
 
 fn statement(text: &str) -> Result<MappedDocument, String> {
-    let read = mapper(include_str!("../../samples/e-invoices/bank-entry.yaml"))
+    let read = mapper(include_str!("../../../integration/data/e-invoices-0.5.0/bank-entry.yaml"))
         .read("a.xml", text.as_bytes());
     read.map_err(|error| error.message)
 }
 
 #[track_caller]
-fn assert_refused<T>(result: Result<T, String>, expected: &str) {
+pub fn assert_refused<T>(result: Result<T, String>, expected: &str) {
     let message = result.err().unwrap_or_else(|| panic!("accepted, instead of: {expected}"));
     assert!(message.contains(expected), "{message}");
 }

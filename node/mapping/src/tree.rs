@@ -1,23 +1,23 @@
 //! A document as named nodes, whether it was XML or JSON. An attribute is a child whose name begins
 //! with `@`.
 
-use std::{cell::Cell, fmt::Display, ops::Index, rc::Rc};
+use std::{cell::Cell, collections::BTreeSet, fmt::Display, ops::Index, rc::Rc};
 
 use crate::error::{DocumentError, excerpt, quoted};
 
 /// Limit: most elements and attributes of a document.
-const MAX_NODES: usize = 1_000_000;
+const MAX_NODES: usize = 2_000_000;
 /// Limit: deepest nesting of a document.
 const MAX_DEPTH: u8 = 64;
 /// Limit: work on one document, as the nodes that its paths visit plus the bytes that they read.
-const MAX_WORK: usize = 64 << 20;
+const MAX_WORK: usize = 192 << 20;
 
 /// The node above the root element.
 pub const ROOT: usize = 0;
 
 #[derive(Default)]
 pub struct Node {
-    pub name: String,
+    pub name: Rc<str>,
     pub namespace: Option<Rc<str>>,
     pub text: String,
     /// `None` in JSON.
@@ -26,6 +26,8 @@ pub struct Node {
     /// Ordered by name, and then as in the document.
     children: Vec<usize>,
     depth: u8,
+    /// Whether a rule or a condition has read its text.
+    pub is_read: Cell<bool>,
 }
 
 /// Nodes are numbered in the order of the document.
@@ -34,41 +36,56 @@ pub struct Tree {
     work: Cell<usize>,
 }
 
-pub struct TreeBuilder(Vec<Node>);
+#[derive(Default)]
+pub struct TreeBuilder {
+    nodes: Vec<Node>,
+    /// Names and namespaces, each kept once.
+    names: BTreeSet<Rc<str>>,
+}
 
 impl TreeBuilder {
     pub fn new() -> Self {
-        Self(vec![Node::default()])
+        Self { nodes: vec![Node::default()], ..Self::default() }
     }
 
-    pub fn add(&mut self, parent: usize, name: String) -> Result<usize, String> {
-        let id = self.0.len();
-        let depth = self.0[parent].depth + 1;
+    pub fn intern(&mut self, name: &str) -> Rc<str> {
+        if let Some(known) = self.names.get(name) {
+            return known.clone();
+        }
+        let new = Rc::<str>::from(name);
+        self.names.insert(new.clone());
+        new
+    }
+
+    pub fn add(&mut self, parent: usize, name: &str) -> Result<usize, String> {
+        let id = self.nodes.len();
+        let depth = self.nodes[parent].depth + 1;
         if id > MAX_NODES {
             return Err(format!("it has more than {MAX_NODES} elements"));
         }
         if depth > MAX_DEPTH {
             return Err(format!("it is nested more than {MAX_DEPTH} deep"));
         }
-        self.0[parent].children.push(id);
-        self.0.push(Node { name, parent, depth, ..Node::default() });
+        let name = self.intern(name);
+        self.nodes[parent].children.push(id);
+        self.nodes.push(Node { name, parent, depth, ..Node::default() });
         Ok(id)
     }
 
     pub fn node(&mut self, id: usize) -> &mut Node {
-        &mut self.0[id]
+        &mut self.nodes[id]
     }
 
     pub fn is_empty(&self) -> bool {
-        self.0.len() == 1
+        self.nodes.len() == 1
     }
 
     /// Sorts the children, so that each of many entries finds its statement's account at once.
     pub fn finish(self) -> Tree {
-        let mut nodes = self.0;
+        let mut nodes = self.nodes;
         for id in 0..nodes.len() {
             let mut children = std::mem::take(&mut nodes[id].children);
-            children.sort_by_key(|child| nodes[*child].name.as_str());
+            children.sort_by_key(|child| &nodes[*child].name);
             nodes[id].children = children;
         }
         Tree { nodes, work: Cell::new(0) }
@@ -76,12 +93,17 @@ impl TreeBuilder {
 }
 
 impl Tree {
+    /// In the order of the document, from the [`ROOT`] on.
+    pub fn nodes(&self) -> &[Node] {
+        &self.nodes
+    }
+
     /// All children, or those with this name in any namespace.
     pub fn children(&self, parent: usize, name: Option<&str>) -> &[usize] {
         let all = &self[parent].children;
         let Some(name) = name else { return all };
-        let first = all.partition_point(|child| self[*child].name.as_str() < name);
-        let end = all.partition_point(|child| self[*child].name.as_str() <= name);
+        let first = all.partition_point(|child| &*self[*child].name < name);
+        let end = all.partition_point(|child| &*self[*child].name <= name);
         &all[first..end]
     }
 
@@ -96,6 +118,7 @@ impl Tree {
 
     pub fn text(&self, id: usize) -> Result<&str, DocumentError> {
         self.charge(self[id].text.len())?;
+        self[id].is_read.set(true);
         Ok(self[id].text.trim())
     }
 

@@ -1,6 +1,6 @@
 //! Reads XML. A DTD is refused, so no entity is expanded and nothing is fetched.
 
-use std::{borrow::Cow, collections::BTreeSet, fmt::Display, rc::Rc};
+use std::{borrow::Cow, fmt::Display, rc::Rc};
 
 use encoding_rs::{Encoding, UTF_8};
 use minidlt_parse::unicode::encoding_of;
@@ -8,7 +8,7 @@ use quick_xml::{
     NsReader, Reader, XmlVersion,
     escape::resolve_xml_entity,
     events::{BytesRef, BytesStart, Event},
-    name::{NamespaceResolver, ResolveResult},
+    name::{NamespaceError, NamespaceResolver, ResolveResult},
 };
 
 use crate::{
@@ -24,8 +24,7 @@ const DECLARATION_BYTES: usize = 200;
 pub fn parse(bytes: &[u8]) -> Result<Tree, DocumentError> {
     let refusal = |what| DocumentError::new(format!("{what}; ask its sender for a corrected file"));
     let text = decode(bytes).map_err(refusal)?;
-    let mut parser =
-        Parser { tree: TreeBuilder::new(), namespaces: BTreeSet::new(), open: ROOT, line: 1 };
+    let mut parser = Parser { tree: TreeBuilder::new(), open: ROOT, line: 1 };
     parser.read(&text).map_err(|what| refusal(format!("line {}: {what}", parser.line)))?;
     Ok(parser.tree.finish())
 }
@@ -68,9 +67,17 @@ fn malformed(cause: impl Display) -> String {
     format!("it is not well-formed XML: {}", excerpt(&cause.to_string()))
 }
 
+fn unreadable(error: quick_xml::Error) -> String {
+    match error {
+        quick_xml::Error::Namespace(NamespaceError::TooManyBindings(limit)) => {
+            format!("more than {limit} namespaces are declared at once")
+        }
+        other => malformed(other),
+    }
+}
+
 struct Parser {
     tree: TreeBuilder,
-    namespaces: BTreeSet<Rc<str>>,
     /// The innermost element that has not ended.
     open: usize,
     line: u32,
@@ -82,7 +89,7 @@ impl Parser {
         reader.config_mut().expand_empty_elements = true;
         let mut counted = 0;
         loop {
-            match reader.read_event().map_err(malformed)? {
+            match reader.read_event().map_err(unreadable)? {
                 Event::Start(element) => self.begin(&element, reader.resolver())?,
                 Event::End(_) => self.open = self.tree.node(self.open).parent,
                 Event::Text(text) => self.add_text(&text.xml10_content())?,
@@ -112,21 +119,21 @@ impl Parser {
             return Err(malformed("it has a second root element"));
         }
         let (namespace, name) = resolver.resolve_element(element.name());
-        self.open = self.add(namespace, name.as_ref().into())?;
+        self.open = self.add(namespace, name.as_ref())?;
         for attribute in element.attributes() {
             let attribute = attribute.map_err(malformed)?;
             if attribute.key.as_namespace_binding().is_some() {
                 continue;
             }
             let (namespace, name) = resolver.resolve_attribute(attribute.key);
-            let id = self.add(namespace, format!("@{}", name.as_ref()))?;
+            let id = self.add(namespace, &format!("@{}", name.as_ref()))?;
             self.tree.node(id).text =
                 attribute.normalized_value(XmlVersion::Implicit1_0).map_err(malformed)?.into();
         }
         Ok(())
     }
 
-    fn add(&mut self, namespace: ResolveResult<'_>, name: String) -> Result<usize, String> {
+    fn add(&mut self, namespace: ResolveResult<'_>, name: &str) -> Result<usize, String> {
         let namespace = match namespace {
             ResolveResult::Unbound => None,
             ResolveResult::Bound(uri) => Some(self.intern(uri.0)?),
@@ -145,12 +152,7 @@ impl Parser {
         if uri.len() > MAX_URI_BYTES {
             return Err(format!("a namespace has more than {MAX_URI_BYTES} bytes"));
         }
-        if let Some(known) = self.namespaces.get(uri) {
-            return Ok(known.clone());
-        }
-        let new = Rc::<str>::from(uri);
-        self.namespaces.insert(new.clone());
-        Ok(new)
+        Ok(self.tree.intern(uri))
     }
 
     fn add_text(&mut self, text: &str) -> Result<(), String> {

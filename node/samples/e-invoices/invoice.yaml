@@ -24,6 +24,22 @@ schema:
     payee: {title: Payee, type: string}
     pay_to: {title: Pay to, type: string}
     payment_reference: {title: Payment reference, type: string}
+    direct_debit: {title: Collected by direct debit, description: Do not pay it yourself., type: boolean}
+    mandate: {title: Mandate, type: string}
+    debited_account: {title: Debited account, type: string}
+    terms:
+      title: Payment terms
+      type: array
+      items:
+        type: object
+        properties:
+          text: {title: Text, type: string}
+          due: {title: Due, type: string, format: date}
+          amount: {title: Instalment, type: number, x-unit: /currency}
+          discount_percent: {title: Discount rate, type: number, x-unit: "%"}
+          discount: {title: Discount, type: number, x-unit: /currency}
+          discount_days: {title: Days of discount, type: number}
+        additionalProperties: false
     lines:
       title: Lines
       type: array
@@ -37,7 +53,8 @@ schema:
           price: {title: Price, type: number, x-unit: /currency}
           price_per: {title: Price per, type: number}
           vat_rate: {title: VAT rate, type: number, x-unit: "%"}
-          amount: {title: Amount, $ref: "#/$defs/amount"}
+          # Some senders round only the total.
+          amount: {title: Amount, type: number, x-unit: /currency, x-number: rate}
         required: [item, amount]
         additionalProperties: false
     line_total: {title: Line total, $ref: "#/$defs/amount"}
@@ -47,9 +64,11 @@ schema:
     vat_total: {title: VAT, $ref: "#/$defs/amount"}
     gross: {title: Gross, $ref: "#/$defs/amount"}
     prepaid: {title: Prepaid, $ref: "#/$defs/amount"}
+    third_party: {title: Claims of third parties, type: array, items: {$ref: "#/$defs/amount"}}
     rounding: {title: Rounding, $ref: "#/$defs/amount"}
     reason: {title: Reason for rejection, type: string}
-  required: [seller, kind, number, buyer, payable, status, issued, currency, lines, line_total, net, gross]
+  # Factur-X has profiles without lines, and one without their total.
+  required: [seller, kind, number, buyer, payable, status, issued, currency, net, gross]
   additionalProperties: false
 key: [seller, kind, number]
 # Both parties may load one file, and mean one record.
@@ -62,10 +81,11 @@ private:
   holders: [/seller, /buyer]
 indexes: [due, status]
 checks:
-  - rule: self.line_total == self.lines.map(l, l.amount).sum()
+  - rule: >-
+      !has(self.lines) || self.line_total == round(self.lines.map(l, l.amount).sum(), 2)
     message: The lines must add up to their total (BR-CO-10).
   - rule: >-
-      self.net == self.line_total
+      !has(self.line_total) || self.net == self.line_total
       - (has(self.allowance_total) ? self.allowance_total : 0)
       + (has(self.charge_total) ? self.charge_total : 0)
     message: The net total must be the lines, less allowances, plus charges (BR-CO-13).
@@ -73,10 +93,15 @@ checks:
       self.gross == self.net + (has(self.vat_total) ? self.vat_total : 0)
     message: The gross total must be the net total plus VAT (BR-CO-15).
   - rule: >-
-      self.payable == self.gross
+      !has(self.line_total) || self.payable == self.gross
       - (has(self.prepaid) ? self.prepaid : 0)
+      + (has(self.third_party) ? self.third_party.sum() : 0)
       + (has(self.rounding) ? self.rounding : 0)
     message: The payable amount must be the gross total, less prepayments, plus rounding (BR-CO-16).
+  - rule: self.issued == oldSelf.issued
+    message: >-
+      An invoice of another date has this number. If its seller restarts its numbers each year, use a type with issued
+      in its key.
 states:
   field: status
   first: [issued]

@@ -6,6 +6,12 @@
       <Id>2026-03</Id>
       <Acct><Id><IBAN>NL00BANK0000000002</IBAN></Id></Acct>
       <Bal>
+        <Tp><CdOrPrtry><Cd>OPBD</Cd></CdOrPrtry></Tp>
+        <Amt Ccy="EUR">10000.00</Amt>
+        <CdtDbtInd>CRDT</CdtDbtInd>
+        <Dt><Dt>2026-03-01</Dt></Dt>
+      </Bal>
+      <Bal>
         <Tp><CdOrPrtry><Cd>CLBD</Cd></CdOrPrtry></Tp>
         <Amt Ccy="EUR">8873.70</Amt>
         <CdtDbtInd>CRDT</CdtDbtInd>

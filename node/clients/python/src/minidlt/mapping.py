@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import logging
 from base64 import b64encode
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from hashlib import sha256
@@ -41,6 +43,10 @@ class MappedRows:
     originals: list[Original | None] = field(default_factory=list, repr=False)
     fields: set[str] = field(default_factory=set, repr=False)
     """Those that the mapping gives. A record on the ledger keeps its others."""
+    notes: list[str] = field(default_factory=list, repr=False)
+    """What people should know, such as a gap between bank statements. Each is also logged."""
+    left_out: Counter[str] = field(default_factory=Counter, repr=False)
+    """How many values the mapping leaves out, by their paths."""
 
     def __iter__(self) -> Iterator[Json]:
         """Return the rows."""
@@ -59,25 +65,54 @@ def read_documents(
         members = ask({"read_parties": {"table": Path(parties).read_text(encoding="utf-8")}}, ValueError)
     else:
         members = dict(parties)
-    mapped = MappedRows()
+
+    reader = _Reader({"schema": schema, "mapping": mapping, "parties": members})
     for path in paths:
-        _add(mapped, Path(path), {"schema": schema, "mapping": mapping, "parties": members})
-    return mapped
+        reader.add(Path(path))
+    return reader.finish()
 
 
-def _add(mapped: MappedRows, path: Path, terms: dict[str, Json]) -> None:
-    with path.open("rb") as file:
-        content = file.read(_MAX_BYTES + 1)
-    answer = ask({"map_document": terms | {"name": str(path), "bytes": b64encode(content).decode()}}, ValueError)
-    if "refusal" in answer:
-        raise ValueError(answer["refusal"])
-    for note in answer["notes"]:
-        logging.getLogger("minidlt").warning("%s", note)
-    original = Original(
-        path, {"name": answer["original"], "bytes": len(content), "sha256": sha256(content).hexdigest()}
-    )
-    mapped.fields.update(answer["fields"])
-    for number, record in enumerate(answer["records"]):
-        mapped.rows.append(record["value"])
-        mapped.places.append(record["place"])
-        mapped.originals.append(original if number == 0 and answer["original"] else None)
+class _Reader:
+    """Collects the documents of one load."""
+
+    def __init__(self, terms: dict[str, Json]) -> None:
+        self._terms = terms
+        self._mapped = MappedRows()
+        self._bookings: set[str] = set()
+        self._periods: list[Json] = []
+
+    def add(self, path: Path) -> None:
+        with path.open("rb") as file:
+            content = file.read(_MAX_BYTES + 1)
+        document = {"name": str(path), "bytes": b64encode(content).decode()}
+        answer = ask({"map_document": self._terms | document}, ValueError)
+        if "refusal" in answer:
+            raise ValueError(answer["refusal"])
+
+        mapped = self._mapped
+        mapped.fields.update(answer["fields"])
+        mapped.notes.extend(answer["notes"])
+        mapped.left_out.update(answer["left_out"])
+        self._periods.extend(answer["periods"])
+
+        original = None
+        if answer["original"]:
+            digest = sha256(content).hexdigest()
+            original = Original(path, {"name": answer["original"], "bytes": len(content), "sha256": digest})
+        for number, record in enumerate(answer["records"]):
+            # Statements may overlap.
+            if answer["is_statement"]:
+                booking = json.dumps(record["value"], default=str)
+                if booking in self._bookings:
+                    continue
+                self._bookings.add(booking)
+            mapped.rows.append(record["value"])
+            mapped.places.append(record["place"])
+            mapped.originals.append(original if number == answer["attached_to"] else None)
+
+    def finish(self) -> MappedRows:
+        gaps = ask({"find_gaps": {"periods": self._periods}}, ValueError)
+        self._mapped.notes = list(dict.fromkeys(gaps + self._mapped.notes))
+        for note in self._mapped.notes:
+            logging.getLogger("minidlt").warning("%s", note)
+        return self._mapped

@@ -37,6 +37,10 @@ export interface MappedDocument {
   /** Those that the mapping gives. A record on the ledger keeps its others. */
   readonly fields: readonly string[];
   readonly notes: readonly string[];
+  /** How many values the mapping leaves out, by their paths. */
+  readonly leftOut?: Readonly<Record<string, number>>;
+  /** Only a bank statement has these. `combineDocuments` reads them. */
+  readonly periods?: readonly unknown[] | undefined;
 }
 
 /** A document cannot be read. The message has its name, the place and the cause. */
@@ -45,7 +49,21 @@ export class BadDocument extends LedgerError {
   unknownParty: string | undefined;
 }
 
-type Answer = (MappedDocument & { original: string | null }) | { refusal: string; unknown_party: string | null };
+interface Answer {
+  readonly records: readonly Omit<MappedRecord, "original">[];
+  readonly fields: readonly string[];
+  readonly notes: readonly string[];
+  readonly original: string | null;
+  readonly attached_to: number;
+  readonly left_out: Readonly<Record<string, number>>;
+  readonly is_statement: boolean;
+  readonly periods: readonly unknown[];
+}
+
+interface Refusal {
+  readonly refusal: string;
+  readonly unknown_party: string | null;
+}
 
 /** Reads a table in CSV that has a column `organisation`, and others with identifiers. */
 export async function readParties(table: string): Promise<Record<string, string>> {
@@ -63,13 +81,45 @@ export async function readDocument(
   const answer = (await ask(
     { map_document: { name, bytes: toBase64(bytes), schema, mapping, parties } },
     TypeError,
-  )) as Answer;
+  )) as Answer | Refusal;
   if ("refusal" in answer) {
     throw Object.assign(new BadDocument(answer.refusal), { unknownParty: answer.unknown_party ?? undefined });
   }
+
   const original = answer.original === null ? undefined : new File([bytes], answer.original);
-  const records = answer.records.map((record, at) => ({ ...record, original: at === 0 ? original : undefined }));
-  return { records, fields: answer.fields, notes: answer.notes };
+  const records = answer.records.map((record, at) => ({
+    ...record,
+    original: at === answer.attached_to ? original : undefined,
+  }));
+  const periods = answer.is_statement ? answer.periods : undefined;
+  return { records, fields: answer.fields, notes: answer.notes, leftOut: answer.left_out, periods };
+}
+
+/** Joins the documents of one load. A booking that several statements have counts once, and gaps become notes. */
+export async function combineDocuments(documents: readonly MappedDocument[]): Promise<MappedDocument> {
+  const records: MappedRecord[] = [];
+  const bookings = new Set<string>();
+  for (const document of documents) {
+    for (const record of document.records) {
+      if (document.periods) {
+        const booking = JSON.stringify(record.value);
+        if (bookings.has(booking)) continue;
+        bookings.add(booking);
+      }
+      records.push(record);
+    }
+  }
+
+  const leftOut = new Map<string, number>();
+  for (const [path, count] of documents.flatMap((document) => Object.entries(document.leftOut ?? {}))) {
+    leftOut.set(path, (leftOut.get(path) ?? 0) + count);
+  }
+
+  const periods = documents.flatMap((document) => document.periods ?? []);
+  const gaps = (await ask({ find_gaps: { periods } }, TypeError)) as string[];
+  const notes = new Set([...gaps, ...documents.flatMap((document) => document.notes)]);
+  const fields = new Set(documents.flatMap((document) => document.fields));
+  return { records, fields: [...fields], notes: [...notes], leftOut: Object.fromEntries(leftOut) };
 }
 
 async function bytesOf(file: Attachable): Promise<Uint8Array<ArrayBuffer>> {
@@ -93,9 +143,9 @@ export async function loadDocuments(
   );
   const documents: MappedDocument[] = [];
   for (const file of files) documents.push(await readDocument(file, type.value.schema, options));
-  for (const note of documents.flatMap(({ notes }) => notes)) platform.warn(note);
-  const records = documents.flatMap((document) => document.records);
-  const fields = [...new Set(documents.flatMap((document) => document.fields))];
+  const { records, fields, notes } = await combineDocuments(documents);
+  for (const note of notes) platform.warn(note);
+
   const rows = records.map(({ value }) => value);
   try {
     return await load(table, rows, { ...options, fields, originals: records.map(({ original }) => original) });

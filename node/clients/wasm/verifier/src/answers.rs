@@ -17,6 +17,7 @@ use minidlt_core::{
     private::PrivateContent,
     types::{Hash, Height, Name, Timestamp},
 };
+use minidlt_mapping::{Period, gaps};
 use minidlt_proofs::{
     disclosure::{DisclosedField, Disclosure},
     genesis::Genesis,
@@ -69,6 +70,8 @@ pub enum Question {
     VerifyPrintable { genesis: String, html: String },
     /// The records of a document.
     MapDocument(MapDocument),
+    /// A sentence for each gap between the periods of bank statements.
+    FindGaps { periods: Vec<Period> },
     /// The members in a table of parties, by their identifiers.
     ReadParties { table: String },
     /// The disclosure of some fields of a private record.
@@ -110,8 +113,8 @@ thread_local! {
 }
 
 fn read(genesis: &str) -> Result<Genesis, String> {
-    let genesis: Genesis =
-        yaml_serde::from_str(genesis).map_err(|error| format!("not a genesis file: {error}"))?;
+    let genesis: Genesis = minidlt_parse::yaml::from_str(genesis)
+        .map_err(|error| format!("not a genesis file: {error}"))?;
     genesis.check_members().map_err(text)?;
     Ok(genesis)
 }
@@ -174,6 +177,7 @@ impl Question {
             Self::VerifyPrintable { genesis, html } => printable::verify(&html, &read(&genesis)?)
                 .map(|proof| STANDARD.encode(proof).into()),
             Self::MapDocument(document) => document.answer(),
+            Self::FindGaps { periods } => Ok(gaps(&periods).into()),
             Self::ReadParties { table } => read_parties(&table),
             Self::Hide(hide) => hide.answer(),
             Self::Open { opening, record } => open_field(&opening, &record),

@@ -47,6 +47,8 @@ pub struct KeyedSubmission<'a> {
     pub definition: &'a RecordType,
     /// The files of `--attach`.
     pub attached: &'a [AttachmentFile],
+    /// What a mapping advises for changed records, instead of `--amend`.
+    pub if_changed: Option<&'a str>,
     pub session: Session,
 }
 
@@ -180,7 +182,7 @@ impl KeyedSubmission<'_> {
 
         let path =
             if self.flags.is_mapped() { Path::new(self.file.name()) } else { &self.flags.file };
-        refuse(&survey.objections, path, self.file)?;
+        refuse(&survey.objections, path, self.file, self.if_changed)?;
         Ok(survey)
     }
 

@@ -1,6 +1,7 @@
 //! `minidlt submit` for documents that a mapping reads, such as e-invoices.
 
 use std::{
+    collections::{BTreeMap, BTreeSet},
     fs, io,
     path::{Path, PathBuf},
 };
@@ -10,7 +11,7 @@ use minidlt_client::{
     files::read_text,
     submission::{input::InputFile, mapped::MappedInput},
 };
-use minidlt_mapping::{MAX_MAPPING_BYTES, Mapper, Parties, SHIPPED, shipped};
+use minidlt_mapping::{MAX_MAPPING_BYTES, MappedDocument, Mapper, Parties, SHIPPED, shipped};
 use minidlt_protocol::record_type::RecordType;
 
 use super::{
@@ -23,6 +24,46 @@ use crate::{failure::Failure, progress::Meter, say};
 const MAX_PARTIES_BYTES: usize = 16 << 20;
 /// Limit: most refused documents that are listed.
 const LISTED_REFUSALS: usize = 1_000;
+/// Limit: most different notes of documents, and most paths that they leave out, that are listed.
+const LISTED_REMARKS: usize = 10_000;
+
+/// What documents say besides their records.
+#[derive(Default)]
+struct Remarks {
+    /// Each is printed once.
+    notes: BTreeSet<String>,
+    left_out: BTreeMap<String, u64>,
+    if_changed: Option<String>,
+}
+
+impl Remarks {
+    fn add(&mut self, document: MappedDocument, progress: &mut Meter) {
+        for note in document.notes {
+            if self.notes.len() < LISTED_REMARKS && self.notes.insert(note.clone()) {
+                progress.note(&note);
+            }
+        }
+
+        for (path, count) in document.left_out {
+            let is_listed =
+                self.left_out.len() < LISTED_REMARKS || self.left_out.contains_key(&path);
+            *self
+                .left_out
+                .entry(if is_listed { path } else { "other paths".into() })
+                .or_default() += count;
+        }
+        self.if_changed = self.if_changed.take().or(document.if_changed);
+    }
+
+    fn print_left_out(&self) {
+        if !self.left_out.is_empty() {
+            say::note("the mapping leaves out these values, which only the file has:");
+        }
+        for (path, count) in &self.left_out {
+            say::note(format_args!("{count:>7}  {path}"));
+        }
+    }
+}
 
 impl Submit {
     pub async fn submit_documents(&self, session: Session) -> Result<(), Failure> {
@@ -41,16 +82,26 @@ impl Submit {
             return Err(ClientError::Content { path: self.file.clone(), what: what.into() }.into());
         };
 
-        let file = self.read_documents(self.mapper(definition)?)?;
+        let mut remarks = Remarks::default();
+        let file = self.read_documents(self.mapper(definition)?, &mut remarks)?;
         if definition.privacy().is_none() && self.private_to.is_empty() {
             say::note(format_args!(
                 "type {name} is public, so new records do not get their documents attached"
             ));
         }
 
-        KeyedSubmission { flags: self, file: &file, name, definition, attached: &[], session }
-            .run()
-            .await
+        let if_changed = remarks.if_changed.as_deref();
+        KeyedSubmission {
+            flags: self,
+            file: &file,
+            name,
+            definition,
+            attached: &[],
+            if_changed,
+            session,
+        }
+        .run()
+        .await
     }
 
     fn mapper(&self, definition: &RecordType) -> Result<Mapper, ClientError> {
@@ -70,7 +121,11 @@ impl Submit {
     }
 
     /// Converts all documents to records. If any are refused, lists them and then fails.
-    fn read_documents(&self, mapper: Mapper) -> Result<InputFile, ClientError> {
+    fn read_documents(
+        &self,
+        mapper: Mapper,
+        remarks: &mut Remarks,
+    ) -> Result<InputFile, ClientError> {
         let mut paths = Vec::new();
         for path in [&self.file].into_iter().chain(&self.documents) {
             paths.extend(
@@ -85,10 +140,10 @@ impl Submit {
         for (path, done) in paths.iter().zip(1..) {
             match input.add(path) {
                 Ok(document) => {
-                    document.notes.iter().for_each(|note| progress.note(note));
                     for record in document.records.iter().filter(|_| self.check) {
                         progress.print(&format!("{}: {}", record.place, record.value));
                     }
+                    remarks.add(document, &mut progress);
                 }
                 Err(error) => {
                     refused += 1;
@@ -100,6 +155,11 @@ impl Submit {
             progress.update(done, paths.len() as u64, "read");
         }
         progress.finish();
+
+        if self.check {
+            remarks.print_left_out();
+        }
+        input.gaps().iter().for_each(say::warn);
 
         let all = counted(paths.len(), "document");
         if refused > 0 {

@@ -74,8 +74,15 @@ impl Submit {
         {
             if definition.keyed.is_some() {
                 let file = &input.whole().map_err(ClientError::from)?;
-                let submission =
-                    KeyedSubmission { flags: self, file, name, definition, attached, session };
+                let submission = KeyedSubmission {
+                    flags: self,
+                    file,
+                    name,
+                    definition,
+                    attached,
+                    if_changed: None,
+                    session,
+                };
                 return submission.run().await;
             }
             if self.amend {

@@ -61,7 +61,12 @@ impl Submit {
 }
 
 /// Lists the rows that prevent the load, and says what to do.
-pub fn refuse(objections: &Objections, path: &Path, file: &InputFile) -> Result<(), ClientError> {
+pub fn refuse(
+    objections: &Objections,
+    path: &Path,
+    file: &InputFile,
+    if_changed: Option<&str>,
+) -> Result<(), ClientError> {
     let &Objections { ref listed, differing, earlier, private, suspicious, count } = objections;
     if count == 0 {
         return Ok(());
@@ -72,8 +77,10 @@ pub fn refuse(objections: &Objections, path: &Path, file: &InputFile) -> Result<
     if count > listed.len() as u64 {
         say::note(format_args!("… and {} more", count - listed.len() as u64));
     }
+    let changed =
+        format!("different from the ledger ({})", if_changed.unwrap_or("to amend: --amend"));
     let kinds = [
-        (differing, "different from the ledger (to amend: --amend)"),
+        (differing, changed.as_str()),
         (earlier, "as in an earlier revision (to restore it: --amend --force)"),
         (
             private,

@@ -1,12 +1,13 @@
 //! Collects the records of many documents, such as e-invoices, as one input.
 
 use std::{
+    collections::HashSet,
     fs::File,
     io::{self, BufWriter, Read as _, Seek as _, Write as _},
     path::Path,
 };
 
-use minidlt_mapping::MAX_DOCUMENT_BYTES;
+use minidlt_mapping::{MAX_DOCUMENT_BYTES, Period, gaps};
 pub use minidlt_mapping::{MappedDocument, MappedRecord, Mapper, Parties, shipped};
 use minidlt_protocol::{
     keyed::MAX_KEYED_RECORD_BYTES, private::Attachment, record_type::Fit, transaction::Content,
@@ -25,13 +26,17 @@ pub struct MappedInput {
     mapper: Mapper,
     records: BufWriter<File>,
     origins: Origins,
+    /// The digests of the bookings so far. Statements may overlap.
+    bookings: HashSet<[u8; 32]>,
+    periods: Vec<Period>,
 }
 
 impl MappedInput {
     pub fn new(mapper: Mapper) -> Result<Self, ClientError> {
         let mut records = BufWriter::new(tempfile::tempfile().map_err(unwritable)?);
         records.write_all(b"[").map_err(unwritable)?;
-        Ok(Self { mapper, records, origins: Origins::default() })
+        let origins = Origins::default();
+        Ok(Self { mapper, records, origins, bookings: HashSet::new(), periods: Vec::new() })
     }
 
     /// Returns what was read. A refused document adds no record.
@@ -47,14 +52,27 @@ impl MappedInput {
             );
             return Err(ClientError::Content { path: path.into(), what });
         }
+
         let mut original = document.original.map(|name| original(path, name.into(), &bytes));
-        for MappedRecord { place, value, .. } in &document.records {
+        for (at, MappedRecord { place, value, .. }) in document.records.iter().enumerate() {
+            let value = value.to_string();
+            if document.is_statement && !self.bookings.insert(sha256(value.as_bytes())) {
+                continue;
+            }
+
+            let original = original.take_if(|_| at == document.attached_to);
             let separator = if self.origins.rows.is_empty() { "" } else { "," };
             writeln!(self.records, "{separator}{value}").map_err(unwritable)?;
-            self.origins.rows.push(Origin { place: place.clone(), original: original.take() });
+            self.origins.rows.push(Origin { place: place.clone(), original });
         }
         self.origins.fields.extend(document.fields.iter().cloned());
+        self.periods.extend(document.periods.iter().cloned());
         Ok(document)
+    }
+
+    /// Returns a sentence for each gap between the bank statements so far.
+    pub fn gaps(&self) -> Vec<String> {
+        gaps(&self.periods)
     }
 
     /// `name` stands for all documents in messages.

@@ -1,6 +1,13 @@
 /** Reads dropped files: documents, and perhaps their mapping and a table of parties. */
 
-import { BadDocument, type MappedRecord, readDocument, readParties } from "minidlt/browser";
+import {
+  BadDocument,
+  combineDocuments,
+  type MappedDocument,
+  type MappedRecord,
+  readDocument,
+  readParties,
+} from "minidlt/browser";
 
 import type { Parties } from "./parties.js";
 
@@ -9,11 +16,14 @@ const MAX_BYTES = 128 << 20;
 const MAPPING = /\.ya?ml$/i;
 const TABLE = /\.[ct]sv$/i;
 
-export interface Reading {
+interface Refusal {
+  readonly file: File;
+  readonly error: BadDocument;
+}
+
+export interface Reading extends MappedDocument {
   readonly records: (MappedRecord & { readonly file: File })[];
-  readonly refusals: { readonly file: File; readonly error: BadDocument }[];
-  readonly fields: Set<string>;
-  readonly notes: string[];
+  readonly refusals: Refusal[];
 }
 
 interface ReadingOptions {
@@ -40,19 +50,24 @@ export async function readAll(
   const mapping = await files.findLast(({ name }) => MAPPING.test(name))?.text();
   const table = await files.findLast(({ name }) => TABLE.test(name))?.text();
   const parties = { ...known, ...(table !== undefined && (await readParties(table))) };
-  const reading: Reading = { records: [], refusals: [], fields: new Set(), notes: [] };
+
+  const mapped: MappedDocument[] = [];
+  const refusals: Refusal[] = [];
+  const sources = new Map<MappedRecord, File>();
   for (const [done, file] of documents.entries()) {
     signal.throwIfAborted();
     onProgress(done);
     try {
-      const { records, fields, notes } = await readDocument(file, schema, { mapping, parties });
-      for (const record of records) reading.records.push({ ...record, file });
-      for (const field of fields) reading.fields.add(field);
-      reading.notes.push(...notes);
+      const document = await readDocument(file, schema, { mapping, parties });
+      mapped.push(document);
+      for (const record of document.records) sources.set(record, file);
     } catch (error) {
       if (!(error instanceof BadDocument)) throw error;
-      reading.refusals.push({ file, error });
+      refusals.push({ file, error });
     }
   }
-  return reading;
+
+  const combined = await combineDocuments(mapped);
+  const records = combined.records.map((record) => ({ ...record, file: sources.get(record)! }));
+  return { ...combined, records, refusals };
 }

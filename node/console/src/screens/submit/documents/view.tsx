@@ -25,6 +25,8 @@ import { type Reading, readAll } from "./reading.js";
 
 /** Limit: how many records are shown at once. */
 const PAGE = 50;
+/** Limit: how many paths are listed that the mapping leaves out. */
+const MAX_PATHS = 500;
 
 interface DocumentsProps<Type = RecordType> {
   readonly files: readonly File[];
@@ -183,6 +185,7 @@ function Outcome({ files, setFiles, terms, begin, reading, sheet, answer }: Outc
         ))}
       </ul>
       {pager}
+      <LeftOut counts={reading.leftOut ?? {}} />
       <div class="row">
         {changed.length > 0 && (
           <Checkbox label={`Amend ${counted(changed.length, "record")}`} checked={amend} set={setAmend} />
@@ -195,5 +198,24 @@ function Outcome({ files, setFiles, terms, begin, reading, sheet, answer }: Outc
         </span>
       </div>
     </>
+  );
+}
+
+function LeftOut({ counts }: { readonly counts: Readonly<Record<string, number>> }) {
+  const paths = Object.entries(counts);
+  if (paths.length === 0) return null;
+  return (
+    <More title="What only the files have">
+      {() => (
+        <ul class="items">
+          {paths.slice(0, MAX_PATHS).map(([path, count]) => (
+            <li key={path}>
+              <bdi>{visible(path)}</bdi> {counted(count, "value")}
+            </li>
+          ))}
+          {paths.length > MAX_PATHS && <li>{counted(paths.length - MAX_PATHS, "further path")}</li>}
+        </ul>
+      )}
+    </More>
   );
 }

@@ -1,0 +1,85 @@
+# An invoice or credit note as the mapping en16931 reads it. Only its two parties get it. The seller signs it, whatever
+# a file says, and the buyer approves or rejects it.
+schema:
+  title: Invoice
+  type: object
+  $defs:
+    # The console totals these only on request: a sum of invoices and credit notes would be wrong.
+    amount: {type: number, multipleOf: 0.01, x-unit: /currency, x-number: rate}
+  properties:
+    seller: {title: Seller, type: string, minLength: 1}
+    kind: {title: Kind, type: string, enum: [invoice, credit-note]}
+    number: {title: Number, type: string}
+    buyer: {title: Buyer, type: string, minLength: 1}
+    payable: {title: Payable, $ref: "#/$defs/amount"}
+    status: {title: Status, type: string, enum: [issued, approved, rejected]}
+    issued: {title: Issued, type: string, format: date}
+    due: {title: Due, type: string, format: date}
+    currency: {title: Currency, type: string, pattern: "^[A-Z]{3}$"}
+    type_code: {title: Type code, type: string}
+    seller_name: {title: Seller's name, type: string}
+    buyer_name: {title: Buyer's name, type: string}
+    order: {title: Order, type: string}
+    preceding: {title: Preceding invoice, type: string}
+    payee: {title: Payee, type: string}
+    pay_to: {title: Pay to, type: string}
+    payment_reference: {title: Payment reference, type: string}
+    lines:
+      title: Lines
+      type: array
+      minItems: 1
+      items:
+        type: object
+        properties:
+          item: {title: Item, type: string}
+          quantity: {title: Quantity, type: number}
+          unit: {title: Unit, type: string}
+          price: {title: Price, type: number, x-unit: /currency}
+          price_per: {title: Price per, type: number}
+          vat_rate: {title: VAT rate, type: number, x-unit: "%"}
+          amount: {title: Amount, $ref: "#/$defs/amount"}
+        required: [item, amount]
+        additionalProperties: false
+    line_total: {title: Line total, $ref: "#/$defs/amount"}
+    allowance_total: {title: Allowances, $ref: "#/$defs/amount"}
+    charge_total: {title: Charges, $ref: "#/$defs/amount"}
+    net: {title: Net, $ref: "#/$defs/amount"}
+    vat_total: {title: VAT, $ref: "#/$defs/amount"}
+    gross: {title: Gross, $ref: "#/$defs/amount"}
+    prepaid: {title: Prepaid, $ref: "#/$defs/amount"}
+    rounding: {title: Rounding, $ref: "#/$defs/amount"}
+    reason: {title: Reason for rejection, type: string}
+  required: [seller, kind, number, buyer, payable, status, issued, currency, lines, line_total, net, gross]
+  additionalProperties: false
+key: [seller, kind, number]
+# Both parties may load one file, and mean one record.
+common: true
+policy: {organisation_in: /seller, role: submitter}
+amend:
+  all: [{organisation_in: /seller, role: submitter}, {organisation_in: /buyer, role: submitter}]
+fixed: [buyer]
+private:
+  holders: [/seller, /buyer]
+indexes: [due, status]
+checks:
+  - rule: self.line_total == self.lines.map(l, l.amount).sum()
+    message: The lines must add up to their total (BR-CO-10).
+  - rule: >-
+      self.net == self.line_total
+      - (has(self.allowance_total) ? self.allowance_total : 0)
+      + (has(self.charge_total) ? self.charge_total : 0)
+    message: The net total must be the lines, less allowances, plus charges (BR-CO-13).
+  - rule: >-
+      self.gross == self.net + (has(self.vat_total) ? self.vat_total : 0)
+    message: The gross total must be the net total plus VAT (BR-CO-15).
+  - rule: >-
+      self.payable == self.gross
+      - (has(self.prepaid) ? self.prepaid : 0)
+      + (has(self.rounding) ? self.rounding : 0)
+    message: The payable amount must be the gross total, less prepayments, plus rounding (BR-CO-16).
+states:
+  field: status
+  first: [issued]
+  steps:
+    - {from: issued, to: approved, policy: {organisation_in: /buyer, role: submitter}}
+    - {from: issued, to: rejected, policy: {organisation_in: /buyer, role: submitter}, fields: [reason]}

@@ -1,0 +1,175 @@
+//! Reads one kind of document.
+
+use std::collections::BTreeSet;
+
+use minidlt_parse::schema::Fields;
+use serde_json::{Map, Value};
+
+use crate::{
+    MappedDocument, MappedRecord,
+    definition::{Document, Original},
+    error::DocumentError,
+    extraction::Extraction,
+    omissions::omissions,
+    parties::Parties,
+    path::Path,
+    rule::{Compiler, Members},
+    statement::{ADDED_FIELDS, Bookings, Reading, StatementRules},
+    tree::Tree,
+};
+
+pub struct Format {
+    pub title: String,
+    pub root: Path,
+    /// The field that the type would need, if it is for another type.
+    pub lacking: Option<String>,
+    records: Path,
+    original: Original,
+    warning: Option<String>,
+    if_changed: Option<String>,
+    statement: Option<StatementRules>,
+    members: Members,
+    /// The fields that it gives.
+    fields: Vec<String>,
+    /// Those of them that the type does not allow.
+    foreign: Vec<String>,
+}
+
+/// A record, and where the document has it.
+struct Entry {
+    node: usize,
+    value: Map<String, Value>,
+}
+
+impl Format {
+    pub fn new(
+        document: Document,
+        compiler: &Compiler<'_>,
+        of_type: &Fields,
+    ) -> Result<Self, String> {
+        let path = |text: &str| Path::parse(text, compiler.namespaces);
+        let known = of_type.names();
+
+        let mut fields: Vec<_> = document.fields.keys().cloned().collect();
+        if document.statement.is_some() {
+            fields.extend(ADDED_FIELDS.map(String::from));
+        }
+        let is_foreign = |name: &&String| of_type.is_closed() && !known.contains(name);
+
+        Ok(Self {
+            root: path(&document.root)?,
+            records: path(document.records.as_deref().unwrap_or("."))?,
+            lacking: document.for_types_with.filter(|field| !known.contains(field)),
+            members: compiler.record(&document.fields, of_type)?,
+            statement: document
+                .statement
+                .map(|rules| StatementRules::new(rules, compiler))
+                .transpose()?,
+            foreign: fields.iter().filter(is_foreign).cloned().collect(),
+            fields,
+            title: document.title,
+            original: document.original,
+            warning: document.warning,
+            if_changed: document.if_changed,
+        })
+    }
+
+    pub fn read(
+        &self,
+        file: &str,
+        tree: &Tree,
+        roots: &[usize],
+        parties: &Parties,
+    ) -> Result<MappedDocument, DocumentError> {
+        // No field is dropped: without its kind, a credit note would look like an invoice.
+        if !self.foreign.is_empty() {
+            return Err(DocumentError::new(format!(
+                "it is read as {}, but the record type has no field {}; choose a type that fits, \
+                 such as one of the example e-invoices, or use another mapping",
+                self.title,
+                self.foreign.join(", ")
+            )));
+        }
+
+        let mut document = MappedDocument {
+            fields: self.fields.clone(),
+            notes: self.warning.iter().cloned().collect(),
+            if_changed: self.if_changed.clone(),
+            is_statement: self.statement.is_some(),
+            ..MappedDocument::default()
+        };
+        let mut entries = Vec::new();
+        let mut audiences = BTreeSet::new();
+        let mut has_empty_part = false;
+        let mut bookings = Bookings::default();
+
+        for &root in roots {
+            let mut reading = Reading { tree, root, file, notes: &mut document.notes };
+            let mut nodes = self.records.select(tree, &[root])?;
+            if let Some(statement) = &self.statement {
+                statement.drop_pending(&mut nodes, &mut reading)?;
+            }
+            has_empty_part |= nodes.is_empty();
+
+            let mut booked = Vec::new();
+            for node in nodes {
+                let mut extraction = Extraction::new(tree, parties);
+                let value = extraction.object(&self.members, node)?;
+                audiences.insert(extraction.into_members());
+                if self.statement.is_none() {
+                    entries.push(Entry { node, value });
+                    continue;
+                }
+
+                let (booking, values) = bookings.add(value, tree)?;
+                booked.push(booking);
+                entries.extend(values.into_iter().map(|value| Entry { node, value }));
+            }
+
+            if let Some(statement) = &self.statement {
+                document.periods.extend(statement.check(booked, &mut reading)?);
+            }
+        }
+
+        // The holders of one record must not learn those of others.
+        let obstacle = match self.original {
+            _ if entries.is_empty() => Some("it has no records"),
+            _ if has_empty_part => {
+                Some("a part without records may be another party's, so it is not attached")
+            }
+            Original::Single if entries.len() > 1 => {
+                Some("it has several records, so it is not attached")
+            }
+            Original::First if audiences.len() > 1 => {
+                Some("its records have different parties, so it is not attached")
+            }
+            _ => None,
+        };
+        document.notes.extend(obstacle.map(|note| format!("{file}: {note}")));
+        if obstacle.is_none() && self.original != Original::Never {
+            document.original = Some(if tree.is_xml() { "original.xml" } else { "original.json" });
+        }
+        if document.is_statement {
+            document.attached_to = latest_booking(&entries);
+        }
+
+        document.records = placed(entries, file, tree);
+        document.left_out = omissions(tree);
+        Ok(document)
+    }
+}
+
+/// Where exports overlap, the earlier entries are on the ledger already, and would get no file.
+fn latest_booking(entries: &[Entry]) -> usize {
+    let day = |at: &usize| entries[*at].value.get("booked").and_then(Value::as_str);
+    (0..entries.len()).max_by_key(day).unwrap_or_default()
+}
+
+fn placed(entries: Vec<Entry>, file: &str, tree: &Tree) -> Vec<MappedRecord> {
+    let is_single = entries.len() == 1;
+    let record = |Entry { node, value }| {
+        let place = if is_single { file.into() } else { format!("{file}: {}", tree.place(node)) };
+        MappedRecord { place, value: value.into() }
+    };
+    entries.into_iter().map(record).collect()
+}

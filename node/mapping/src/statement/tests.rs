@@ -1,0 +1,214 @@
+use std::collections::BTreeMap;
+
+use minidlt_core::decimal::Decimal;
+use serde_json::{Value, json};
+
+use crate::{
+    MappedDocument, Mapper, Period, gaps,
+    tests::{assert_refused, mapper},
+};
+
+const TYPE: &str = include_str!("../../../samples/e-invoices/bank-entry.yaml");
+const SAMPLE: &str = include_str!("../../../samples/e-invoices/statement.xml");
+
+/// An entry of March 2026.
+#[derive(Clone)]
+struct Entry {
+    day: u64,
+    amount: i64,
+    more: String,
+}
+
+fn entry(day: u64, amount: i64, more: &str) -> Entry {
+    Entry { day, amount, more: more.into() }
+}
+
+fn signed(amount: i64) -> String {
+    let direction = if amount < 0 { "DBIT" } else { "CRDT" };
+    format!("<Amt Ccy='EUR'>{}.00</Amt><CdtDbtInd>{direction}</CdtDbtInd>", amount.abs())
+}
+
+fn total(entries: &[Entry]) -> i64 {
+    entries.iter().map(|entry| entry.amount).sum()
+}
+
+/// The file of a statement. The bank numbers its entries anew in each one.
+fn export(opening: i64, entries: &[Entry]) -> String {
+    let balance = |code: &str, amount, day: u64| {
+        let kind = format!("<Tp><CdOrPrtry><Cd>{code}</Cd></CdOrPrtry></Tp>");
+        format!("<Bal>{kind}{}<Dt><Dt>2026-03-{day:02}</Dt></Dt></Bal>", signed(amount))
+    };
+    let mut body = balance("OPBD", opening, entries[0].day);
+    body += &balance("CLBD", opening + total(entries), entries[entries.len() - 1].day);
+    for (position, Entry { day, amount, more }) in entries.iter().enumerate() {
+        let booked = format!("<BookgDt><Dt>2026-03-{day:02}</Dt></BookgDt>");
+        body +=
+            &format!("<Ntry><NtryRef>{position}</NtryRef>{}{booked}{more}</Ntry>", signed(*amount));
+    }
+
+    let account = "<Acct><Id><IBAN>NL00BANK0000000002</IBAN></Id></Acct>";
+    format!(
+        "<Document xmlns='urn:iso:std:iso:20022:tech:xsd:camt.053.001.08'><BkToCstmrStmt>\
+         <Stmt><Id>{opening}</Id>{account}{body}</Stmt></BkToCstmrStmt></Document>"
+    )
+}
+
+fn read(text: &str) -> Result<MappedDocument, String> {
+    thread_local!(static MAPPER: Mapper = mapper(TYPE));
+    MAPPER.with(|mapper| mapper.read("a.xml", text.as_bytes())).map_err(|error| error.message)
+}
+
+fn values(text: &str) -> Vec<Value> {
+    read(text).unwrap().records.into_iter().map(|record| record.value).collect()
+}
+
+fn sum<'a>(records: impl IntoIterator<Item = &'a Value>) -> Decimal {
+    let amounts = records.into_iter().map(|record| Decimal::try_from(&record["amount"]).unwrap());
+    amounts.fold(Decimal::ZERO, |sum, amount| sum.checked_add(amount).unwrap())
+}
+
+/// A small generator, so that a failure repeats.
+struct Dice(u64);
+
+impl Dice {
+    fn below(&mut self, end: usize) -> usize {
+        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (self.0 >> 33) as usize % end
+    }
+}
+
+/// Many of its entries are equal, and its references repeat or are placeholders.
+fn history(dice: &mut Dice, has_references: bool) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    for day in 1..=12 {
+        for _ in 0..1 + dice.below(5) {
+            let unique = format!("BK-{}", entries.len());
+            let references = ["", "NONREF", "NOTPROVIDED", "BK-SAME", &unique];
+            let reference = if has_references { &unique } else { references[dice.below(5)] };
+            let text = ["", "<AddtlNtryInf>Fee</AddtlNtryInf>"][dice.below(2)];
+            let amount = [-5, 5, 120][dice.below(3)];
+            entries.push(entry(
+                day,
+                amount,
+                &format!("<AcctSvcrRef>{reference}</AcctSvcrRef>{text}"),
+            ));
+        }
+    }
+    entries
+}
+
+#[test]
+fn overlapping_exports_add_up_to_the_closing_balance_in_any_order() {
+    for seed in 0..200 {
+        let dice = &mut Dice(seed);
+        // Only the bank's own references let an export end in the middle of a day.
+        let has_references = seed % 2 == 0;
+        let entries = history(dice, has_references);
+        let is_cut = |at: &usize| {
+            has_references
+                || [0, entries.len()].contains(at)
+                || entries[at - 1].day < entries[*at].day
+        };
+        let cuts: Vec<_> = (0..=entries.len()).filter(is_cut).collect();
+
+        let mut exports = Vec::new();
+        let mut covered = 0;
+        while covered < cuts.len() - 1 {
+            let start = cuts[covered - dice.below(covered + 1)];
+            covered = (covered + 1 + dice.below(4)).min(cuts.len() - 1);
+            let file = export(1_000 + total(&entries[..start]), &entries[start..cuts[covered]]);
+            exports.insert(dice.below(exports.len() + 1), file);
+        }
+
+        let mut ledger = BTreeMap::new();
+        let mut periods = Vec::new();
+        for document in exports.iter().map(|file| read(file).unwrap()) {
+            periods.extend(document.periods);
+            for record in document.records.into_iter().map(|record| record.value) {
+                let key = format!("{}/{}", record["booked"], record["booking"]);
+                assert_eq!(*ledger.entry(key).or_insert(record.clone()), record, "seed {seed}");
+            }
+        }
+        assert_eq!(ledger.len(), entries.len(), "seed {seed}");
+        assert_eq!(sum(ledger.values()), total(&entries).into(), "seed {seed}");
+        assert_eq!(gaps(&periods), [""; 0], "seed {seed}");
+    }
+}
+
+#[test]
+fn keys_stay_as_they_were_released() {
+    let referenced = export(0, &[entry(2, 100, "<AcctSvcrRef>BK-1</AcctSvcrRef>")]);
+    let records = [values(SAMPLE), values(&referenced)].concat();
+    let bookings: Vec<_> = records.iter().map(|record| &record["booking"]).collect();
+    assert_eq!(json!(bookings), json!(["B34e670bc00d5", "Bdf5498da6a25", "Bbfac0674cd5e"]));
+}
+
+#[test]
+fn missing_statement_and_merged_entries_are_gaps() {
+    let period = |opening, entries: &[Entry]| -> Period {
+        read(&export(opening, entries)).unwrap().periods.remove(0)
+    };
+    let monday = period(0, &[entry(2, 100, "")]);
+    let tuesday = period(100, &[entry(3, 30, "")]);
+    let wednesday = period(130, &[entry(4, 7, "")]);
+    assert!(gaps(&[wednesday.clone(), monday.clone(), tuesday]).is_empty());
+
+    let missing = gaps(&[wednesday, monday.clone()]).join("");
+    assert!(
+        missing.contains("closes with 100 EUR on 2026-03-02, and a.xml opens with 130"),
+        "{missing}"
+    );
+
+    let later_on_monday = period(100, &[entry(2, 100, ""), entry(3, 1, "")]);
+    let sunday = period(-9, &[entry(1, 9, "")]);
+    let merged = gaps(&[sunday, monday, later_on_monday]).join("");
+    assert!(merged.contains("cannot be told apart"), "{merged}");
+}
+
+#[test]
+fn statement_that_does_not_add_up_is_refused_unless_it_is_a_part() {
+    let short = export(10, &[entry(2, 100, "")]).replace(">110.00<", ">150.00<");
+    assert_refused(read(&short), "its entries lead from 10 to 110 EUR, but it closes with 150");
+
+    let page = "<StmtPgntn><PgNb>1</PgNb><LastPgInd>false</LastPgInd></StmtPgntn><Acct>";
+    let notes = read(&short.replace("<Acct>", page)).unwrap().notes.join("\n");
+    assert!(notes.contains("load the rest") && notes.contains("equal entries"), "{notes}");
+}
+
+#[test]
+fn report_has_the_bookings_of_its_statement_and_no_pending_entries() {
+    let statement = export(0, &[entry(2, 100, "<AcctSvcrRef>BK-1</AcctSvcrRef>")]);
+    let pending = format!("<Ntry>{}<Sts>PDNG</Sts></Ntry></Stmt>", signed(9));
+    let report = statement
+        .replace("</Stmt>", &pending)
+        .replace("urn:iso:std:iso:20022:tech:xsd:camt.053.001.08", "ISO:camt.052.001.02:APC")
+        .replace("BkToCstmrStmt", "BkToCstmrAcctRpt")
+        .replace("Stmt>", "Rpt>");
+
+    assert_eq!(values(&report), values(&statement));
+    assert!(read(&report).unwrap().notes[0].contains("1 pending entry"));
+}
+
+#[test]
+fn large_batch_continues_in_records_without_an_amount() {
+    let remittance = "<RmtInf><Ustrd>10</Ustrd><Ustrd>at</Ustrd><Ustrd>10</Ustrd></RmtInf>";
+    let payment = format!("<TxDtls><Amt Ccy='EUR'>2.00</Amt>{remittance}</TxDtls>");
+    let details = format!("<NtryDtls>{}</NtryDtls>", payment.repeat(2_000));
+    let records = values(&export(0, &[entry(2, -4_000, &details)]));
+
+    let payments: Vec<_> =
+        records.iter().flat_map(|record| record["payments"].as_array().unwrap()).collect();
+    assert_eq!(
+        *payments[1_999],
+        json!({"amount": "-2.00", "currency": "EUR", "remittance": "10 at 10"})
+    );
+    assert_eq!([sum(&records), sum(payments)], [Decimal::from(-4_000_i64); 2]);
+    assert_eq!(records[1]["part"], 2);
+    assert!(records.iter().all(|record| record.to_string().len() < 48 << 10));
+}
+
+#[test]
+fn file_goes_with_its_latest_booking() {
+    let file = export(0, &[entry(2, 1, ""), entry(4, 2, ""), entry(3, 3, "")]);
+    assert_eq!(read(&file).unwrap().attached_to, 1);
+}

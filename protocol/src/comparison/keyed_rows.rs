@@ -215,34 +215,39 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         }
 
         let version = self.version_for(current.as_ref());
-        let outcome = self.compare_under(version, row, id, current)?;
-        let outcome = self.upgrade_if_free(outcome, row, id, private.as_ref())?;
+        let may_upgrade = self.request.version.is_none() && version != self.latest_version();
+        let outcome = if may_upgrade {
+            self.compare_or_upgrade(row, id, current, private.as_ref())?
+        } else {
+            self.compare_under(version, row, id, current)?
+        };
         Ok(Judgement { outcome, private })
     }
 
-    /// Upgrades a record with its row if the row needs that, and it costs nothing. Otherwise the
-    /// outcome stays.
-    fn upgrade_if_free(
+    /// Upgrades a record with its row if the row needs that, and it costs nothing.
+    fn compare_or_upgrade(
         &mut self,
-        outcome: RowOutcome,
         row: &mut RowToCompare,
         id: &RecordId,
+        current: Option<Revision>,
         private: Option<&PrivateRevision>,
     ) -> Result<RowOutcome, HoldingsError> {
-        if self.request.version.is_some() || !needs_upgrade(&outcome) {
+        // A comparison completes its row, which then no longer shows what the user has left open.
+        let mut upgraded_row = row.clone();
+
+        let own_version = self.version_for(current.as_ref());
+        let outcome = self.compare_under(own_version, row, id, current)?;
+        if !needs_upgrade(&outcome) {
             return Ok(outcome);
         }
 
         let current = outcome.comparison.current.clone();
-        let own_version = self.version_for(current.as_ref());
-        if own_version == self.latest_version() {
-            return Ok(outcome);
-        }
-
-        let mut upgrade = self.compare_under(self.version_for(None), row, id, current)?;
+        let mut upgrade =
+            self.compare_under(self.latest_version(), &mut upgraded_row, id, current)?;
         upgrade.comparison.read += outcome.comparison.read;
         let holders = private.map_or(&[][..], |revision| revision.record.holders());
         if is_free_upgrade(&outcome, &upgrade, holders, self.request) {
+            *row = upgraded_row;
             return Ok(upgrade);
         }
 

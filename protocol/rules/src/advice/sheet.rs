@@ -42,6 +42,7 @@ pub struct ComparisonContext<'a, T> {
 }
 
 /// One row of a sheet.
+#[derive(Clone)]
 pub struct RowToCompare {
     pub content: Content,
     /// The revision from which the row was exported.

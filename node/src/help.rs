@@ -2,10 +2,7 @@
 
 use clap::{Command, builder::StyledStr};
 
-use crate::commands::{EVERYDAY, GROUPS};
-
-/// Headings, each with the names of its variants of [`crate::commands::Command`].
-pub type Groups = &'static [(&'static str, &'static [&'static str])];
+use crate::commands::{EVERYDAY, GROUPS, Groups};
 
 pub const FIRST_STEPS: &str = "\
 First steps:

@@ -17,13 +17,13 @@ pub fn mapper(type_file: &str) -> Mapper {
 }
 
 fn invoice(bytes: impl AsRef<[u8]>) -> Result<Value, String> {
-    let read = mapper(include_str!("../../../integration/data/e-invoices-0.5.0/invoice.yaml"))
-        .read("a.xml", bytes.as_ref());
+    let read =
+        mapper(include_str!("../shipped/0.5.0/types/invoice.yaml")).read("a.xml", bytes.as_ref());
     read.map(|mut read| read.records.remove(0).value).map_err(|error| error.message)
 }
 
 fn statement(text: &str) -> Result<MappedDocument, String> {
-    let read = mapper(include_str!("../../../integration/data/e-invoices-0.5.0/bank-entry.yaml"))
+    let read = mapper(include_str!("../shipped/0.5.0/types/bank-entry.yaml"))
         .read("a.xml", text.as_bytes());
     read.map_err(|error| error.message)
 }

@@ -10,7 +10,10 @@ mod operation;
 mod records;
 mod reports;
 
-use crate::{failure::Failure, help::Groups};
+use crate::failure::Failure;
+
+/// Headings, each with the names of its variants of [`Command`].
+pub type Groups = &'static [(&'static str, &'static [&'static str])];
 
 /// What `--help` lists. The others are in `help --all`, the reference and the completions.
 pub const EVERYDAY: Groups = &[

@@ -4,8 +4,11 @@ use std::time::Duration;
 
 use minidlt_protocol::types::Timestamp;
 
-use super::{smtp::FailureKind, subscription::INTERVAL};
+use super::smtp::FailureKind;
 
+/// Limit: the least time between two messages to a user, and the longest pause after a temporary
+/// failure.
+pub const INTERVAL: Duration = Duration::from_secs(300);
 const FIRST_RETRY: Duration = Duration::from_secs(2);
 /// Limit: the pause of all mail after the server has refused the node's login or its sender.
 /// Servers lock an account after a few failed logins. A restart ends the pause.

@@ -1,18 +1,15 @@
 //! When a user gets mail. There is no queue: each message tells what waits at that moment.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::collections::BTreeSet;
 
 use minidlt_protocol::types::{Hash, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    backoff::{Backoff, between},
+    backoff::{Backoff, INTERVAL, between},
     smtp::FailureKind,
 };
 
-/// Limit: the least time between two messages to a user, and the longest pause after a temporary
-/// failure.
-pub const INTERVAL: Duration = Duration::from_secs(300);
 const DAY_MILLIS: u64 = 86_400_000;
 /// The day of a daily message begins at 06:00 UTC.
 const DAY_START_MILLIS: u64 = DAY_MILLIS / 4;

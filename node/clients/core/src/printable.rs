@@ -54,6 +54,13 @@ impl Format {
         found.ok_or_else(|| format!("there is no printable format {number}; use 1 or 2"))
     }
 
+    fn layout(self) -> page::Layout {
+        match self {
+            Self::First => first::LAYOUT,
+            Self::Second => second::LAYOUT,
+        }
+    }
+
     /// The line before the proof.
     fn beginning(self) -> String {
         format!("<template id=\"minidlt-proof\" data-version=\"{}\">\n", self as u32)

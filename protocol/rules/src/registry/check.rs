@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::computed::named_message;
+use super::computed_mark::named_message;
 use crate::{
     detail::{ErrorDetail, pointer},
     schema::SchemaMismatch,

@@ -4,23 +4,10 @@
 use minidlt_cel::{CompileError, FormulaInputs};
 use serde_json::Value;
 
-use super::Check;
-
-const END: &str = " // computed";
-/// Stored types have it, so it is reworded only for display.
-const MESSAGE: &str = "A computed field must equal its formula.";
-
-/// Returns the message of a failed check with the name of the field, if that is computed.
-pub(super) fn named_message(message: &str, rule: &str) -> String {
-    let comparison = rule.strip_suffix(END).and_then(|rule| rule.split_once(" == ("));
-    let field = comparison.and_then(|(start, _)| start.rsplit_once("self."));
-    match field {
-        Some((_, field)) if message == MESSAGE => {
-            format!("The computed field {field} must equal its formula.")
-        }
-        _ => message.into(),
-    }
-}
+use super::{
+    Check,
+    computed_mark::{END, MESSAGE},
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]

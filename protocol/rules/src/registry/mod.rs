@@ -8,6 +8,7 @@
 mod book;
 mod check;
 mod computed;
+mod computed_mark;
 mod condition;
 mod contract;
 mod control;

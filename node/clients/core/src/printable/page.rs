@@ -9,8 +9,7 @@ use minidlt_core::{
     private::Attachment,
     types::{Hash, Height, Name, Timestamp},
 };
-
-use super::{Format, first, second};
+use serde_json::Value;
 
 const HEAD: &str = r#"<!doctype html>
 <html lang="en">
@@ -19,8 +18,17 @@ const HEAD: &str = r#"<!doctype html>
 <meta name="viewport" content="width=device-width, initial-scale=1">
 "#;
 
+/// What differs between the pages of the formats.
+#[derive(Clone, Copy)]
+pub struct Layout {
+    pub style: &'static str,
+    /// Returns the HTML of a record's content.
+    pub content: fn(&Value) -> String,
+    pub verify_command: &'static str,
+}
+
 pub struct Page {
-    format: Format,
+    layout: Layout,
     html: String,
 }
 
@@ -60,12 +68,9 @@ impl Facts {
 }
 
 impl Page {
-    pub fn new(format: Format, title: &str) -> Self {
-        let style = match format {
-            Format::First => first::STYLE,
-            Format::Second => second::STYLE,
-        };
-        let mut page = Self { format, html: format!("{HEAD}<style>\n{style}</style>\n") };
+    pub fn new(layout: Layout, title: &str) -> Self {
+        let style = layout.style;
+        let mut page = Self { layout, html: format!("{HEAD}<style>\n{style}</style>\n") };
         page.element("title", title);
         page.element("h1", title);
         page
@@ -93,10 +98,7 @@ impl Page {
 
     pub fn content(&mut self, content: &Content) -> Result<(), String> {
         let content = content.to_json().map_err(|error| error.to_string())?;
-        self.html += &match self.format {
-            Format::First => first::content(&content),
-            Format::Second => second::content(&content),
-        };
+        self.html += &(self.layout.content)(&content);
         Ok(())
     }
 
@@ -107,10 +109,7 @@ impl Page {
         facts.add("Network", basis.network);
         facts.add("Ledger as of", format_args!("block {}, {}", basis.height, time(basis.time)));
         self.facts(facts);
-        let command = match self.format {
-            Format::First => "verify-receipt",
-            Format::Second => "verify",
-        };
+        let command = self.layout.verify_command;
         self.paragraph(&format!(
             "This file contains its proof. A printout does not, and opening the file checks \
              nothing. Get the network's genesis file and its verification page from a member that \

@@ -25,7 +25,7 @@ pub fn render(format: Format, proof: &[u8], genesis: &Genesis) -> Result<String,
     let revision = revision.ok_or_else(absent)?;
 
     let noun = if revision.cancelled { "Cancelled record" } else { "Record" };
-    let mut page = Page::new(format, &format!("{noun}: {record_type} {key}"));
+    let mut page = Page::new(format.layout(), &format!("{noun}: {record_type} {key}"));
     page.content(&revision.content)?;
     page.heading("On the ledger");
     let mut facts = Facts::default();

@@ -56,7 +56,7 @@ pub fn render(format: Format, proof: &[u8], genesis: &Genesis) -> Result<String,
         }
     };
 
-    let mut page = Page::new(format, &title);
+    let mut page = Page::new(format.layout(), &title);
     page.paragraph(match summary.subject {
         Subject::Period { .. } => {
             "These are all that the organisation submitted, owns, held or read, or for which the \

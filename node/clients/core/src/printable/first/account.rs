@@ -5,10 +5,7 @@ use minidlt_proofs::statement::{AccountMovement, BalanceSummary};
 use minidlt_rules::books::Control;
 
 use super::content::{Column, table};
-use crate::printable::{
-    Format,
-    page::{Basis, Facts, Page, amount, escape, start, time},
-};
+use crate::printable::page::{Basis, Facts, Page, amount, escape, start, time};
 
 /// A private book names records by their ids, of which the end is enough.
 const OMITTED_DIGITS: usize = 56;
@@ -23,7 +20,7 @@ pub fn account(summary: &BalanceSummary, movements: &[AccountMovement], basis: &
         Some(_) => ("Freezes", "number of freezes", 0),
     };
     let account = if span.account.is_empty() { "all accounts together" } else { &span.account };
-    let mut page = Page::new(Format::First, &format!("{title}: {account}"));
+    let mut page = Page::new(super::LAYOUT, &format!("{title}: {account}"));
 
     let mut facts = Facts::default();
     facts.add("Book", &span.book);

@@ -3,9 +3,13 @@
 mod account;
 mod content;
 
-pub use self::{account::account, content::content};
+pub use self::account::account;
+use super::page::Layout;
 
-pub const STYLE: &str = "\
+pub const LAYOUT: Layout =
+    Layout { style: STYLE, content: content::content, verify_command: "verify-receipt" };
+
+const STYLE: &str = "\
 body { font: 11pt/1.4 system-ui, sans-serif; max-width: 52em; margin: 2em auto; padding: 0 1em; }
 h1 { font-size: 1.5em; }
 h2 { font-size: 1.1em; margin-top: 2em; break-after: avoid; }

@@ -9,10 +9,7 @@ use super::{
     content::text,
     table::{Column, tables},
 };
-use crate::printable::{
-    Format,
-    page::{Basis, Facts, Page, amount, escape, start, time},
-};
+use crate::printable::page::{Basis, Facts, Page, amount, escape, start, time};
 
 /// A private book names records by their ids, of which the end is enough.
 const OMITTED_DIGITS: usize = 56;
@@ -44,7 +41,7 @@ pub fn account(
     let name = &summary.span.account;
     let name = if name.is_empty() { "all accounts together" } else { name };
 
-    let mut page = Page::new(Format::Second, &format!("{title}: {name}"));
+    let mut page = Page::new(super::LAYOUT, &format!("{title}: {name}"));
     let closing = format!("Closing {figure} {}", account.with_unit(summary.closing.balance));
     page.add_html(&format!("<p class=\"figure\">{}</p>\n", escape(&closing)));
     if summary.ignores_value_dates() {

@@ -4,11 +4,15 @@ mod account;
 mod content;
 mod table;
 
-pub use self::{account::account, content::content};
+pub use self::account::account;
+use super::page::Layout;
+
+pub const LAYOUT: Layout =
+    Layout { style: STYLE, content: content::content, verify_command: "verify" };
 
 /// A cell hides what overflows, so that stacked accents cannot cover another row. Only a word that
 /// is marked as long is broken.
-pub const STYLE: &str = "\
+const STYLE: &str = "\
 @page { size: A4; margin: 15mm; @bottom-right { content: counter(page) ' / ' counter(pages); font: 8pt sans-serif; } }
 body { font: 10pt/1.35 system-ui, sans-serif; max-width: 180mm; margin: 2em auto; padding: 0 1em; }
 h1 { font-size: 1.5em; }

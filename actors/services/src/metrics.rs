@@ -197,6 +197,7 @@ impl Metrics {
     fn show_alerting_reasons(&self) {
         for (family, reason) in [
             (&self.connections_refused, "time-window"),
+            (&self.mail_failed, "refused"),
             (&self.mail_failed, "rejected"),
             (&self.messages_refused, "equivocation"),
             (&self.submissions_refused, "mempool-full"),

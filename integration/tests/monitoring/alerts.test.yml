@@ -180,8 +180,10 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'minidlt_mail_server_failing{instance="down"}', values: 1x20}
-      - {series: 'minidlt_mail_server_failing{instance="back"}', values: 1x9 0x10}
-      - {series: 'minidlt_mail_failed_total{instance="no-relay", reason="rejected"}', values: 0 5x19}
+      - {series: 'minidlt_mail_failed_total{instance="down", reason="refused"}', values: 0 1x19}
+      - {series: 'minidlt_mail_server_failing{instance="idle"}', values: 1x20}
+      - {series: 'minidlt_mail_failed_total{instance="idle", reason="unreachable"}', values: 3x20}
+      - {series: 'minidlt_mail_failed_total{instance="no-relay", reason="deferred"}', values: 0 1x19}
       - {series: 'minidlt_mail_sent_total{instance="no-relay"}', values: 0x20}
       - {series: 'minidlt_mail_failed_total{instance="typos", reason="rejected"}', values: 0 5x19}
       - {series: 'minidlt_mail_sent_total{instance="typos"}', values: 0+1x20}

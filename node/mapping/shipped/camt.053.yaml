@@ -12,11 +12,15 @@ documents:
       | /Document/BkToCstmrAcctRpt/Rpt | /*/Document/BkToCstmrAcctRpt/Rpt
     records: Ntry
     original: first
+    if_changed: >-
+      if a report had other texts for this booking, add --amend; if it is another payment with the same reference, day and
+      amount, export the whole day as one file
     statement:
       pending: Ntry[Sts='PDNG'] | Ntry[Sts/*='PDNG'] | Ntry[Sts='INFO'] | Ntry[Sts/*='INFO'] | Ntry[Sts/*='FUTR']
+      interim: ../Rpt
       partial: >-
-        ../Rpt | StmtPgntn[not(PgNb='1')] | StmtPgntn[LastPgInd='false']
-        | ../GrpHdr/MsgPgntn[not(PgNb='1')] | ../GrpHdr/MsgPgntn[LastPgInd='false']
+        StmtPgntn[not(PgNb=1)] | StmtPgntn[LastPgInd='false'] | StmtPgntn[LastPgInd=0]
+        | ../GrpHdr/MsgPgntn[not(PgNb=1)] | ../GrpHdr/MsgPgntn[LastPgInd='false'] | ../GrpHdr/MsgPgntn[LastPgInd=0]
       account: Acct/Id/IBAN | Acct/Id/Othr/Id
       opening:
         - path: Bal[Tp/CdOrPrtry/Cd='OPBD'][1]
@@ -63,5 +67,5 @@ documents:
           text: AddtlTxInf
 unread:
   - title: a camt.054 notification
-    root: /Document/BkToCstmrDbtCdtNtfctn
+    root: /Document/BkToCstmrDbtCdtNtfctn | /*/Document/BkToCstmrDbtCdtNtfctn
     advice: the account's statement has the same bookings, so load that

@@ -54,7 +54,9 @@ pub struct Document {
 pub struct Statement {
     /// Finds the entries that are not booked yet.
     pub pending: Option<String>,
-    /// Finds something if the statement has only a part of a day.
+    /// Finds something in a report that a later statement repeats, perhaps with other texts.
+    pub interim: Option<String>,
+    /// Finds something if the statement is only a page of one.
     pub partial: Option<String>,
     pub account: Option<Alternatives>,
     /// These are objects with `amount`, `currency` and `day`.

@@ -6,7 +6,7 @@ use minidlt_parse::schema::Fields;
 use serde_json::{Map, Value};
 
 use crate::{
-    MappedDocument, MappedRecord,
+    MappedDocument, MappedRecord, Period,
     definition::{Document, Original},
     error::DocumentError,
     extraction::Extraction,
@@ -14,7 +14,7 @@ use crate::{
     parties::Parties,
     path::Path,
     rule::{Compiler, Members},
-    statement::{ADDED_FIELDS, Bookings, Reading, StatementRules},
+    statement::{ADDED_FIELDS, BOOKING, Bookings, Reading, StatementRules},
     tree::Tree,
 };
 
@@ -111,23 +111,19 @@ impl Format {
             }
             has_empty_part |= nodes.is_empty();
 
-            let mut booked = Vec::new();
+            let mut part = Vec::new();
             for node in nodes {
                 let mut extraction = Extraction::new(tree, parties);
-                let value = extraction.object(&self.members, node)?;
+                part.push(Entry { node, value: extraction.object(&self.members, node)? });
                 audiences.insert(extraction.into_members());
-                if self.statement.is_none() {
-                    entries.push(Entry { node, value });
-                    continue;
-                }
-
-                let (booking, values) = bookings.add(value, tree)?;
-                booked.push(booking);
-                entries.extend(values.into_iter().map(|value| Entry { node, value }));
             }
 
-            if let Some(statement) = &self.statement {
-                document.periods.extend(statement.check(booked, &mut reading)?);
+            match &self.statement {
+                None => entries.extend(part),
+                Some(rules) => {
+                    let period = book(rules, part, &mut bookings, &mut reading, &mut entries)?;
+                    document.periods.extend(period);
+                }
             }
         }
 
@@ -151,12 +147,33 @@ impl Format {
         }
         if document.is_statement {
             document.attached_to = latest_booking(&entries);
+            // A booking keeps the texts that only another export has.
+            document.fields = vec![BOOKING.into()];
         }
 
         document.records = placed(entries, file, tree);
         document.left_out = omissions(tree);
         Ok(document)
     }
+}
+
+/// Adds the records of one statement's entries to `booked`.
+fn book(
+    rules: &StatementRules,
+    entries: Vec<Entry>,
+    bookings: &mut Bookings,
+    reading: &mut Reading<'_>,
+    booked: &mut Vec<Entry>,
+) -> Result<Option<Period>, DocumentError> {
+    let balances = rules.balances(reading);
+    bookings.begin(balances.as_ref());
+    let mut of_statement = Vec::new();
+    for Entry { node, value } in entries {
+        let (booking, values) = bookings.add(value, reading.tree)?;
+        of_statement.push(booking);
+        booked.extend(values.into_iter().map(|value| Entry { node, value }));
+    }
+    rules.check(balances, of_statement, reading)
 }
 
 /// Where exports overlap, the earlier entries are on the ledger already, and would get no file.

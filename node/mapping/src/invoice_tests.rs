@@ -105,6 +105,9 @@ fn party_is_found_by_all_its_identifiers() {
         buyer(group, &UBL.replace("Buyer B.V.", "Third B.V.")),
         "may be Buyer or Carrier",
     );
+    let only_member = "Buyer,,NL000000002B01,Buyer B.V.";
+    assert_eq!(buyer(only_member, UBL), Ok(json!("Buyer")));
+    assert_refused(buyer(only_member, &to_sister), "or another company of its group");
 }
 
 #[test]
@@ -118,6 +121,11 @@ fn what_is_left_out_is_counted_by_its_path() {
     for path in ["/Invoice/DueDate", "/Invoice/Note/@languageID"] {
         assert!(!document.left_out.contains_key(path), "{path}");
     }
+
+    let by_card =
+        "<cac:PaymentMeans><cbc:PaymentMeansCode>48</cbc:PaymentMeansCode></cac:PaymentMeans>";
+    let document = mapper(TYPE).read("a.xml", with(UBL, by_card, "<cbc:DueDate>").as_bytes());
+    assert!(document.unwrap().left_out.contains_key("/Invoice/PaymentMeans/PaymentMeansCode"));
 }
 
 #[test]

@@ -46,7 +46,7 @@ use self::{
 pub use self::{
     error::DocumentError,
     parties::Parties,
-    statement::{Period, gaps},
+    statement::{BookingSet, Period, gaps},
 };
 
 /// Limit: most bytes of a document that a mapping reads.
@@ -104,8 +104,7 @@ pub struct MappedDocument {
     pub left_out: BTreeMap<String, u64>,
     /// What to do if a record differs from the ledger, unless that is to amend it.
     pub if_changed: Option<String>,
-    /// Whether its records are bookings. Another file may then have the same records, and each is
-    /// to be loaded once.
+    /// Whether its records are bookings. Other files may have them, too: see [`BookingSet`].
     pub is_statement: bool,
     /// For [`gaps`].
     pub periods: Vec<Period>,
@@ -160,10 +159,27 @@ impl Mapper {
         for format in self.formats.iter().filter(|format| format.lacking.is_none()) {
             let roots = format.root.select(tree, &[ROOT])?;
             if !roots.is_empty() {
-                return format.read(file, tree, &roots, &self.parties);
+                let mut document = format.read(file, tree, &roots, &self.parties)?;
+                // The part that is not read may be another party's.
+                if let Some(UnreadForm { title, .. }) = self.unread_form(tree)? {
+                    document.original = None;
+                    let note =
+                        format!("it also has {title}, which is left out, so it is not attached");
+                    document.notes.push(format!("{file}: {note}"));
+                }
+                return Ok(document);
             }
         }
         Err(self.refusal(tree)?)
+    }
+
+    fn unread_form(&self, tree: &Tree) -> Result<Option<&UnreadForm>, DocumentError> {
+        for (root, form) in &self.unread {
+            if !root.select(tree, &[ROOT])?.is_empty() {
+                return Ok(Some(form));
+            }
+        }
+        Ok(None)
     }
 
     /// Says what a document is that no format reads, and what to do.
@@ -171,11 +187,9 @@ impl Mapper {
         let mut kind = tree.kind();
         let mut advice = String::from("leave the file out, or use another mapping");
 
-        for (root, form) in &self.unread {
-            if !root.select(tree, &[ROOT])?.is_empty() {
-                kind.clone_from(&form.title);
-                advice.clone_from(&form.advice);
-            }
+        if let Some(form) = self.unread_form(tree)? {
+            kind.clone_from(&form.title);
+            advice.clone_from(&form.advice);
         }
         for format in &self.formats {
             if let Some(field) = &format.lacking

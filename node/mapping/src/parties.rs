@@ -11,7 +11,7 @@ const HEADINGS: [&str; 3] = ["organisation", "organization", "member"];
 const GROUP_HEADINGS: [&str; 2] = ["group", "vat_group"];
 
 /// Identifiers are compared without their spaces and their case. One that a group shares has all
-/// its members, with commas between them.
+/// its members, each with a comma after it.
 #[derive(Debug, Clone, Default, serde::Serialize)]
 pub struct Parties(BTreeMap<String, String>);
 
@@ -69,7 +69,7 @@ impl Parties {
 
         for (identifier, mut members) in groups {
             members.extend(self.members(&identifier).into_iter().map(String::from));
-            self.0.insert(identifier, Vec::from_iter(members).join(","));
+            self.0.insert(identifier, Vec::from_iter(members).join(",") + ",");
         }
         Ok(())
     }
@@ -87,12 +87,16 @@ impl Parties {
         let is_common = |member: &&str| named.iter().all(|members| members.contains(member));
         let common: Vec<_> = all.iter().copied().filter(is_common).collect();
 
+        // A group may have companies that the table lacks.
+        let is_own = |identifier: &&str| {
+            self.0.get(&normalised(identifier)).is_some_and(|members| !members.contains(','))
+        };
+        let advice = "add its register number or its name to the table of parties, and use a type \
+                      of release 0.6.0 or later";
         match common[..] {
-            [member] => Ok(member),
-            [one, other, ..] => Err(format!(
-                "may be {one} or {other}; add its register number or its name to the table of \
-                 parties"
-            )),
+            [member] if identifiers.iter().any(is_own) => Ok(member),
+            [member] => Err(format!("may be {member} or another company of its group; {advice}")),
+            [one, other, ..] => Err(format!("may be {one} or {other}; {advice}")),
             [] => Err(format!(
                 "is both {}; check the file and the table of parties, where the number of a VAT \
                  group belongs in a column vat_group",
@@ -102,7 +106,11 @@ impl Parties {
     }
 
     fn members(&self, identifier: &str) -> BTreeSet<&str> {
-        self.0.get(&normalised(identifier)).into_iter().flat_map(|all| all.split(',')).collect()
+        self.0
+            .get(&normalised(identifier))
+            .into_iter()
+            .flat_map(|all| all.split_terminator(','))
+            .collect()
     }
 }
 

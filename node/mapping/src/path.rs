@@ -4,7 +4,7 @@
 //! path      = route ("|" route)*
 //! route     = "/" | "/"? step ("/" step)*
 //! step      = ("." | ".." | "*" | "@"? (prefix ":")? name) ("[" predicate "]")*
-//! predicate = number | "last()" | "not(" predicate ")" | path | path "=" ("'" text "'" | path)
+//! predicate = number | "last()" | "not(" predicate ")" | path | path "=" (number | "'" text "'" | path)
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,6 +43,7 @@ enum Predicate {
     Not(Box<Predicate>),
     Exists(Path),
     HasText(Path, String),
+    HasNumber(Path, u64),
     Equal(Path, Path),
 }
 
@@ -76,7 +77,24 @@ impl Path {
     }
 
     fn texts<'a>(&self, tree: &'a Tree, from: usize) -> Result<BTreeSet<&'a str>, DocumentError> {
-        self.select(tree, &[from])?.into_iter().map(|node| tree.text(node)).collect()
+        self.select(tree, &[from])?.into_iter().map(|node| tree.peek(node)).collect()
+    }
+
+    /// Only a text that is wanted counts as read.
+    fn finds(
+        &self,
+        tree: &Tree,
+        from: usize,
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> Result<bool, DocumentError> {
+        let mut is_found = false;
+        for node in self.select(tree, &[from])? {
+            if is_wanted(tree.peek(node)?) {
+                tree[node].is_read.set(true);
+                is_found = true;
+            }
+        }
+        Ok(is_found)
     }
 }
 
@@ -143,9 +161,13 @@ impl Predicate {
             Self::Last => at + 1 == nodes.len(),
             Self::Not(inner) => !inner.holds(tree, nodes, at)?,
             Self::Exists(path) => !path.select(tree, &[node])?.is_empty(),
-            Self::HasText(path, text) => path.texts(tree, node)?.contains(text.as_str()),
+            Self::HasText(path, text) => path.finds(tree, node, |found| found == text)?,
+            Self::HasNumber(path, number) => {
+                path.finds(tree, node, |found| found.parse() == Ok(*number))?
+            }
             Self::Equal(left, right) => {
-                !left.texts(tree, node)?.is_disjoint(&right.texts(tree, node)?)
+                let texts = right.texts(tree, node)?;
+                left.finds(tree, node, |found| texts.contains(found))?
             }
         })
     }
@@ -248,6 +270,11 @@ impl<'a> Parser<'a> {
                 self.rest.split_once(quote).ok_or("a quotation mark is not closed")?;
             self.rest = rest;
             return Ok(Predicate::HasText(left, text.into()));
+        }
+
+        if self.rest.starts_with(|first: char| first.is_ascii_digit()) {
+            let number = self.name()?.parse().map_err(|_| "put quotation marks around a text")?;
+            return Ok(Predicate::HasNumber(left, number));
         }
 
         // Otherwise a text without its quotation marks would be a path that silently finds nothing.

@@ -26,7 +26,7 @@ pub struct Node {
     /// Ordered by name, and then as in the document.
     children: Vec<usize>,
     depth: u8,
-    /// Whether a rule or a condition has read its text.
+    /// Whether a rule has read its text, or a condition has found it.
     pub is_read: Cell<bool>,
 }
 
@@ -117,8 +117,13 @@ impl Tree {
     }
 
     pub fn text(&self, id: usize) -> Result<&str, DocumentError> {
-        self.charge(self[id].text.len())?;
         self[id].is_read.set(true);
+        self.peek(id)
+    }
+
+    /// Returns a text that still counts as left out.
+    pub fn peek(&self, id: usize) -> Result<&str, DocumentError> {
+        self.charge(self[id].text.len())?;
         Ok(self[id].text.trim())
     }
 

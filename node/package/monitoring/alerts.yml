@@ -28,8 +28,8 @@ groups:
 
       - alert: MinidltMailFailing
         expr: >-
-          minidlt_mail_server_failing == 1
-          or (increase(minidlt_mail_failed_total{reason="rejected"}[1d]) >= 3 and ignoring(reason) increase(minidlt_mail_sent_total[1d]) == 0)
+          sum without (reason) (increase(minidlt_mail_failed_total[2h])) > 0
+          and (minidlt_mail_server_failing == 1 or increase(minidlt_mail_sent_total[2h]) == 0)
         for: 15m
         labels: {severity: warning}
         annotations:

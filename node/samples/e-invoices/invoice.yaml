@@ -98,9 +98,11 @@ checks:
       + (has(self.third_party) ? self.third_party.sum() : 0)
       + (has(self.rounding) ? self.rounding : 0)
     message: The payable amount must be the gross total, less prepayments, plus rounding (BR-CO-16).
-  - rule: self.issued == oldSelf.issued
+  # A correction may change the date, but next year's invoice must not replace this one.
+  - rule: >-
+      self.issued < oldSelf.issued + duration('4380h') && oldSelf.issued < self.issued + duration('4380h')
     message: >-
-      An invoice of another date has this number. If its seller restarts its numbers each year, use a type with issued
+      An invoice of another year has this number. If its seller restarts its numbers each year, use a type with issued
       in its key.
 states:
   field: status

@@ -73,7 +73,9 @@ impl Meter {
     fn define(&mut self, anchor: &str) -> Result<(), String> {
         // `yaml_serde` would give this value to the aliases of the redefined anchor, too.
         if let Some(redefined) = &self.redefined {
-            return Err(format!("rename one of the two anchors &{redefined} before the one"));
+            return Err(format!(
+                "the anchor &{redefined} is defined twice, so rename one; this was noticed"
+            ));
         }
         if self.anchors.insert(anchor.into(), None).is_some() {
             self.redefined = Some(anchor.into());

@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn alias_never_gets_the_value_of_another_anchor() {
         assert_eq!(from_str::<Vec<u8>>("[&a 1, &a 2, *a]").unwrap(), [1, 2, 2]);
-        assert_refused("[&a 1, &a 2, *a, &b 3]", "rename one of the two anchors &a");
+        assert_refused("[&a 1, &a 2, *a, &b 3]", "the anchor &a is defined twice");
         assert_eq!(documents::<[u8; 2]>("[&a 1, &b 2]\n---\n[&a 3, &b 4]").unwrap()[1], [3, 4]);
     }
 

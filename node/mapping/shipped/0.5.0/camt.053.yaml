@@ -8,7 +8,7 @@ documents:
     original: first
     warning: >-
       this type tells entries apart only by their statement's id, so exports that overlap book them twice; the manual's
-      page on e-invoices leads to the newer type
+      page use/e-invoices.md leads to the newer type
     if_changed: >-
       if the bank has used a statement's id again, amending would replace the earlier entries; load it into the newer type
     fields:

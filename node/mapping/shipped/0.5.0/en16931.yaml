@@ -13,7 +13,7 @@ documents:
     root: /invoice:Invoice | /credit:CreditNote
     warning: &warning >-
       with this type, only the VAT number names a party, which is wrong in a VAT group, and direct debits and discounts are
-      left out; the manual's page on e-invoices leads to the newer type
+      left out; the manual's page use/e-invoices.md leads to the newer type
     fields:
       kind:
         - {path: "/credit:CreditNote | cbc:CreditNoteTypeCode", value: credit-note}

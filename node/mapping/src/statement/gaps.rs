@@ -17,15 +17,6 @@ pub fn gaps(periods: &[Period]) -> Vec<String> {
     accounts.into_values().flat_map(gaps_of_account).collect()
 }
 
-fn gaps_of_account(mut periods: Vec<&Period>) -> Vec<String> {
-    periods.sort_by_key(|period| &period.balances.opening.day);
-    let gaps = gaps_between_days(&periods);
-    if !gaps.is_empty() {
-        return gaps;
-    }
-    difference_in_total(&periods).into_iter().collect()
-}
-
 /// The statements that close on the latest day so far. Nothing tells their order within that day.
 #[derive(Default)]
 struct End<'a> {
@@ -47,32 +38,45 @@ impl<'a> End<'a> {
     }
 }
 
-fn gaps_between_days(periods: &[&Period]) -> Vec<String> {
+fn gaps_of_account(mut periods: Vec<&Period>) -> Vec<String> {
+    periods.sort_by_key(|period| &period.balances.opening.day);
+
     let mut gaps = Vec::new();
     let mut end = End::default();
+    let mut unbroken = Vec::new();
     for next in
         periods.chunk_by(|one, other| one.balances.opening.day == other.balances.opening.day)
     {
-        let opening = &next[0].balances.opening;
-        let continues =
-            next.iter().any(|period| end.amounts.contains(&period.balances.opening.amount));
-        if let Some(last) = end.last
-            && last.balances.closing.day < opening.day
-            && !continues
-        {
-            gaps.push(format!(
-                "there is a gap in the account {}: {} closes with {}, and {} opens with {}; load \
-                 the statements between them",
-                excerpt(&last.balances.account),
-                last.file,
-                described(&last.balances.closing),
-                next[0].file,
-                described(opening)
-            ));
+        if let Some(gap) = gap_between(&end, next) {
+            gaps.extend(difference_in_total(&unbroken));
+            gaps.push(gap);
+            unbroken.clear();
         }
         next.iter().for_each(|period| end.extend(period));
+        unbroken.extend(next);
     }
+    gaps.extend(difference_in_total(&unbroken));
     gaps
+}
+
+/// `next` are the statements that open on the next day.
+fn gap_between(end: &End<'_>, next: &[&Period]) -> Option<String> {
+    let last = end.last?;
+    let opening = &next[0].balances.opening;
+    let continues = next.iter().any(|period| end.amounts.contains(&period.balances.opening.amount));
+    if continues || opening.day <= last.balances.closing.day {
+        return None;
+    }
+
+    Some(format!(
+        "there is a gap in the account {}: {} closes with {}, and {} opens with {}; load the \
+         statements between them",
+        excerpt(&last.balances.account),
+        last.file,
+        described(&last.balances.closing),
+        next[0].file,
+        described(opening)
+    ))
 }
 
 /// Finds a gap within a day, and equal entries that were counted too seldom or too often.
@@ -83,24 +87,36 @@ fn difference_in_total(periods: &[&Period]) -> Option<String> {
 
     let mut end = End::default();
     periods.iter().for_each(|period| end.extend(period));
+    let first = &periods.first()?.balances;
+    let last = &end.last?.balances;
 
-    // Any statement of the first day may be the earliest.
-    let first = &periods[0].balances;
-    let earliest =
-        periods.iter().take_while(|period| period.balances.opening.day == first.opening.day);
-    let mut reached =
-        earliest.filter_map(|period| period.balances.opening.amount.checked_add(total).ok());
-    if reached.any(|amount| end.amounts.contains(&amount)) {
+    let opening_on = |day: &str| -> BTreeSet<_> {
+        let openings = periods.iter().map(|period| &period.balances.opening);
+        openings.filter(|opening| opening.day == day).map(|opening| opening.amount).collect()
+    };
+    let closings = periods.iter().map(|period| &period.balances.closing);
+    let closings = closings.filter(|closing| closing.day == first.opening.day);
+    let first_closings = closings.map(|closing| closing.amount).collect();
+    let starts = outermost(&opening_on(&first.opening.day), &first_closings);
+    let ends = outermost(&end.amounts, &opening_on(&last.closing.day));
+
+    let mut reached = starts.iter().filter_map(|start| start.checked_add(total).ok());
+    if reached.any(|amount| ends.contains(&amount)) {
         return None;
     }
-
     Some(format!(
         "the bookings of the account {} do not lead from {} to {}; a part of a day is missing, or \
-         entries without the bank's reference cannot be told apart, so load whole days only",
+         equal entries in different files cannot be told apart, so export whole days as one file",
         excerpt(&first.account),
         described(&first.opening),
-        described(&end.last?.balances.closing)
+        described(&last.closing)
     ))
+}
+
+/// Leaves out the balances at which two statements of a day meet, unless none would remain.
+fn outermost(balances: &BTreeSet<Decimal>, others: &BTreeSet<Decimal>) -> BTreeSet<Decimal> {
+    let rest = balances - others;
+    if rest.is_empty() { balances.clone() } else { rest }
 }
 
 fn described(Balance { amount, currency, day }: &Balance) -> String {

@@ -7,7 +7,10 @@ use minidlt_core::{decimal::Decimal, types::Hash};
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 
-use super::{period::Booking, text};
+use super::{
+    period::{Balances, Booking},
+    text,
+};
 use crate::{error::DocumentError, tree::Tree};
 
 pub const BOOKING: &str = "booking";
@@ -39,16 +42,29 @@ type Record = Map<String, Value>;
 pub struct Bookings {
     /// How many entries had each digest so far. Equal entries are numbered.
     counts: BTreeMap<Hash, u32>,
+    /// The closing balance of each account's last statement.
+    closings: BTreeMap<String, Decimal>,
 }
 
 impl Bookings {
+    /// Begins a statement. Unless it continues its account's last one, the two may overlap, and its
+    /// equal entries are numbered anew.
+    pub fn begin(&mut self, balances: Option<&Balances>) {
+        let Some(Balances { account, opening, closing }) = balances else { return };
+        let account = format!("{account} {}", closing.currency);
+        let last_closing = self.closings.insert(account, closing.amount);
+        if last_closing.is_some_and(|amount| amount != opening.amount) {
+            self.counts.clear();
+        }
+    }
+
     /// Returns an entry's booking, and its records. The first has the amount.
     pub fn add(
         &mut self,
         mut entry: Record,
         tree: &Tree,
     ) -> Result<(Booking, Vec<Record>), DocumentError> {
-        let has_reference = is_reference(text(&entry, "reference"));
+        let has_reference = has_reference(&entry);
         if !has_reference {
             entry.remove("reference");
         }
@@ -74,8 +90,10 @@ impl Bookings {
     }
 }
 
-fn is_reference(text: &str) -> bool {
-    let plain = text.replace(|letter: char| !letter.is_alphanumeric(), "").to_uppercase();
+fn has_reference(entry: &Record) -> bool {
+    let plain = text(entry, "reference")
+        .replace(|letter: char| !letter.is_alphanumeric(), "")
+        .to_uppercase();
     !plain.trim_start_matches('0').is_empty() && !PLACEHOLDERS.contains(&plain.as_str())
 }
 
@@ -94,12 +112,15 @@ fn digest(entry: &Record, amount: Decimal, payments: &[Value]) -> Hash {
     );
 
     if !entry.contains_key("reference") {
-        parts.extend(["value_date", "text"].map(|field| json!(text(entry, field))));
+        parts.push(json!(text(entry, "text")));
         parts.extend(
             payments.iter().map(|payment| json!(PAYMENT_TEXTS.map(|field| &payment[field]))),
         );
     }
-    Hash::from_bytes(Sha256::digest(Value::from(parts).to_string()).into())
+
+    // Exports wrap and pad their texts differently.
+    let text = Value::from(parts).to_string().replace("\\n", "").replace(' ', "");
+    Hash::from_bytes(Sha256::digest(text).into())
 }
 
 /// The further records of a large batch have the amount 0, so that all records still add up.

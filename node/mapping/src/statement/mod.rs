@@ -2,11 +2,14 @@
 //!
 //! ```text
 //! entries ─ less the pending ─▶ bookings ─ identity ─▶ records
-//!                                   └─ with the balances ─▶ period ─ with other files ─▶ gaps
+//!                                   └─ with the balances ─▶ period
+//!
+//! of all files:  records ─ overlap ─▶ each booking once;  periods ─▶ gaps
 //! ```
 
 mod gaps;
 mod identity;
+mod overlap;
 mod period;
 #[cfg(test)]
 mod tests;
@@ -14,11 +17,11 @@ mod tests;
 use minidlt_parse::schema::Fields;
 use serde_json::{Map, Value, json};
 
-use self::period::Balances;
 pub use self::{
     gaps::gaps,
-    identity::Bookings,
-    period::{Booking, Period},
+    identity::{BOOKING, Bookings},
+    overlap::BookingSet,
+    period::{Balances, Booking, Period},
 };
 use crate::{
     definition::{FieldSources, Statement},
@@ -31,14 +34,16 @@ use crate::{
 };
 
 /// The fields that a booking's records get besides those of the mapping.
-pub const ADDED_FIELDS: [&str; 2] = [identity::BOOKING, identity::PART];
+pub const ADDED_FIELDS: [&str; 2] = [BOOKING, identity::PART];
 
 /// Limit: most notes about the statements of one document.
 const MAX_NOTES: usize = 20;
 
 pub struct StatementRules {
     pending: Option<Path>,
+    interim: Option<Path>,
     partial: Option<Path>,
+    has_balances: bool,
     /// What is read into [`Balances`].
     members: Members,
 }
@@ -54,7 +59,7 @@ pub struct Reading<'a> {
 
 impl StatementRules {
     pub fn new(statement: Statement, compiler: &Compiler<'_>) -> Result<Self, String> {
-        let Statement { pending, partial, account, opening, closing } = statement;
+        let Statement { pending, interim, partial, account, opening, closing } = statement;
         let path = |text: String| Path::parse(&text, compiler.namespaces);
 
         let mut sources = FieldSources::new();
@@ -66,6 +71,8 @@ impl StatementRules {
         let schema = json!({"properties": {"opening": balance, "closing": balance}});
         Ok(Self {
             pending: pending.map(path).transpose()?,
+            interim: interim.map(path).transpose()?,
+            has_balances: sources.contains_key("closing"),
             partial: partial.map(path).transpose()?,
             members: compiler.record(&sources, &Fields::of(&schema))?,
         })
@@ -91,35 +98,50 @@ impl StatementRules {
         Ok(())
     }
 
-    /// Checks that the bookings lead from the opening to the closing balance. Returns the period,
-    /// unless the statement lacks one of those.
+    /// `None` unless the statement has both balances.
+    pub fn balances(&self, reading: &mut Reading<'_>) -> Option<Balances> {
+        let parties = Parties::default();
+        let stated = Extraction::new(reading.tree, &parties).object(&self.members, reading.root);
+        let cause = match stated.map(Balances::of) {
+            Ok(Some(balances)) => return Some(balances),
+            Ok(None) => "it lacks the opening or the closing balance".into(),
+            Err(error) => error.to_string(),
+        };
+        if self.has_balances {
+            reading.note(&format!("its entries are not checked against its balances: {cause}"));
+        }
+        None
+    }
+
+    /// Checks that the bookings lead from the opening to the closing balance, and returns their
+    /// period if so.
     pub fn check(
         &self,
+        balances: Option<Balances>,
         bookings: Vec<Booking>,
         reading: &mut Reading<'_>,
     ) -> Result<Option<Period>, DocumentError> {
-        let is_partial = !reading.find(self.partial.as_ref())?.is_empty();
-        if is_partial && bookings.iter().any(|booking| !booking.has_reference) {
+        let is_page = !reading.find(self.partial.as_ref())?.is_empty();
+        let is_report = !reading.find(self.interim.as_ref())?.is_empty();
+        let lacks_references = bookings.iter().any(|booking| !booking.has_reference);
+        if is_report && lacks_references {
             reading.note(
-                "it may have only a part of a day, and has entries without the bank's reference, so \
-                 equal entries in another file count as the same; load the day's whole statement, too",
+                "it is a report, and has entries without the bank's reference: equal entries in \
+                 another report count as the same, and a statement that words them differently \
+                 books them again; for such an account, load only the statements",
             );
         }
-
-        let parties = Parties::default();
-        let stated = Extraction::new(reading.tree, &parties).object(&self.members, reading.root);
-        let balances = match stated {
-            Ok(stated) => Balances::of(stated),
-            Err(error) => {
-                reading.note(&format!("its balances are not checked: {error}"));
-                None
-            }
-        };
+        if is_page && lacks_references {
+            reading.note(
+                "it is one page, and has entries without the bank's reference, so equal entries on \
+                 a page in another file count as the same; compare the sum with the closing balance",
+            );
+        }
         let Some(balances) = balances else { return Ok(None) };
 
         let period = Period::new(reading.file, balances, bookings);
         let Some(mismatch) = period.mismatch() else { return Ok(Some(period)) };
-        if !is_partial {
+        if !is_page && !is_report {
             let what = format!("{mismatch}; ask the bank for the whole statement");
             return Err(reading.tree.error(reading.root, what));
         }

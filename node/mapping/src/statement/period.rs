@@ -25,10 +25,10 @@ pub(super) struct Balance {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Balances {
-    pub account: String,
-    pub opening: Balance,
-    pub closing: Balance,
+pub struct Balances {
+    pub(super) account: String,
+    pub(super) opening: Balance,
+    pub(super) closing: Balance,
 }
 
 impl Balances {

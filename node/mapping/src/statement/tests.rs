@@ -1,10 +1,10 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::decimal::Decimal;
 use serde_json::{Value, json};
 
 use crate::{
-    MappedDocument, Mapper, Period, gaps,
+    BookingSet, MappedDocument, Mapper, Period, gaps,
     tests::{assert_refused, mapper},
 };
 
@@ -86,7 +86,7 @@ fn history(dice: &mut Dice, has_references: bool) -> Vec<Entry> {
             let references = ["", "NONREF", "NOTPROVIDED", "BK-SAME", &unique];
             let reference = if has_references { &unique } else { references[dice.below(5)] };
             let text = ["", "<AddtlNtryInf>Fee</AddtlNtryInf>"][dice.below(2)];
-            let amount = [-5, 5, 120][dice.below(3)];
+            let amount = [-5, 7, 120][dice.below(3)];
             entries.push(entry(
                 day,
                 amount,
@@ -140,7 +140,7 @@ fn keys_stay_as_they_were_released() {
     let referenced = export(0, &[entry(2, 100, "<AcctSvcrRef>BK-1</AcctSvcrRef>")]);
     let records = [values(SAMPLE), values(&referenced)].concat();
     let bookings: Vec<_> = records.iter().map(|record| &record["booking"]).collect();
-    assert_eq!(json!(bookings), json!(["B34e670bc00d5", "Bdf5498da6a25", "Bbfac0674cd5e"]));
+    assert_eq!(json!(bookings), json!(["B984a0e65c040", "Bff0b42916113", "Bbfac0674cd5e"]));
 }
 
 #[test]
@@ -163,6 +163,11 @@ fn missing_statement_and_merged_entries_are_gaps() {
     let sunday = period(-9, &[entry(1, 9, "")]);
     let merged = gaps(&[sunday, monday, later_on_monday]).join("");
     assert!(merged.contains("cannot be told apart"), "{merged}");
+
+    let standing_order = [entry(2, 100, "<AcctSvcrRef>STANDING</AcctSvcrRef>")];
+    let next_week = period(900, &[entry(9, 1, "")]);
+    let found = gaps(&[period(0, &standing_order), period(100, &standing_order), next_week]);
+    assert!(found[0].contains("cannot be told apart") && found[1].contains("a gap"), "{found:?}");
 }
 
 #[test]
@@ -171,6 +176,8 @@ fn statement_that_does_not_add_up_is_refused_unless_it_is_a_part() {
     assert_refused(read(&short), "its entries lead from 10 to 110 EUR, but it closes with 150");
 
     let page = "<StmtPgntn><PgNb>1</PgNb><LastPgInd>false</LastPgInd></StmtPgntn><Acct>";
+    let only_page = page.replace(">1<", ">00001<").replace("false", "true");
+    assert_refused(read(&short.replace("<Acct>", &only_page)), "but it closes with 150");
     let notes = read(&short.replace("<Acct>", page)).unwrap().notes.join("\n");
     assert!(notes.contains("load the rest") && notes.contains("equal entries"), "{notes}");
 }
@@ -187,6 +194,43 @@ fn report_has_the_bookings_of_its_statement_and_no_pending_entries() {
 
     assert_eq!(values(&report), values(&statement));
     assert!(read(&report).unwrap().notes[0].contains("1 pending entry"));
+
+    let without_reference = read(&report.replace("BK-1", "NONREF")).unwrap();
+    assert!(without_reference.notes.join("").contains("load only the statements"));
+}
+
+#[test]
+fn statements_in_one_file_may_overlap_or_continue_each_other() {
+    let rent = [entry(2, 100, "<AcctSvcrRef>RENT</AcctSvcrRef>")];
+    let bookings = |second_opening| {
+        let second = export(second_opening, &rent);
+        let second = &second[second.find("<Stmt>").unwrap()..];
+        let records = values(&export(0, &rent).replace("</BkToCstmrStmt></Document>", second));
+        records.iter().map(|record| record["booking"].to_string()).collect::<BTreeSet<_>>().len()
+    };
+    assert_eq!([bookings(0), bookings(100)], [1, 2]);
+}
+
+#[test]
+fn fuller_record_of_a_booking_wins_and_a_contradiction_stays() {
+    let record = |more: &str| {
+        let more = format!("<AcctSvcrRef>BK-1</AcctSvcrRef>{more}");
+        values(&export(0, &[entry(2, 100, &more)])).remove(0)
+    };
+    let text = |text| record(&format!("<AddtlNtryInf>{text}</AddtlNtryInf>"));
+
+    let mut set = BookingSet::default();
+    let records = [record(""), text("Rent May"), record(""), text("Rent  May"), text("Fee")];
+    let dropped: Vec<_> = records.iter().enumerate().map(|(row, it)| set.add(row, it)).collect();
+    assert_eq!(dropped, [None, Some(0), Some(2), Some(3), None]);
+}
+
+#[test]
+fn envelope_with_a_part_that_is_not_read_is_not_attached() {
+    let statement = export(0, &[entry(2, 100, "")]);
+    let notification = "<Document xmlns='urn:camt.054'><BkToCstmrDbtCdtNtfctn/></Document>";
+    assert!(read(&format!("<All>{statement}</All>")).unwrap().original.is_some());
+    assert!(read(&format!("<All>{statement}{notification}</All>")).unwrap().original.is_none());
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import logging
 from base64 import b64encode
 from collections import Counter
@@ -78,7 +77,7 @@ class _Reader:
     def __init__(self, terms: dict[str, Json]) -> None:
         self._terms = terms
         self._mapped = MappedRows()
-        self._bookings: set[str] = set()
+        self._bookings: list[Json] = []
         self._periods: list[Json] = []
 
     def add(self, path: Path) -> None:
@@ -100,19 +99,20 @@ class _Reader:
             digest = sha256(content).hexdigest()
             original = Original(path, {"name": answer["original"], "bytes": len(content), "sha256": digest})
         for number, record in enumerate(answer["records"]):
-            # Statements may overlap.
-            if answer["is_statement"]:
-                booking = json.dumps(record["value"], default=str)
-                if booking in self._bookings:
-                    continue
-                self._bookings.add(booking)
+            self._bookings.append(record["value"] if answer["is_statement"] else None)
             mapped.rows.append(record["value"])
             mapped.places.append(record["place"])
             mapped.originals.append(original if number == answer["attached_to"] else None)
 
     def finish(self) -> MappedRows:
-        gaps = ask({"find_gaps": {"periods": self._periods}}, ValueError)
-        self._mapped.notes = list(dict.fromkeys(gaps + self._mapped.notes))
-        for note in self._mapped.notes:
+        mapped = self._mapped
+        answer = ask({"combine_statements": {"bookings": self._bookings, "periods": self._periods}}, ValueError)
+        kept = sorted(set(range(len(mapped.rows))) - set(answer["superfluous"]))
+        mapped.rows = [mapped.rows[row] for row in kept]
+        mapped.places = [mapped.places[row] for row in kept]
+        mapped.originals = [mapped.originals[row] for row in kept]
+
+        mapped.notes = list(dict.fromkeys(answer["gaps"] + mapped.notes))
+        for note in mapped.notes:
             logging.getLogger("minidlt").warning("%s", note)
-        return self._mapped
+        return mapped

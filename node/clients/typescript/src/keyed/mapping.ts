@@ -60,6 +60,11 @@ interface Answer {
   readonly periods: readonly unknown[];
 }
 
+interface Combination {
+  readonly superfluous: readonly number[];
+  readonly gaps: readonly string[];
+}
+
 interface Refusal {
   readonly refusal: string;
   readonly unknown_party: string | null;
@@ -97,26 +102,17 @@ export async function readDocument(
 
 /** Joins the documents of one load. A booking that several statements have counts once, and gaps become notes. */
 export async function combineDocuments(documents: readonly MappedDocument[]): Promise<MappedDocument> {
-  const records: MappedRecord[] = [];
-  const bookings = new Set<string>();
-  for (const document of documents) {
-    for (const record of document.records) {
-      if (document.periods) {
-        const booking = JSON.stringify(record.value);
-        if (bookings.has(booking)) continue;
-        bookings.add(booking);
-      }
-      records.push(record);
-    }
-  }
+  const bookings = documents.flatMap(({ records, periods }) => records.map(({ value }) => (periods ? value : null)));
+  const periods = documents.flatMap((document) => document.periods ?? []);
+  const { superfluous, gaps } = (await ask({ combine_statements: { bookings, periods } }, TypeError)) as Combination;
+  const skipped = new Set(superfluous);
+  const records = documents.flatMap((document) => document.records).filter((_record, row) => !skipped.has(row));
 
   const leftOut = new Map<string, number>();
   for (const [path, count] of documents.flatMap((document) => Object.entries(document.leftOut ?? {}))) {
     leftOut.set(path, (leftOut.get(path) ?? 0) + count);
   }
 
-  const periods = documents.flatMap((document) => document.periods ?? []);
-  const gaps = (await ask({ find_gaps: { periods } }, TypeError)) as string[];
   const notes = new Set([...gaps, ...documents.flatMap((document) => document.notes)]);
   const fields = new Set(documents.flatMap((document) => document.fields));
   return { records, fields: [...fields], notes: [...notes], leftOut: Object.fromEntries(leftOut) };

@@ -17,7 +17,6 @@ use minidlt_core::{
     private::PrivateContent,
     types::{Hash, Height, Name, Timestamp},
 };
-use minidlt_mapping::{Period, gaps};
 use minidlt_proofs::{
     disclosure::{DisclosedField, Disclosure},
     genesis::Genesis,
@@ -35,7 +34,7 @@ use serde_json::{Map, Value, json};
 use crate::{
     drafts::{self, GivenEndorsement},
     hiding::{Hide, open_field},
-    mapping::{MapDocument, read_parties},
+    mapping::{MapDocument, Statements, read_parties},
     records::{self, RecordName},
     refusal::Refusal,
     statements, text,
@@ -70,8 +69,8 @@ pub enum Question {
     VerifyPrintable { genesis: String, html: String },
     /// The records of a document.
     MapDocument(MapDocument),
-    /// A sentence for each gap between the periods of bank statements.
-    FindGaps { periods: Vec<Period> },
+    /// Which rows of bank statements are superfluous, and which gaps do their periods have?
+    CombineStatements(Statements),
     /// The members in a table of parties, by their identifiers.
     ReadParties { table: String },
     /// The disclosure of some fields of a private record.
@@ -177,7 +176,7 @@ impl Question {
             Self::VerifyPrintable { genesis, html } => printable::verify(&html, &read(&genesis)?)
                 .map(|proof| STANDARD.encode(proof).into()),
             Self::MapDocument(document) => document.answer(),
-            Self::FindGaps { periods } => Ok(gaps(&periods).into()),
+            Self::CombineStatements(statements) => Ok(statements.combine()),
             Self::ReadParties { table } => read_parties(&table),
             Self::Hide(hide) => hide.answer(),
             Self::Open { opening, record } => open_field(&opening, &record),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use minidlt_mapping::{Mapper, Parties, shipped};
+use minidlt_mapping::{BookingSet, Mapper, Parties, Period, gaps, shipped};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -37,6 +37,24 @@ impl MapDocument {
             Ok(document) => json!(document),
             Err(error) => json!({ "refusal": error.message, "unknown_party": error.unknown_party }),
         })
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Statements {
+    /// The records of a load, with null for those that are no bookings.
+    bookings: Vec<Option<Value>>,
+    periods: Vec<Period>,
+}
+
+impl Statements {
+    pub fn combine(self) -> Value {
+        let mut set = BookingSet::default();
+        let rows = self.bookings.iter().enumerate();
+        let superfluous: Vec<_> =
+            rows.filter_map(|(row, record)| set.add(row, record.as_ref()?)).collect();
+        json!({ "superfluous": superfluous, "gaps": gaps(&self.periods) })
     }
 }
 

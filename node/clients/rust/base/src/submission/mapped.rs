@@ -1,13 +1,13 @@
 //! Collects the records of many documents, such as e-invoices, as one input.
 
 use std::{
-    collections::HashSet,
+    collections::BTreeSet,
     fs::File,
-    io::{self, BufWriter, Read as _, Seek as _, Write as _},
+    io::{self, BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Write as _},
     path::Path,
 };
 
-use minidlt_mapping::{MAX_DOCUMENT_BYTES, Period, gaps};
+use minidlt_mapping::{BookingSet, MAX_DOCUMENT_BYTES, Period, gaps};
 pub use minidlt_mapping::{MappedDocument, MappedRecord, Mapper, Parties, shipped};
 use minidlt_protocol::{
     keyed::MAX_KEYED_RECORD_BYTES, private::Attachment, record_type::Fit, transaction::Content,
@@ -24,19 +24,25 @@ const MAX_RECORDS: usize = 1_000_000;
 /// Only one document is in memory at a time. The records wait in a file without a name.
 pub struct MappedInput {
     mapper: Mapper,
+    /// One on each line.
     records: BufWriter<File>,
     origins: Origins,
-    /// The digests of the bookings so far. Statements may overlap.
-    bookings: HashSet<[u8; 32]>,
+    bookings: BookingSet,
+    /// The rows whose bookings other rows have, too.
+    superfluous: BTreeSet<usize>,
     periods: Vec<Period>,
 }
 
 impl MappedInput {
     pub fn new(mapper: Mapper) -> Result<Self, ClientError> {
-        let mut records = BufWriter::new(tempfile::tempfile().map_err(unwritable)?);
-        records.write_all(b"[").map_err(unwritable)?;
-        let origins = Origins::default();
-        Ok(Self { mapper, records, origins, bookings: HashSet::new(), periods: Vec::new() })
+        Ok(Self {
+            mapper,
+            records: BufWriter::new(tempfile::tempfile().map_err(unwritable)?),
+            origins: Origins::default(),
+            bookings: BookingSet::default(),
+            superfluous: BTreeSet::new(),
+            periods: Vec::new(),
+        })
     }
 
     /// Returns what was read. A refused document adds no record.
@@ -55,14 +61,12 @@ impl MappedInput {
 
         let mut original = document.original.map(|name| original(path, name.into(), &bytes));
         for (at, MappedRecord { place, value, .. }) in document.records.iter().enumerate() {
-            let value = value.to_string();
-            if document.is_statement && !self.bookings.insert(sha256(value.as_bytes())) {
-                continue;
+            if document.is_statement {
+                self.superfluous.extend(self.bookings.add(self.origins.rows.len(), value));
             }
 
             let original = original.take_if(|_| at == document.attached_to);
-            let separator = if self.origins.rows.is_empty() { "" } else { "," };
-            writeln!(self.records, "{separator}{value}").map_err(unwritable)?;
+            writeln!(self.records, "{value}").map_err(unwritable)?;
             self.origins.rows.push(Origin { place: place.clone(), original });
         }
         self.origins.fields.extend(document.fields.iter().cloned());
@@ -77,12 +81,33 @@ impl MappedInput {
 
     /// `name` stands for all documents in messages.
     pub fn finish(mut self, name: String) -> Result<InputFile, ClientError> {
-        self.records.write_all(b"]").map_err(unwritable)?;
-        let mut records =
-            self.records.into_inner().map_err(|error| unwritable(error.into_error()))?;
-        records.rewind().map_err(unwritable)?;
+        let records = json_list(self.records, &self.superfluous).map_err(unwritable)?;
+        let rows = std::mem::take(&mut self.origins.rows).into_iter().enumerate();
+        let kept = rows.filter(|(row, _)| !self.superfluous.contains(row));
+        self.origins.rows = kept.map(|(_, origin)| origin).collect();
         Ok(InputFile::of_documents(records, name, self.origins))
     }
+}
+
+/// Returns a file with the lines that are not skipped, as a list in JSON.
+fn json_list(lines: BufWriter<File>, skipped: &BTreeSet<usize>) -> io::Result<File> {
+    let mut lines = lines.into_inner()?;
+    lines.rewind()?;
+
+    let mut list = BufWriter::new(tempfile::tempfile()?);
+    let mut separator = "";
+    list.write_all(b"[")?;
+    for (row, line) in BufReader::new(lines).lines().enumerate() {
+        if !skipped.contains(&row) {
+            writeln!(list, "{separator}{}", line?)?;
+            separator = ",";
+        }
+    }
+    list.write_all(b"]")?;
+
+    let mut list = list.into_inner()?;
+    list.rewind()?;
+    Ok(list)
 }
 
 fn read(path: &Path) -> io::Result<Vec<u8>> {

@@ -54,6 +54,7 @@
 //! | the audit | holds |
 //! |---|---|
 //! | `following`, `reset` | whose decisions a node follows, and how it begins again |
+//! | `readership` | whether a reader has the whole book, and how it gets it back |
 //! | `audit`, `visit` | the steps for one committed decision, and their inputs and results |
 //! | `record_audit`, `breach` | step 1: was the keeper right to accept each record? |
 //! | `registries`, `definitions`, `audited_contents` | what step 1 reads |
@@ -91,6 +92,7 @@ mod open_days;
 mod passed;
 mod prefill;
 mod progress;
+mod readership;
 mod recomputation;
 mod record_audit;
 mod registries;

@@ -158,6 +158,14 @@ metrics! {
         pub decision_wait_seconds: Gauge,
         /// Private books in which this node has found a decision that its records contradict.
         pub book_differences: Gauge,
+        /// Private books of which this organisation is a reader, but checks only its own accounts.
+        pub books_read_in_part: Gauge,
+        /// The largest share of `limits.private.organisation_bytes` that one organisation's
+        /// private records take, in percent.
+        pub private_quota_percent: Gauge,
+        /// Private records and attachments that the node found damaged when it read its store.
+        /// It fetches them again.
+        pub private_damaged: Counter,
         /// 1 if the SMTP server was unreachable at the last attempt, or refused the node.
         pub mail_server_failing: Gauge,
         /// Messages to users that the SMTP server has accepted.

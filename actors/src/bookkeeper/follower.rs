@@ -66,6 +66,8 @@ pub struct Follower {
     pub keepers: BTreeSet<Name>,
     /// The number of books in which this node's results differ from the keeper's.
     pub differences: usize,
+    /// The books that this organisation reads, but not whole.
+    pub read_in_part: BTreeSet<Name>,
     /// The organisations whose extracts have taken them beyond their quota.
     pub over_quota: BTreeSet<Name>,
     /// Whether [`Self::charge`] has run for all organisations since the start or the last rebuild.
@@ -103,6 +105,7 @@ impl Follower {
             registries: RegistryHistory::default(),
             keepers: BTreeSet::new(),
             differences: 0,
+            read_in_part: BTreeSet::new(),
             over_quota: BTreeSet::new(),
             has_charges: false,
             logged: BTreeSet::new(),
@@ -168,12 +171,21 @@ impl Follower {
         Ok(has_more)
     }
 
-    /// Logs the accounts that a missing extract has newly blocked, and the organisations that have
-    /// newly exceeded their quota.
+    /// Logs what is new: books that a reader has lost, accounts that a missing extract blocks, and
+    /// organisations beyond their quota.
     fn report(&mut self, books: &Bookkeeping<'_>) -> Result<(), Failure> {
         let logged = std::mem::take(&mut self.logged);
         for (name, book) in &books.registry.books {
             let Some(keeper) = &book.keeper else { continue };
+            if !books.reads_in_part(name)? {
+                self.read_in_part.remove(name);
+            } else if self.read_in_part.insert(name.clone()) {
+                log::warn!(
+                    "book '{name}' has moves that this reader does not get, so it checks only its \
+                     own accounts; see minidlt book check"
+                );
+            }
+
             for blocked in books.blocked(name, &BookView::Whole)? {
                 self.logged.insert(blocked.extract);
                 if !logged.contains(&blocked.extract) {

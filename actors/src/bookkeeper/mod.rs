@@ -377,6 +377,7 @@ impl Bookkeeper {
             .keepers_unreachable
             .set(follower.keepers.iter().filter(is_away).count() as i64);
         self.metrics.book_differences.set(follower.differences as i64);
+        self.metrics.books_read_in_part.set(follower.read_in_part.len() as i64);
 
         waiting.retain(|one| self.lacking.contains(&one.id));
         if waiting.is_empty() {

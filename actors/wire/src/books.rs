@@ -3,8 +3,8 @@
 pub use minidlt_protocol::statement::AccountMovement;
 use minidlt_protocol::{
     bookkeeping::{
-        BlockedAccounts, Finding, FindingProof, RestatedAccounts, SkippedChecks, SkippedRoots,
-        UncheckedDecision, Worksheet,
+        BlockedAccounts, Difference, Finding, FindingProof, RestatedAccounts, SkippedChecks,
+        SkippedRoots, UncheckedDecision, Worksheet,
     },
     books::{Balance, BalanceId, Controls},
     day::Day,
@@ -281,6 +281,16 @@ pub struct BookGaps {
     /// The last 100, the latest first.
     pub restatements: Vec<RestatedAccounts>,
     pub skipped_roots: Vec<SkippedRoots>,
+    /// The restatements that contradict this node's records. It shows no balance of their accounts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub refuted: Vec<Difference>,
+    /// The organisation is a reader of the book, but checks only its own accounts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub partial: bool,
+    /// Up to 1,000 records that it then lacks to check all of it, by their private ids. Empty if
+    /// no share can bring the book back.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missed: Vec<Hash>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -101,8 +101,7 @@ fn update(site: &Site, flags: &str) {
 }
 
 /// Mirrors and the sender are restarted between a closing and the step that it defers.
-fn copies_follow_the_authority(keeper: Option<&str>) -> Site {
-    let site = start(keeper);
+fn copies_follow_the_authority(site: Site, keeper: Option<&str>) -> Site {
     let cluster = &site.cluster;
     let flags = if keeper.is_some() { " --private" } else { "" };
     let charge = |id: &str, sum: f64, status: &str| {
@@ -243,9 +242,46 @@ fn check_events(receiver: &mut Receiver) {
 }
 
 #[test]
-#[ignore = "full"]
+#[ignore = "wrong result: it demands that a new mirror lacks the columns for controls"]
 fn copies_of_a_public_book_have_its_controls_and_dates() {
-    let site = copies_follow_the_authority(None);
+    check_public_copies(start(None));
+}
+
+#[test]
+#[ignore = "wrong result: it demands that a new mirror lacks the columns for controls"]
+fn copies_of_a_private_book_have_its_controls_and_dates() {
+    check_private_copies(start(Some("Org01")));
+}
+
+#[test]
+#[ignore = "full"]
+fn public_copies_have_controls_and_dates_even_if_an_earlier_release_made_them() {
+    let site = start(None);
+    drop_later_columns(&site, "", &["ledger_public_postings"]);
+    check_public_copies(site);
+}
+
+#[test]
+#[ignore = "full"]
+fn private_copies_have_controls_and_dates_even_if_an_earlier_release_made_them() {
+    let site = start(Some("Org01"));
+    drop_later_columns(&site, " --private", &["ledger_public_postings", "ledger_private_postings"]);
+    check_private_copies(site);
+}
+
+/// A new mirror has all columns at once. This leaves its tables as release 0.5.0 made them.
+fn drop_later_columns(site: &Site, flags: &str, tables: &[&str]) {
+    update(site, flags);
+    let columns = ["date", "forced", "control", "control_change", "control_after"];
+    for table in tables {
+        for column in columns {
+            site.query(POSTGRES, &format!("alter table {table} drop column {column} cascade"));
+        }
+    }
+}
+
+fn check_public_copies(site: Site) {
+    let site = copies_follow_the_authority(site, None);
     let long = "1000000000000000000.01";
     submit(&site.cluster, "limit", &[json!({"id": "JPY", "sum": long})]);
     let select =
@@ -253,10 +289,8 @@ fn copies_of_a_public_book_have_its_controls_and_dates() {
     site.expect(&["sql", select, "--format", "csv"], 0, &format!("{long},{long}\n"));
 }
 
-#[test]
-#[ignore = "full"]
-fn copies_of_a_private_book_have_its_controls_and_dates() {
-    let site = copies_follow_the_authority(Some("Org01"));
+fn check_private_copies(site: Site) {
+    let site = copies_follow_the_authority(site, Some("Org01"));
     site.expect(
         &["sql", "select * from ledger_controls"],
         0,

@@ -46,12 +46,15 @@ const ANY_RECORD: RecordSource = RecordSource {
 };
 
 /// Takes a copy from layout 2 to layout 3: wholly, or not at all. No row changes.
-pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
+pub async fn migrate(database: &Database, is_new: bool) -> Result<(), MirrorError> {
     if layout::version(database).await? > 2 {
         return Ok(());
     }
     let dialect = database.dialect();
     let has_private = database.has(PRIVATE_POSTINGS.name).await?;
+    if is_new && dialect == Dialect::Postgres {
+        database.execute_atomically(&posting_columns::add_to(POSTINGS)).await?;
+    }
     let mut script = prepare_views(dialect) + &prepare_columns(dialect, POSTINGS);
     if has_private {
         script += &prepare_columns(dialect, PRIVATE_POSTINGS);
@@ -82,12 +85,13 @@ async fn add_gaps(database: &Database) -> Result<(), MirrorError> {
 pub async fn add_private(database: &Database, storage: PrivateStorage) -> Result<(), MirrorError> {
     let dialect = database.dialect();
     let mut script =
-        [PRIVATE_TABLES, GAPS_TABLE, &prepare_columns(dialect, PRIVATE_POSTINGS)].concat();
+        [PRIVATE_TABLES, GAPS_TABLE, &posting_columns::add_to(PRIVATE_POSTINGS)].concat();
     // Temporary views only hide the stored ones.
     if storage == PrivateStorage::Database {
         script += &prepare_views(dialect);
     }
-    script += &views(database, true).await?;
+    let public = posting_columns::source(database, POSTINGS).await?;
+    script += &views_of(database, &public, Some(PRIVATE_POSTINGS.name)).await?;
     database.execute_atomically(&storage.of(&dialect.of(&script))).await
 }
 
@@ -110,7 +114,7 @@ pub async fn insert(
     database.insert(table, rows).await
 }
 
-/// Only SQLite gets all columns from the start.
+/// In PostgreSQL, a table that exists may have subscribers.
 fn prepare_columns(dialect: Dialect, postings: Table) -> String {
     match dialect {
         Dialect::Postgres => String::new(),
@@ -129,10 +133,21 @@ fn prepare_views(dialect: Dialect) -> String {
 async fn views(database: &Database, has_private: bool) -> Result<String, MirrorError> {
     let public = posting_columns::source(database, POSTINGS).await?;
     let private = posting_columns::source(database, PRIVATE_POSTINGS).await?;
+    views_of(database, &public, has_private.then_some(&private)).await
+}
+
+/// `public` and `private` are what the views select their postings from.
+async fn views_of(
+    database: &Database,
+    public: &str,
+    private: Option<&str>,
+) -> Result<String, MirrorError> {
+    let has_private = private.is_some();
+    let private = private.unwrap_or_default();
     let record = if has_private { ANY_RECORD } else { PUBLIC_RECORD };
-    let mut frozen = is_frozen(&public);
+    let mut frozen = is_frozen(public);
     if has_private {
-        frozen += &format!(" or {}", is_frozen(&private));
+        frozen += &format!(" or {}", is_frozen(private));
     }
     Ok(include_str!("layout/journal.sql")
         .replace("{rights}", if has_private { " with (security_invoker)" } else { "" })
@@ -142,8 +157,8 @@ async fn views(database: &Database, has_private: bool) -> Result<String, MirrorE
         )
         .replace("{failure}", &gaps::failure(database.dialect()))
         .replace("{gaps}", gaps::source(database).await?)
-        .replace("{public_postings}", &public)
-        .replace("{private_postings}", &private)
+        .replace("{public_postings}", public)
+        .replace("{private_postings}", private)
         .replace("{record_columns}", record.columns)
         .replace("{record_join}", record.join)
         .replace("{is_frozen}", &frozen))

@@ -41,14 +41,20 @@ pub struct Extracts {
     own: Name,
     /// The books with an extract that this organisation does not receive.
     partial: BTreeSet<String>,
+    /// The books in which it receives an extract as a reader.
+    read: BTreeSet<String>,
     /// The latest replacement of each restated extract.
     replacements: BTreeMap<(Accounts, Hash), ContentId>,
 }
 
 impl Extracts {
     pub async fn of(database: &Database, own: &Name) -> Result<Self, MirrorError> {
-        let mut extracts =
-            Self { own: own.clone(), partial: BTreeSet::new(), replacements: BTreeMap::new() };
+        let mut extracts = Self {
+            own: own.clone(),
+            partial: BTreeSet::new(),
+            read: BTreeSet::new(),
+            replacements: BTreeMap::new(),
+        };
         let all = database
             .query("select distinct book, organisation, keeper, readers from ledger_extracts")
             .await?;
@@ -153,8 +159,19 @@ impl Extracts {
             .flatten()
             .flat_map(|names| names.split(','))
             .any(|it| it == self.own.as_str());
-        self.partial.extend(cells[0].clone().filter(|_| !gets));
+        let mut readers = cells[3].iter().flat_map(|names| names.split(','));
+        if readers.any(|reader| reader == self.own.as_str()) {
+            self.read.extend(cells[0].clone());
+        }
+        if !gets {
+            self.partial.extend(cells[0].clone());
+        }
         gets
+    }
+
+    /// The books of which a reader would expect all accounts, and has only its own.
+    pub fn partial_for_reader(&self) -> Vec<Name> {
+        self.read.intersection(&self.partial).filter_map(|book| book.parse().ok()).collect()
     }
 
     /// Returns the SQL condition that the extract `e` belongs in the copy.

@@ -1,10 +1,14 @@
 //! Keeps `ledger_private_gaps`: what the public tables give to an organisation, less what the copy
 //! has.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, str::FromStr};
 
-use minidlt_client_base::{Session, time::now};
-use minidlt_protocol::types::{Hash, Name};
+use futures_util::future::join_all;
+use minidlt_client_base::{NodeClient, Session, time::now};
+use minidlt_protocol::{
+    bookkeeping::Difference,
+    types::{Hash, Name},
+};
 
 use crate::{
     database::{Database, Dialect},
@@ -54,9 +58,10 @@ pub async fn update(
         is_held(database, own, now()).await?
     );
     let extracts = format!("from ledger_extracts e where {is_wanted} and not {IS_COPIED}");
+    let is_restatement = is_restatement();
     let script = format!(
         "delete from {GAPS} where not exists (select 1 {records} and h.height = {GAPS}.height and h.record = {GAPS}.id)
-            and not exists (select 1 {extracts} and e.id = {GAPS}.id);
+            and not exists (select 1 {extracts} and e.id = {GAPS}.id) and not {is_restatement};
          insert into {GAPS} select c.id, h.height, c.type, null, false {records} and h.height > {after}
             on conflict do nothing;
          {}",
@@ -64,6 +69,66 @@ pub async fn update(
     );
     database.execute_atomically(&script).await?;
     Ok(database.value("select max(height) from ledger_blocks").await?.unwrap_or_default())
+}
+
+/// The SQL condition that a gap stands for a restatement, whose row has a root of zeros.
+fn is_restatement() -> String {
+    format!("id in (select e.id from ledger_extracts e where e.root = '{}')", Hash::ZERO)
+}
+
+/// Makes a gap of each restatement that a node of the organisation has refuted, so that queries
+/// fail as its API does. Nothing changes unless a node answers. Returns the new ones.
+pub async fn note_refutations(
+    database: &Database,
+    session: &Session,
+) -> Result<Vec<Difference>, MirrorError> {
+    let is_restatement = is_restatement();
+    let select = format!("select distinct book from ledger_extracts where {is_restatement}");
+    let books: Vec<Name> = column(database, &select).await?;
+    if books.is_empty() {
+        return Ok(Vec::new());
+    }
+    let answers = join_all(session.nodes.iter().map(|node| refutations(node, &books))).await;
+    let Some(mut refuted) = answers.into_iter().flatten().reduce(|all, more| [all, more].concat())
+    else {
+        return Ok(Vec::new());
+    };
+
+    let known: Vec<Hash> =
+        column(database, &format!("select id from {GAPS} where {is_restatement}")).await?;
+    let ids: Vec<_> = refuted.iter().map(|difference| difference.decision).collect();
+    let is_refuted = is_among(&ids);
+    // A node that is behind, or lacks the evidence, refutes nothing. So only a later restatement of
+    // the same accounts can end a refutation.
+    let is_restated_again = format!(
+        "id in (select e.id from ledger_extracts e join ledger_extracts later using (book, organisation, root)
+                where root = '{}' and later.height > e.height)",
+        Hash::ZERO
+    );
+    let script = format!(
+        "delete from {GAPS} where {is_restated_again} and not {is_refuted}; {}",
+        insert_extract_gaps(&format!("{is_restatement} and {is_refuted}"))
+    );
+    database.execute_atomically(&script).await?;
+
+    refuted.retain(|difference| !known.contains(&difference.decision));
+    Ok(refuted)
+}
+
+/// `None` if the node is another organisation's, or does not answer.
+async fn refutations(node: &NodeClient, books: &[Name]) -> Option<Vec<Difference>> {
+    if !node.is_own().await.ok()? {
+        return None;
+    }
+    let mut refuted = Vec::new();
+    for book in books {
+        refuted.extend(node.book_gaps(book).await.ok()?.refuted);
+    }
+    Some(refuted)
+}
+
+async fn column<T: FromStr>(database: &Database, select: &str) -> Result<Vec<T>, MirrorError> {
+    database.query(select).await?.iter().map(|row| database.cell(row, 0)).collect()
 }
 
 /// Adds the missing extracts from this block on, within the caller's transaction.

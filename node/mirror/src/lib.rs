@@ -54,6 +54,7 @@ pub use self::{
     error::{Fault, MirrorError},
     holding::PrivateStorage,
     mirror::{Coverage, Mirror},
+    private::partial_book,
     query::{Answer, LocalCopy, Omissions},
     verify::{Verdict, verify},
 };

@@ -9,7 +9,7 @@ use std::{mem::take, time::Duration};
 use minidlt_client_base::{Progress, Session};
 use minidlt_protocol::{
     genesis::{Lineage, Recovery},
-    types::{Height, Timestamp},
+    types::{Height, Name, Timestamp},
 };
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -108,6 +108,12 @@ impl Mirror {
         advanced
     }
 
+    /// The private books that the user's organisation reads, but not whole.
+    pub fn partial_books(&self) -> Vec<Name> {
+        let contents = self.writer.as_ref().and_then(|writer| writer.contents.as_ref());
+        contents.map(Contents::partial_books).unwrap_or_default()
+    }
+
     /// The copy in SQLite that it has written to, with the private records that are in memory.
     pub fn into_copy(self) -> Option<LocalCopy> {
         self.writer?.database.into_sqlite().map(LocalCopy)
@@ -117,8 +123,9 @@ impl Mirror {
     async fn open(&mut self) -> Result<Writer, MirrorError> {
         let database = Database::open(&self.target, Access::Write).await?;
         let lineage = Lineage::of(&self.session.user.genesis);
+        let is_new = layout::version(&database).await? == 0;
         layout::migrate(&database).await?;
-        book_layout::migrate(&database).await?;
+        book_layout::migrate(&database, is_new).await?;
         layout::check_network(&database, &lineage).await?;
 
         if let Some(height) = self.redo_from {
@@ -196,6 +203,7 @@ impl Writer {
                 let fetched = contents.fetch(database, session, progress).await;
                 if !matches!(fetched, Err(MirrorError::Database { .. })) {
                     contents.note_gaps(database, session).await?;
+                    contents.note_verdicts(database, session).await?;
                 }
                 coverage.lacking = contents.lacking();
                 fetched?;

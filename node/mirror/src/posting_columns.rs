@@ -1,7 +1,7 @@
 //! The columns of postings for value dates, forced moves and controls.
 //!
-//! A new column stops PostgreSQL's logical replicas. So there, a table gets them only with the
-//! first row that needs them.
+//! A new column stops PostgreSQL's logical replicas. So there, a table of an earlier release
+//! gets them only with the first row that needs them.
 
 use crate::{
     database::{Database, Dialect},
@@ -20,7 +20,7 @@ const DEFAULT_COLUMNS: &str = "cast(null as date) as date, false as forced, cast
 
 /// The script that adds them.
 pub fn add_to(table: Table) -> String {
-    include_str!("layout/3-postings.sql").replace("{postings}", table.name)
+    include_str!("layout/3-postings.sql").replace(":postings", table.name)
 }
 
 /// Whether this is a table of postings that does not have them yet.

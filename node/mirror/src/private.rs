@@ -49,6 +49,8 @@ const FIRST_PAUSE: Duration = Duration::from_secs(1);
 /// A node computes its extracts just after their block. So a query that follows a move waits for
 /// them, so often and so long.
 const EXTRACT_WAITS: (usize, Duration) = (10, Duration::from_millis(200));
+/// Limit: how often the nodes are asked whether they have refuted a restatement.
+const REFUTATIONS_EVERY: Duration = Duration::from_secs(10);
 /// Limit: how often terms are looked at.
 const EXPIRE_EVERY: Duration = Duration::from_secs(1);
 
@@ -72,6 +74,9 @@ pub struct Contents {
     needs_write_offs: bool,
     lacking: u64,
     expired_at: Option<Instant>,
+    refutations_at: Option<Instant>,
+    /// The books that its user was told to be partial.
+    partial_books: Vec<Name>,
     /// Whether deleted rows may still be readable in the database's files.
     has_remains: bool,
 }
@@ -202,6 +207,8 @@ impl Contents {
             needs_write_offs: fetches,
             lacking: 0,
             expired_at: None,
+            refutations_at: None,
+            partial_books: Vec::new(),
             has_remains: true,
         }))
     }
@@ -243,6 +250,42 @@ impl Contents {
         self.are_gaps_current = true;
         self.is_backfilling = !self.fetches;
         Ok(())
+    }
+
+    /// Takes over what the nodes say of the books: which are refuted. Also tells a reader which it
+    /// has only in part.
+    pub async fn note_verdicts(
+        &mut self,
+        database: &Database,
+        session: &Session,
+    ) -> Result<(), MirrorError> {
+        let is_recent = self.refutations_at.is_some_and(|at| at.elapsed() < REFUTATIONS_EVERY);
+        if !self.fetches || is_recent {
+            return Ok(());
+        }
+        self.refutations_at = Some(Instant::now());
+
+        for difference in gaps::note_refutations(database, session).await? {
+            session.notices.warn(format_args!(
+                "a restatement is false, so the balances of its book are unknown until the keeper \
+                 corrects it: {difference}"
+            ));
+        }
+        self.lacking = gaps::count(database).await?;
+
+        // A query reports only the books that concern it.
+        if self.keeping == PrivateStorage::Database {
+            let partial = self.extracts.partial_for_reader();
+            for book in partial.iter().filter(|book| !self.partial_books.contains(book)) {
+                session.notices.warn(format_args!("{}", partial_book(book, &self.own)));
+            }
+            self.partial_books = partial;
+        }
+        Ok(())
+    }
+
+    pub fn partial_books(&self) -> Vec<Name> {
+        self.extracts.partial_for_reader()
     }
 
     /// Reacts to new rows of a public table. It is called within the database transaction that
@@ -440,6 +483,14 @@ impl Contents {
         }
         Ok(())
     }
+}
+
+/// Says that a reader's copy lacks the other accounts of a book.
+pub fn partial_book(book: &Name, own: &Name) -> String {
+    format!(
+        "book {book} has moves of a type that {own} does not read, so this copy has only the \
+         accounts of {own}"
+    )
 }
 
 /// The rows of `ledger_purges`. The database must have the commitments that they name.

@@ -11,7 +11,7 @@ use minidlt_protocol::{
 };
 use minidlt_wire::{AccountBalance, BalancesQuery, NamedEntry};
 
-use super::{months, type_impact};
+use super::{months, readers, type_impact};
 use crate::say;
 
 /// Most balances that are shown for each book.
@@ -27,6 +27,7 @@ pub async fn show(operation: &Operation, connect: impl Fn() -> Result<Session, C
         });
     }
     months::warn(change, &connect).await;
+    readers::warn(change, &connect).await;
     type_impact::show(change, connect).await;
 }
 

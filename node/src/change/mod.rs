@@ -12,6 +12,7 @@ pub mod member;
 mod months;
 pub mod overview;
 mod phrases;
+mod readers;
 pub mod revocation;
 #[cfg(test)]
 pub mod samples;

@@ -20,6 +20,7 @@ use super::{
     findings::note_skipped,
     gaps::note_progress,
     open_days::OpenDays,
+    readership::{hidden_key, note_missed},
     record_audit::{RecordAuditor, RecordReport},
     registries::RegistryHistory,
     restating::{begun_key, correctable_key, misstated_key, note_restatement},
@@ -64,7 +65,7 @@ impl<'a> Bookkeeping<'a> {
                 registries,
                 keeper: &committed.author.organisation,
                 height: committed.entry.height,
-                has_whole_book: self.book_audits(committed.decision)?.has_whole_book(),
+                has_whole_book: self.book_audits(committed)?.has_whole_book(),
                 registry: &registry,
                 state_version,
                 report: &mut record_report,
@@ -106,12 +107,13 @@ impl<'a> Bookkeeping<'a> {
         Ok(Some(visit.update))
     }
 
-    /// Returns whether this node gets an extract of a decision, or has one of its books whole.
+    /// Returns whether this node gets an extract of a decision, or keeps or reads one of its books.
     pub fn concerns(&self, decision: &Decision) -> Result<bool, StateError> {
         if self.tenants().contains_any(decision.extracts.iter().flat_map(recipients)) {
             return Ok(true);
         }
-        Ok(self.book_audits(decision)?.has_whole_book())
+        let mut books = decision.extracts.iter().map(|extract| &extract.book);
+        Ok(books.any(|book| self.keeps(book) || self.is_reader(self.own, book)))
     }
 
     /// Lists the contents of the decision's records that this node posts, in their order.
@@ -120,13 +122,16 @@ impl<'a> Bookkeeping<'a> {
         &self,
         committed: &CommittedDecision<'a>,
     ) -> Result<Vec<ContentId>, StateError> {
-        let audits = self.book_audits(committed.decision)?;
+        let audits = self.book_audits(committed)?;
+
+        // A record that is only on its way must not make a reader's book partial.
+        let is_posted = |book: &Name| audits.is_whole(book) || audits.missed.contains_key(book);
 
         let mut contents = Vec::new();
         for transaction in &committed.accepted {
             let is_holder = self.tenants().contains_any(transaction.holders().unwrap_or_default());
             for (record, private) in transaction.private_ids() {
-                if is_holder || self.books_of(private).iter().any(|book| audits.is_whole(book)) {
+                if is_holder || self.books_of(private).iter().any(|book| is_posted(book)) {
                     contents.push(ContentId { record, root: private.root });
                 }
             }
@@ -135,19 +140,26 @@ impl<'a> Bookkeeping<'a> {
     }
 
     /// Reads the state of the audit in each book of a decision. A book becomes partial with the
-    /// first extract that this organisation does not get, and stays so.
-    fn book_audits<'d>(&self, decision: &'d Decision) -> Result<BookAudits<'d>, StateError> {
-        let mut audits = BTreeMap::new();
-        for extracts in decision.extracts.chunk_by(|extract, next| extract.book == next.book) {
+    /// first extract that this organisation neither gets nor can derive as a reader.
+    fn book_audits(&self, committed: &CommittedDecision<'a>) -> Result<BookAudits<'a>, StateError> {
+        let mut audits = BookAudits::default();
+        let all = &committed.decision.extracts;
+        for extracts in all.chunk_by(|extract, next| extract.book == next.book) {
             let book = &extracts[0].book;
             let gets_all_extracts = self.keeps(book)
                 || extracts.iter().all(|extract| recipients(extract).any(|name| name == self.own));
 
             let mut audit = self.audit(book)?;
-            audit.is_partial |= !gets_all_extracts;
-            audits.insert(book, audit);
+            if !gets_all_extracts && self.is_reader(self.own, book) {
+                let missed = self.missed_in(committed, book)?;
+                audit.is_partial |= !missed.is_empty();
+                audits.missed.insert(book, missed);
+            } else {
+                audit.is_partial |= !gets_all_extracts;
+            }
+            audits.books.insert(book, audit);
         }
-        Ok(BookAudits(audits))
+        Ok(audits)
     }
 
     /// Audits and posts the extracts of a decision, and returns all that the visit writes.
@@ -159,7 +171,7 @@ impl<'a> Bookkeeping<'a> {
         record_report: &RecordReport,
     ) -> Result<Visit, StateError> {
         let keeper = &committed.author.organisation;
-        let audits = self.book_audits(committed.decision)?;
+        let audits = self.book_audits(committed)?;
         let mut rows = Rows::new(self.books);
         let mut update = BookUpdate::default();
 
@@ -199,7 +211,10 @@ impl<'a> Bookkeeping<'a> {
 
         // Of all differences, the update keeps only those that the books show from now on.
         let differences = mem::take(&mut update.differences);
-        for (book, mut audit) in audits.0 {
+        for (book, missed) in audits.missed {
+            note_missed(&mut rows, book, missed)?;
+        }
+        for (book, mut audit) in audits.books {
             if let Some(evidence) = before.counted.get(book) {
                 *audit.counter(*evidence) -= 1;
             }
@@ -259,7 +274,10 @@ impl<'a> Bookkeeping<'a> {
         let registry = record_report.registry.as_deref().unwrap_or(self.registry);
         let view_before = Bookkeeping { registry, ..*self }.view(restatement.book)?;
 
-        if view_before == BookView::Whole && audits.has_partial_book() {
+        // Nor was it owed to one that has the whole book only by the records of others.
+        let had_all_extracts = !Rows::new(self.books).get::<bool>(&hidden_key(restatement.book))?;
+
+        if view_before == BookView::Whole && had_all_extracts && audits.has_partial_book() {
             let difference =
                 Difference::new(committed.entry, restatement.organisation, DifferenceKind::Rules);
             update.differences.push((restatement.book.clone(), difference));

@@ -43,6 +43,12 @@ impl<'a> Bookkeeping<'a> {
             let reason = "they have a decision that the ledger lacks";
             return Ok(Course::Rebuild { reason, kept: BookUpdate::default() });
         }
+        for (name, book) in &self.registry.books {
+            if book.keeper.as_ref() == Some(keeper) && self.may_regain(name)? {
+                let reason = "this reader may have all records of a book by now";
+                return Ok(Course::Rebuild { reason, kept: self.findings()? });
+            }
+        }
         Ok(if is_followed || self.follows(keeper)? { Course::Follow } else { Course::Ignore })
     }
 

@@ -332,10 +332,13 @@ impl<'a> Bookkeeping<'a> {
         }
     }
 
+    /// A balance that the node knows to be false decides as little as one that it does not know.
     fn all_blocked(&self) -> Result<Blocked<'a>, StateError> {
         let mut blocked = Blocked::new();
         for book in self.registry.books.keys().filter(|book| self.keeps(book)) {
-            blocked.insert(book, self.blocked_organisations(book)?);
+            let mut organisations = self.blocked_organisations(book)?;
+            organisations.extend(self.false_restatements(book)?.into_keys());
+            blocked.insert(book, organisations);
         }
         blocked.retain(|_, organisations| !organisations.is_empty());
         Ok(blocked)
@@ -361,7 +364,7 @@ impl<'a> Bookkeeping<'a> {
     }
 
     /// Whether this organisation is the keeper of a transaction, and cannot decide it for lack of
-    /// an extract.
+    /// an extract, or because of a false restatement.
     pub fn is_blocked(&self, transaction: &'a Transaction) -> Result<bool, StateError> {
         let is_keeper = transaction.keeper(self.registry) == Some(self.own);
         let blocked = if is_keeper { self.all_blocked()? } else { Blocked::new() };

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use super::{
     charges::charge_key,
     gaps::note_progress,
+    readership::{hidden_key, missed_key},
     restating::{BALANCES_AT_ONCE, correctable_key, misstated_key},
     rows::{AccountsRow, DecisionProgress, NumberSet, Rows, Source, key},
     view::{Bookkeeping, audit_key, position_key},
@@ -45,6 +46,8 @@ impl Bookkeeping<'_> {
                 key("skipped", book),
                 correctable_key(book),
                 misstated_key(book),
+                missed_key(book),
+                hidden_key(book),
             ]);
             removed.extend(
                 organisations.clone().map(|organisation| AccountsRow::key(book, organisation)),

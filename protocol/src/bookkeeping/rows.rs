@@ -170,6 +170,9 @@ impl Source {
     }
 }
 
+/// The records that a reader lacks of a book: the root for each private id.
+pub(super) type MissedRecords = BTreeMap<Hash, Hash>;
+
 /// A decision to which the node must come back.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct DecisionProgress {

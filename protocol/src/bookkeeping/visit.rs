@@ -3,7 +3,10 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::view::{BookAudit, Difference};
+use super::{
+    rows::MissedRecords,
+    view::{BookAudit, Difference},
+};
 use crate::{
     books::BalanceId,
     decision::{Decision, DecisionEntry},
@@ -71,19 +74,24 @@ pub trait AuditStore {
 }
 
 /// The state of the audit in each book that a decision moves.
-pub(super) struct BookAudits<'a>(pub BTreeMap<&'a Name, BookAudit>);
+#[derive(Default)]
+pub(super) struct BookAudits<'a> {
+    pub books: BTreeMap<&'a Name, BookAudit>,
+    /// What a reader lacks of the decision.
+    pub missed: BTreeMap<&'a Name, MissedRecords>,
+}
 
 impl BookAudits<'_> {
     /// Returns whether the node audits all accounts of this book.
     pub fn is_whole(&self, book: &Name) -> bool {
-        self.0.get(book).is_some_and(|audit| !audit.is_partial)
+        self.books.get(book).is_some_and(|audit| !audit.is_partial)
     }
 
     pub fn has_whole_book(&self) -> bool {
-        self.0.values().any(|audit| !audit.is_partial)
+        self.books.values().any(|audit| !audit.is_partial)
     }
 
     pub fn has_partial_book(&self) -> bool {
-        self.0.values().any(|audit| audit.is_partial)
+        self.books.values().any(|audit| audit.is_partial)
     }
 }

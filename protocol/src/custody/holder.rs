@@ -151,8 +151,9 @@ impl ContentCheck<'_> {
             "the keeper lacks an extract of the book; try again. If this lasts, see minidlt status \
              there; after minidlt rules adopt 5, only the affected accounts wait"
         } else {
-            "the keeper lacks an extract of accounts that it moves; try again. If this lasts, the \
-             keeper must restore or restate it (see minidlt status there)"
+            "the keeper lacks an extract of accounts that it moves, or has refuted their \
+             restatement; try again. If this lasts, the keeper must restore or restate it (see \
+             minidlt status there)"
         };
         Err(NotSigned(why.into()).into())
     }

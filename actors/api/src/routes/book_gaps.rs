@@ -57,6 +57,12 @@ pub async fn gaps(
             gaps.unchecked = books.unchecked(&book, &view)?;
             gaps.restatements = books.restatements(&book, &view)?;
             gaps.skipped_roots = books.skipped_roots(&book, &view)?;
+            gaps.refuted = books.false_restatements(&book)?.into_values().collect();
+            gaps.refuted.retain(|difference| view.includes(&difference.organisation));
+            if own == *books.own {
+                gaps.partial = books.reads_in_part(&book)?;
+                gaps.missed = books.missed_records(&book)?;
+            }
             Ok(gaps)
         })?)
     })

@@ -216,9 +216,13 @@ pub fn balances(
     let views = RefCell::new(BTreeMap::new());
     move |id| {
         let mut views = views.borrow_mut();
-        let view = views
-            .entry(id.book.clone())
-            .or_insert_with(|| read(state, |books| view_of(books, own, &id.book)).ok());
+        let look = |books: &Bookkeeping<'_>| {
+            if !books.false_restatements(&id.book)?.is_empty() {
+                return Ok(None);
+            }
+            view_of(books, own, &id.book).map(Some)
+        };
+        let view = views.entry(id.book.clone()).or_insert_with(|| read(state, look).ok().flatten());
 
         let table = BookTable::at(&state.api.vault.books, moment);
         let known = view.as_ref().filter(|(view, blocked)| view.knows(id, blocked));

@@ -96,6 +96,7 @@ fn try_step(
     together.network.catch_up()?;
     // What a loss may stop is a matter of promise 6.
     let has_losses = together.network.nodes.values().any(|node| !node.vault.lacking().is_empty());
+    let is_misstated = record.books().iter().any(|book| model.decisions.is_misstated(book));
     let mut needed = signers.clone();
     needed.extend(model.definitions.keeper_of(&name.record_type));
     // The holders of a legacy record have not given up their veto.
@@ -116,6 +117,10 @@ fn try_step(
         None => (refusal.detail, Some(KnownFault::PartyVetoesSettlement)),
         Some(_) if has_losses && record.tag.is_some() => {
             give_up(CHECKER, "a node lacks private contents");
+            return Err(not_promised());
+        }
+        Some(refusal) if is_misstated && refusal.detail.contains("has refuted") => {
+            give_up(CHECKER, "a false restatement blocks accounts");
             return Err(not_promised());
         }
         Some(refusal) => (refusal.detail.clone(), changed_terms(record, &refusal, model)),

@@ -40,6 +40,12 @@ pub struct ListedExtract {
     pub content: Value,
 }
 
+impl ListedExtract {
+    pub fn has_effect(&self) -> bool {
+        Effect::read(&self.book, &self.content) != Effect::default()
+    }
+}
+
 impl Decisions {
     pub fn of<'a>(&'a self, book: &'a str) -> impl Iterator<Item = &'a Extract> {
         self.extracts.iter().map(Arc::as_ref).filter(move |extract| extract.book == book)

@@ -14,6 +14,8 @@ pub struct Omissions {
     pub books: Vec<String>,
     /// One of those that the query names.
     pub named_book: Option<String>,
+    /// Whether the query reads balances or movements.
+    pub reads_books: bool,
 }
 
 impl Omissions {
@@ -29,10 +31,8 @@ impl Omissions {
             omissions.gaps = gaps(connection, query, sources)?;
         }
         let reads_any = |views: &[&str]| views.iter().any(|view| sources.contains(*view));
-        if reads_any(&["ledger_journal", "ledger_postings"])
-            && has("ledger_extracts")
-            && !has("ledger_private_postings")
-        {
+        omissions.reads_books = reads_any(&["ledger_journal", "ledger_postings"]);
+        if omissions.reads_books && has("ledger_extracts") && !has("ledger_private_postings") {
             let mut select =
                 connection.prepare("select distinct book from ledger_extracts order by 1")?;
             let books: Vec<String> =

@@ -9,8 +9,10 @@ use std::{
 };
 
 use minidlt_client::{ClientError, Progress as _, Session, block_on, export::Format};
-use minidlt_mirror::{Fault, LocalCopy, Mirror, MirrorError, Omissions, PrivateStorage, Target};
-use minidlt_protocol::types::Height;
+use minidlt_mirror::{
+    Fault, LocalCopy, Mirror, MirrorError, Omissions, PrivateStorage, Target, partial_book,
+};
+use minidlt_protocol::types::{Height, Name};
 
 use crate::{
     failure::Failure,
@@ -84,11 +86,15 @@ impl SqlCommand {
         block_on(async {
             let session = self.connect.session(&self.node)?;
             let path = self.copy.clone().map_or_else(|| cache(&session), Ok)?;
+            let own = session.user.identity.organisation.clone();
+            let mut partial = Vec::new();
             let copy = if self.offline {
                 LocalCopy::open(&path).await?
             } else {
-                self.update(session, &path).await?
+                self.update(session, &path, &mut partial).await?
             };
+            partial
+                .retain(|book| !query.contains("book = '") || query.contains(&format!("'{book}'")));
             let mut answer = copy.query(query).await?;
             if let Some((view, has_public)) = answer.private_view() {
                 let what = format!(
@@ -100,7 +106,8 @@ impl SqlCommand {
                 }
                 self.warn_or_fail(what)?;
             }
-            let Omissions { gaps, books, named_book } = std::mem::take(&mut answer.omissions);
+            let Omissions { gaps, books, named_book, reads_books } =
+                std::mem::take(&mut answer.omissions);
             if let Some(book) = named_book {
                 return Err(MirrorError::Query(format!(
                     "book {book} is private; query it with --private"
@@ -112,6 +119,9 @@ impl SqlCommand {
                     "private books are left out: {}; add --private",
                     books.join(", ")
                 ))?;
+            }
+            if reads_books {
+                partial.iter().try_for_each(|book| self.warn_or_fail(partial_book(book, &own)))?;
             }
             let mut report = self.completeness.report(self.table.format() == Some(Format::Jsonl));
             report.add(gaps)?;
@@ -147,7 +157,13 @@ impl SqlCommand {
         Ok(())
     }
 
-    async fn update(&self, session: Session, path: &Path) -> Result<LocalCopy, Failure> {
+    /// `partial` gets the private books that the user reads only in part.
+    async fn update(
+        &self,
+        session: Session,
+        path: &Path,
+        partial: &mut Vec<Name>,
+    ) -> Result<LocalCopy, Failure> {
         let mut mirror = Mirror::new(
             session,
             Target::Sqlite(path.into()),
@@ -188,6 +204,7 @@ impl SqlCommand {
             }
         }
         progress.finish();
+        *partial = mirror.partial_books();
         match mirror.into_copy() {
             Some(copy) => Ok(copy),
             None => Ok(LocalCopy::open(path).await?),

@@ -1,6 +1,6 @@
 //! What the contents of one node show of one book.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use crate::{
     model::{ContentName, Effect, Entry, Extract, Model, Org},
@@ -10,7 +10,7 @@ use crate::{
 pub(super) struct Auditor<'a> {
     pub node: Org,
     pub book: &'a str,
-    /// Whether it keeps the book, or is a reader that has got all its extracts.
+    /// Whether it keeps the book, or is a reader that has got all its extracts or their records.
     pub is_whole: bool,
     pub world: &'a World,
     pub model: &'a Model,
@@ -22,8 +22,26 @@ impl<'a> Auditor<'a> {
     pub fn new(node: Org, book: &'a str, world: &'a World, model: &'a Model) -> Self {
         let mut auditor = Self { node, book, is_whole: false, world, model, missing: None };
         auditor.is_whole = model.definitions.books[book].keeper == Some(node)
-            || (auditor.is_reader() && auditor.first_hidden().is_none());
+            || (auditor.is_reader() && auditor.makes_up_for_hidden());
         auditor
+    }
+
+    /// Whether the records of others stand in for all extracts that it does not get. If it was
+    /// given a record and lacks it now, that depends on when it was lost, which only the node knows.
+    fn makes_up_for_hidden(&self) -> bool {
+        let Self { node, book, world, model, .. } = *self;
+        let is_given = |entry: &Arc<Entry>| {
+            let position = model.inventory.positions[&entry.content.id];
+            let recipients = &model.inventory.items[position].recipients;
+            self.holds(&entry.content) || recipients.contains(&node)
+        };
+        let mut hidden =
+            model.decisions.of(book).filter(|extract| !extract.is_for(node)).peekable();
+        if hidden.peek().is_none() {
+            return true;
+        }
+        hidden.all(|extract| !extract.is_release && extract.entries.iter().all(is_given))
+            && world.has_whole_book(book, node).unwrap_or_default()
     }
 
     pub fn without(&self, missing: &'a BTreeSet<String>) -> Self {

@@ -44,12 +44,18 @@ pub struct Accountability {
     new_restatements: usize,
     /// The ids of the extracts that their keepers lacked before the latest restatement.
     missing_at_review: BTreeSet<String>,
+    /// For each book, those whose balances its honest keeper knew to be false at the last check.
+    refuted: BTreeMap<String, Vec<Org>>,
 }
 
 impl Accountability {
     pub fn before_attempt(&mut self, action: &Action, world: &World, model: &Model) {
         // A forgery that waits for its keeper may be accepted much later.
         self.terms.note_action(action);
+        // In other actions, a keeper may lose what it knew before it decides.
+        if !matches!(action, Action::Submit(_)) {
+            self.refuted.clear();
+        }
 
         if matches!(
             action,
@@ -74,8 +80,11 @@ impl Accountability {
     }
 
     pub fn after_commit(&mut self, commit: &Commit, model: &Model) -> Option<Violation> {
-        self.new_restatements +=
-            usize::from(model.decisions.restatements.contains_key(&commit.origin.id));
+        if !model.decisions.restatements.contains_key(&commit.origin.id) {
+            return service::check_refuted(commit, &self.refuted);
+        }
+        self.new_restatements += 1;
+        self.refuted.clear();
         restatements::check_commit(commit, model)
     }
 
@@ -138,6 +147,7 @@ impl Accountability {
         let is_auditing = |node: &Org| {
             model.has_honest_node(*node) && world.network.node_of(&node.name()).is_ok()
         };
+        self.refuted.clear();
         for (book, definition) in &model.definitions.books {
             let Some(keeper) = definition.keeper else { continue };
             let is_suspect =
@@ -173,6 +183,7 @@ impl Accountability {
                     }
                 }
                 if node == keeper {
+                    self.refuted.insert(book.clone(), report.misstated);
                     violations.extend(service::check_waiting(keeper, world, model)?);
                     // Restatements in one block are reviewed without each other.
                     if let Some(id) = world.last_commit.filter(|_| self.new_restatements == 1) {

@@ -20,7 +20,7 @@ pub(super) struct Report {
     pub skipped_checks: Vec<SkippedChecks>,
     is_whole: bool,
     /// Those whose balances it withholds, because of a false restatement.
-    misstated: Vec<Org>,
+    pub misstated: Vec<Org>,
     blocked: Vec<BlockedAccounts>,
     unchecked: Vec<UncheckedDecision>,
 }

@@ -1,12 +1,14 @@
 //! An honest keeper refuses or delays a transaction only for a cause.
 
+use std::collections::BTreeMap;
+
 use minidlt_protocol::{netting::GroupLabel, transaction::Transaction};
 use minidlt_sandbox::{CommittedBlock, Result};
 
 use crate::{
     checkers::upgrades::UpgradedAsset,
     coverage::{give_up, judge},
-    model::{Entry, ItemKind, Model, Movement, Org, Record, is_circular},
+    model::{Commit, Entry, ItemKind, Model, Movement, Org, Record, is_circular},
     violation::{Promise::Accountability, Violation},
     world::World,
 };
@@ -258,6 +260,19 @@ pub fn check_netting(
     Ok(ring
         .filter(|ring| !ring.breaks_rules())
         .and_then(|ring| ring.violation("an honest keeper refuses a covered ring")))
+}
+
+/// For a decision. `refuted` has, by book, those whose balances its keeper knows to be false.
+pub(super) fn check_refuted(
+    commit: &Commit,
+    refuted: &BTreeMap<String, Vec<Org>>,
+) -> Option<Violation> {
+    let extract = commit.extracts.iter().find(|extract| {
+        let owners = refuted.get(&extract.book);
+        extract.has_effect() && owners.is_some_and(|owners| owners.contains(&extract.organisation))
+    })?;
+    let detail = format!("of {} in {}", extract.organisation, extract.book);
+    Some(Accountability.violation("a keeper decides by a balance that it has refuted", detail))
 }
 
 /// For the last submission, which its keeper has not endorsed for lack of an extract.

@@ -24,6 +24,11 @@ pub fn check_refusal(
     if !forgeries.is_empty() || !(lacks_record || refusal.contains("the keeper lacks")) {
         return None;
     }
+    // The checker of accountability judges whether these accounts are the refuted ones.
+    let mut books = census.model.definitions.books.keys();
+    if !lacks_record && books.any(|book| census.model.decisions.is_misstated(book)) {
+        return None;
+    }
     let is_explained = rows.iter().any(|row| {
         let edit = RefusedEdit::new(row, transaction.author.organisation, census);
         (0..census.ids.len())

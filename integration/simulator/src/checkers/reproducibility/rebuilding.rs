@@ -69,11 +69,15 @@ pub fn check_books(world: &World, model: &Model) -> Result<Option<Violation>> {
                 else {
                     continue;
                 };
+                // A reader may have the whole book by records, which can be purged or lost.
+                let is_derived = member != keeper
+                    && model.decisions.of(name).any(|extract| !extract.is_for(member))
+                    && world.has_whole_book(name, model.hosts[&member])?;
                 let reading = Reading {
                     book: convert(name)?,
                     keeper,
                     member,
-                    has_extracts: has_extracts(live, member, model)?,
+                    has_extracts: !is_derived && has_extracts(live, member, model)?,
                 };
                 let difference = live.bookkeeping(chain, |live| {
                     copy.nodes[host].bookkeeping(chain, |rebuilt| reading.difference(live, rebuilt))

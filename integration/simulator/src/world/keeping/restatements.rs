@@ -47,13 +47,22 @@ impl World {
         Ok(Draft { contents, ..Operation::Decide(decision.into()).into() })
     }
 
-    /// The organisations whose accounts the running node of a book's keeper lacks.
+    /// The organisations whose accounts the running node of a book's keeper lacks, or has refuted.
     pub fn blocked(&self, book: &str, keeper: Org) -> Result<Vec<Org>> {
         let book = convert(book)?;
         let node = self.network.node_of(&keeper.name())?;
-        let blocked =
-            node.bookkeeping(&self.network.chain, |books| books.blocked(&book, &BookView::Whole))?;
-        blocked.iter().map(|gap| convert(&gap.organisation)).collect()
+        node.bookkeeping(&self.network.chain, |books| {
+            let gaps = books.blocked(&book, &BookView::Whole)?;
+            let refuted = books.false_restatements(&book)?;
+            gaps.iter().map(|gap| &gap.organisation).chain(refuted.keys()).map(convert).collect()
+        })
+    }
+
+    /// Whether a running node audits all accounts of a book.
+    pub fn has_whole_book(&self, book: &str, node: Org) -> Result<bool> {
+        let book = convert(book)?;
+        let node = self.network.node_of(&node.name())?;
+        node.bookkeeping(&self.network.chain, |books| Ok(books.view(&book)? == BookView::Whole))
     }
 }
 

@@ -17,7 +17,7 @@ use minidlt_client::{
 };
 use minidlt_protocol::{
     bookkeeping::{Finding, RestatedAccounts, SkippedChecks, SkippedRoots, UncheckedDecision},
-    types::{Name, RulesVersion},
+    types::{Hash, Name, RulesVersion},
 };
 use minidlt_wire::{BookFindings, BookGaps, PrivateBook, ProblemKind};
 use serde_json::json;
@@ -223,7 +223,7 @@ fn finding_lines(
 /// restated accounts.
 pub fn gap_lines(
     PrivateBook { name, keeper, .. }: &PrivateBook,
-    BookGaps { blocked, unchecked, restatements, skipped_roots, .. }: &BookGaps,
+    BookGaps { blocked, unchecked, restatements, skipped_roots, partial, missed, .. }: &BookGaps,
     rules: RulesVersion,
 ) -> impl Iterator<Item = String> {
     let blocked =
@@ -259,10 +259,24 @@ pub fn gap_lines(
     );
 
     blocked
+        .chain(partial.then(|| partial_line(missed)))
         .chain(unchecked)
         .chain(skipped)
         .chain(restated)
         .map(move |line| format!("{name}: {line}"))
+}
+
+fn partial_line(missed: &[Hash]) -> String {
+    let warning = "warning: this reader checks only its own accounts";
+    let Some(first) = missed.first() else {
+        return format!("{warning}, because it was not given all extracts");
+    };
+    format!(
+        "{warning}, because it lacks {} of other types, such as {first}; it gets the whole book \
+         back once their holders share them (minidlt private share), and minidlt book check \
+         --json lists them",
+        counted(missed.len(), "record")
+    )
 }
 
 /// Returns the line that summarises the check of a book.

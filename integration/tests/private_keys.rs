@@ -278,7 +278,7 @@ fn buyer_accepts_in_person(market: &Market) {
     let id = &said.split_once("proposals sign ").expect("an id").1[..64];
     let shown = || market.attempt(BUYER.0, &format!("proposals show {id}")).1;
     until("the buyer sees what it changes", || {
-        shown().contains(&format!("amends deal {KEY}: status \"offered\" → \"accepted\""))
+        shown().contains(&format!("accepts deal {KEY}: status \"offered\" → \"accepted\""))
     });
     market.run(SELLER.0, "send ./accept.json", 1, "admin of Org03");
     market.run(BUYER.0, "endorse ./accept.json", 0, KEY);

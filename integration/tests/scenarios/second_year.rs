@@ -99,7 +99,7 @@ fn demo_has_hosted_members_and_signers_of_its_change_see_a_summary_first() {
         "id=$(minidlt app apply pool --propose --as net/users/centre 2>&1 | tail -1 | sed 's/.* //')
         minidlt proposals sign $id --as net/users/birch --node https://localhost:{port}"
     ));
-    assert!(printed.starts_with(summary) && printed.contains("\"set_definitions\""), "{printed}");
+    assert!(printed.starts_with(summary) && printed.contains("reminder is new"), "{printed}");
 }
 
 #[test]

@@ -41,8 +41,11 @@ lay_out() {
     rm -r "$manual"
     put "$here/package/minidlt@.service" usr/lib/systemd/system/minidlt@.service
     for unit in minidlt-{archive,deliver,mirror}@.service; do
-        put <(cat "$here/package/$unit" "$here/package/follower.conf") "usr/lib/systemd/system/$unit"
+        put <(cat "$here/package/$unit" "$here/package"/{follower,sandbox}.conf) "usr/lib/systemd/system/$unit"
     done
+    unit=minidlt-archive-check@
+    put <(cat "$here/package"/{$unit.service,sandbox.conf}) "usr/lib/systemd/system/$unit.service"
+    put "$here/package/$unit.timer" "usr/lib/systemd/system/$unit.timer"
     put "$here/package/needrestart.conf" etc/needrestart/conf.d/minidlt.conf
     put "$here/package/monitoring/alerts.yml" usr/share/minidlt/monitoring/alerts.yml
     put "$here/package/monitoring/dashboard.json" usr/share/minidlt/monitoring/dashboard.json

@@ -48,6 +48,9 @@ pub struct NodeFile {
     pub administrators: String,
     /// A loopback address and port for health and metrics.
     pub health_listen: String,
+    /// Lets `health_listen` be any address. Whoever reaches it sees the metrics without a
+    /// certificate: counts, times, and the names in `indexes`.
+    pub health_public: RawFlag,
     /// A second address for the console and the API, at which users of the node's organisation sign
     /// in without a certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -292,6 +295,7 @@ pub struct Defaults {
     tls: RawTls,
     log_level: &'static str,
     log_format: &'static str,
+    health_public: bool,
     core_dumps: bool,
     skip_slow_validators: bool,
     endorse: &'static str,
@@ -319,6 +323,7 @@ impl Default for Defaults {
             },
             log_level: "info",
             log_format: "text",
+            health_public: false,
             core_dumps: false,
             skip_slow_validators: true,
             endorse: "everything",

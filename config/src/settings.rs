@@ -68,6 +68,7 @@ pub struct Settings {
     /// Whose administrators may stop this node, copy its ledger, and so on.
     pub administrators: Administrators,
     pub health_listen: SocketAddr,
+    pub health_public: bool,
     pub sign_in: Option<SignIn>,
     /// The certificate and its key. The certificate may have expired, and its CA may be missing in
     /// the genesis.
@@ -188,7 +189,9 @@ impl Check {
             .map_err(|problem| self.wrong("administrators", problem))?;
         let peers_listen = self.address("peers_listen", &raw.peers_listen)?;
         let health_listen = self.address("health_listen", &raw.health_listen)?;
-        if !health_listen.ip().is_loopback() {
+        let health_public =
+            raw.health_public.check().map_err(|problem| self.wrong("health_public", problem))?;
+        if !health_public && !health_listen.ip().is_loopback() {
             return Err(self.wrong("health_listen", Problem::NotLoopback(raw.health_listen)));
         }
         let sign_in = raw.sign_in.map(|raw| self.sign_in(raw)).transpose()?;
@@ -246,6 +249,7 @@ impl Check {
             tls,
             log_level,
             log_format,
+            health_public,
             core_dumps,
             skip_slow_validators,
             endorse,

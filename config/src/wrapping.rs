@@ -15,6 +15,15 @@ pub struct WrappingKeys {
     pub former: Option<Key>,
 }
 
+impl WrappingKeys {
+    /// For a store that ends with the process.
+    pub fn random() -> Result<Self, openssl::error::ErrorStack> {
+        let mut key = Key::default();
+        openssl::rand::rand_bytes(&mut *key)?;
+        Ok(Self { current: Some(key), former: None })
+    }
+}
+
 pub(crate) fn read(path: &Path, data_dir: &Path) -> Result<Key, Problem> {
     let bytes = Zeroizing::new(read_private(path)?);
     if path

@@ -5,8 +5,8 @@ use std::{
     net::{SocketAddr, TcpListener},
 };
 
-pub use minidlt_actors::api::health::Report;
 use minidlt_actors::api::health::start_reports;
+pub use minidlt_actors::api::health::{Reach, Report};
 use thiserror::Error;
 
 use crate::failure::Failure;
@@ -17,11 +17,13 @@ struct ListenError(SocketAddr, io::Error);
 
 /// Serves `/healthz`, `/readyz` and `/metrics`, if an address was given.
 pub fn serve(
+    reach: Reach,
     address: Option<SocketAddr>,
     report: impl Fn() -> Report + Clone + Send + 'static,
 ) -> Result<(), Failure> {
     let Some(address) = address else { return Ok(()) };
-    let started = TcpListener::bind(address).and_then(|listener| start_reports(report, listener));
+    let started =
+        TcpListener::bind(address).and_then(|listener| start_reports(reach, report, listener));
     started.map(drop).map_err(|error| Failure::usage(ListenError(address, error)))
 }
 

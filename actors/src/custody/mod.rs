@@ -22,6 +22,7 @@ mod recovery;
 mod refill;
 mod replicator;
 mod schedule;
+mod scrub;
 mod search;
 mod undecided;
 mod vault;
@@ -71,7 +72,11 @@ use self::{
     replicator::Replicator,
     worker::{ContentCounts, Worker},
 };
-pub use self::{refill::Refill, vault::open_vault, worker::DiskError};
+pub use self::{
+    refill::{Admission, Refill},
+    vault::VaultSettings,
+    worker::DiskError,
+};
 
 /// How often terms are looked at while there are no blocks.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
@@ -292,6 +297,7 @@ impl Actor for Custody {
 
         actix_rt::spawn(follow(replicator.clone(), self.metrics.clone()));
         actix_rt::spawn(replicator.clone().retry());
+        actix_rt::spawn(scrub::run(self.worker.clone(), self.metrics.clone()));
         actix_rt::spawn(replicator.clone().count(self.metrics.clone()));
         actix_rt::spawn(
             Recovery { me: self.me.clone(), replicator, progress: self.links.progress.clone() }
@@ -299,6 +305,13 @@ impl Actor for Custody {
         );
 
         ctx.run_interval(LOOK_EVERY, |actor, ctx| {
+            let metrics = actor.metrics.clone();
+            let measure = move |worker: &Worker| {
+                metrics.private_quota_percent.set(worker.vault.quota_percent().cast_signed());
+                Ok(())
+            };
+            ctx.spawn(actor.worker.blocking(measure).into_actor(actor));
+
             // The zero time expires no waiting transaction: only the next block shows whether one
             // has expired.
             ctx.spawn(

@@ -2,37 +2,43 @@
 //! way of those that are fetched from other nodes: the ledger is searched first, and only what it
 //! says is lacking is taken.
 
-use minidlt_config::Settings;
 use minidlt_protocol::{
-    private::{ContentId, PrivateContent},
+    private::{ContentId, PrivateContent, PrivateRecord},
     types::{Hash, Height},
 };
 use minidlt_services::{clock, members::Members};
 use minidlt_storage::{ledger::reader::Reader, vault::IncomingAttachment};
 
 use super::{
-    vault::open_vault,
+    vault::VaultSettings,
     worker::{DiskError, Worker},
 };
 
+/// So many lacking contents are read at a time.
+const PAGE: usize = 1_024;
+
 pub struct Refill(Worker);
+
+/// What became of some contents.
+#[derive(Debug, Default)]
+pub struct Admission {
+    pub kept: usize,
+    /// They do not have their root on the ledger.
+    pub forged: usize,
+    /// Their terms have ended, by this machine's clock.
+    pub expired: usize,
+}
 
 impl Refill {
     /// Opens the node's vault, and searches its ledger. `searched` is told how far that has come.
     pub fn open(
-        settings: &Settings,
+        settings: &VaultSettings,
         reader: Reader,
         mut searched: impl FnMut(Height),
     ) -> Result<Self, DiskError> {
-        let organisation = settings.identity.organisation.clone();
+        let organisation = settings.organisation.clone();
         let head = reader.head();
-        let vault = open_vault(
-            &settings.data_dir,
-            &organisation,
-            &reader,
-            settings.limits.private,
-            &settings.wrapping,
-        )?;
+        let vault = settings.open(&reader)?;
         let worker = Worker { members: Members::of(&reader), reader, vault, organisation };
         let mut reached = worker.begin()?;
         let mut written = reached;
@@ -46,15 +52,36 @@ impl Refill {
                 break;
             }
         }
-        // Terms have gone on while there were no blocks.
-        worker.vault.forget_expired(head.created, clock::now())?;
         Ok(Self(worker))
     }
 
-    /// Keeps the contents that are lacking and have their root on the ledger. Returns how many it
-    /// kept, and how many are false.
-    pub fn keep(&self, contents: Vec<(Hash, PrivateContent)>) -> Result<(usize, usize), DiskError> {
-        self.0.keep(contents).map(|counts| (counts.good, counts.bad))
+    /// Makes what is damaged in the vault count as lacking, so that it can be restored.
+    pub fn scrub(&self, progress: impl FnMut(u64)) -> Result<u64, DiskError> {
+        Ok(self.0.vault.scrub(progress)?.damaged)
+    }
+
+    /// Keeps the contents that are lacking and have their root on the ledger. An expired one stays
+    /// lacking, because this machine's clock may be wrong. The running node decides that.
+    pub fn keep(&self, mut contents: Vec<(Hash, PrivateContent)>) -> Result<Admission, DiskError> {
+        let mut expired = Vec::new();
+        let mut unwanted = Vec::new();
+        for (record, _) in &contents {
+            let Some(committed) = self.0.reader.private_record(record)? else { continue };
+            let id = ContentId { record: *record, root: committed.record.root };
+            if has_expired(&committed.record) {
+                expired.push(*record);
+            } else if committed.is_ok
+                && !self.0.vault.is_lacking(&id)?
+                && !self.0.vault.is_held(&id)?
+            {
+                unwanted.push((*record, committed.record));
+            }
+        }
+        self.0.expect_of_former_members(&unwanted)?;
+
+        contents.retain(|(record, _)| !expired.contains(record));
+        let counts = self.0.keep(contents)?;
+        Ok(Admission { kept: counts.good, forged: counts.bad, expired: expired.len() })
     }
 
     /// Begins to take an attachment, by its leaf. `None` if it is not lacking, or the disk is full.
@@ -72,8 +99,30 @@ impl Refill {
         Ok(self.0.vault.has_room()?)
     }
 
-    /// How many contents and attachments the ledger gives to the organisation, and the vault lacks.
-    pub fn lacking(&self) -> Result<usize, DiskError> {
-        Ok(self.0.vault.count_lacking(usize::MAX)?)
+    /// Reports each content and attachment that the ledger gives to the organisation, and the vault
+    /// lacks: by its record, and the block of that if it is private.
+    pub fn for_each_lacking(
+        &self,
+        mut report: impl FnMut(&Hash, Option<Height>),
+    ) -> Result<(), DiskError> {
+        let mut page = self.0.vault.lacking(None, PAGE)?;
+        while let Some(last) = page.last().copied() {
+            for id in &page {
+                match self.0.reader.private_record(&id.record)? {
+                    None => report(&id.record, None),
+                    Some(committed) if has_expired(&committed.record) => {}
+                    Some(committed) => {
+                        let place = self.0.reader.locate(&committed.transaction)?;
+                        report(&id.record, place.map(|place| place.height));
+                    }
+                }
+            }
+            page = self.0.vault.lacking(Some(&last), PAGE)?;
+        }
+        Ok(())
     }
+}
+
+fn has_expired(record: &PrivateRecord) -> bool {
+    record.until.is_some_and(|until| until < clock::now())
 }

@@ -262,7 +262,7 @@ impl Replicator {
     }
 }
 
-fn random_id() -> ContentId {
+pub fn random_id() -> ContentId {
     let mut bytes = [0; 32];
     // Without random bytes, the pass begins with the first content.
     let _is_random = openssl::rand::rand_bytes(&mut bytes).is_ok();

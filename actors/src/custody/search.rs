@@ -111,25 +111,48 @@ impl Worker {
 
     fn events_of(&self, height: Height, head: &Head) -> Result<Vec<Event>, DiskError> {
         let mut events = Vec::new();
-        let registry = self.reader.registry();
-        let state = self.reader.state();
-        let search = Search {
+        self.with_search(head, |search| {
+            self.reader.inventory_updates(height, |update| {
+                for change in &update.changes {
+                    let found = search.events(&update.transaction, change);
+                    events.extend(found.map_err(ReadError::from)?);
+                }
+                events.extend(event_of_documents(&update));
+                Ok::<_, DiskError>(())
+            })
+        })?;
+        Ok(events)
+    }
+
+    /// Makes the vault want those of these records that it had for members that have moved away.
+    pub fn expect_of_former_members(
+        &self,
+        records: &[(Hash, PrivateRecord)],
+    ) -> Result<(), DiskError> {
+        let head = self.reader.head();
+        let mut events = Vec::new();
+        self.with_search(&head, |search| {
+            for (id, private) in records {
+                events.extend(search.of_former_members(*id, private).map_err(ReadError::from)?);
+            }
+            Ok::<_, DiskError>(())
+        })?;
+        if !events.is_empty() {
+            self.vault.follow(head.height, &head.hash, &events)?;
+        }
+        Ok(())
+    }
+
+    fn with_search<T>(&self, head: &Head, work: impl FnOnce(&Search<'_>) -> T) -> T {
+        work(&Search {
             own: &self.organisation,
-            registry: &registry,
-            state: &*state,
+            registry: &self.reader.registry(),
+            state: &*self.reader.state(),
             history: self,
             last_endorsed: None.into(),
             is_here: &|id| self.vault.holds(id).map_err(|error| StateError(error.to_string())),
             now: head.created,
-        };
-        self.reader.inventory_updates(height, |update| {
-            for change in &update.changes {
-                events.extend(search.events(&update.transaction, change).map_err(ReadError::from)?);
-            }
-            events.extend(event_of_documents(&update));
-            Ok::<_, DiskError>(())
-        })?;
-        Ok(events)
+        })
     }
 }
 

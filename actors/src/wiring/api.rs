@@ -5,7 +5,7 @@ use std::{fs, net::TcpListener, num::NonZeroUsize, path::PathBuf, sync::Arc};
 use minidlt_api::{
     self as api, Api, BadBlock, ConsoleFiles, MempoolRecipients, NameLinks, ProposalLinks,
     SignInAddress, Verification,
-    health::{self, Health, HealthServer},
+    health::{self, Health, HealthServer, Reach},
     readiness::Readiness,
 };
 use minidlt_config::{Administrators, Limits, PrivateReading, SignIn};
@@ -25,6 +25,7 @@ use super::{Node, StartError, blocks::Blocks, network::Network};
 pub struct Settings {
     pub socket: TcpListener,
     pub health_socket: TcpListener,
+    pub health_public: bool,
     pub tls: Arc<Live>,
     pub acceptor: SslAcceptorBuilder,
     pub index: Index,
@@ -57,6 +58,7 @@ pub fn start(
     let Settings {
         socket,
         health_socket,
+        health_public,
         tls,
         acceptor,
         index,
@@ -129,8 +131,8 @@ pub fn start(
         consensus: blocks.consensus.clone().recipient(),
     };
     let health = Health { readiness: readiness.clone(), metrics: node.metrics.clone() };
-    let health =
-        health::start(health, health_socket).map_err(|error| StartError::Serve("health", error))?;
+    let health = health::start_for(Reach::of(health_public), health, health_socket)
+        .map_err(|error| StartError::Serve("health", error))?;
     Ok(Servers { server, health, index, readiness, stop })
 }
 

@@ -246,6 +246,7 @@ pub async fn start(
         console,
         socket: storage.ports.api,
         health_socket: storage.ports.health,
+        health_public: settings.health_public,
         tls: tls.clone(),
         acceptor,
         index: storage.index,

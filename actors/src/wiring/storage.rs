@@ -21,7 +21,7 @@ use minidlt_storage::{
 };
 
 use super::{Node, StartError};
-use crate::{custody::open_vault, listen::listen};
+use crate::{custody::VaultSettings, listen::listen};
 
 pub struct Settings {
     pub me: Identity,
@@ -102,7 +102,13 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
     let (index, follower) =
         index::open(&index_settings, Arc::new(reader.clone()), metrics.clone())?;
 
-    let vault = open_vault(&data_dir, &me.organisation, &reader, private, &wrapping)?;
+    let vault = VaultSettings {
+        data_dir: data_dir.clone(),
+        organisation: me.organisation.clone(),
+        limits: private,
+        wrapping: wrapping.clone(),
+    };
+    let vault = vault.open(&reader)?;
     let private_indexer =
         PrivateIndexer::start(vault.clone(), reader.clone()).map_err(StartError::Indexer)?;
 

@@ -193,3 +193,31 @@ tests:
         exp_samples:
           - {labels: '{alertname="MinidltMailFailing", instance="down"}', value: 1}
           - {labels: '{alertname="MinidltMailFailing", instance="no-relay"}', value: 1}
+
+  - interval: 5m
+    input_series:
+      - {series: 'minidlt_archive_last_success_timestamp_seconds{instance="good"}', values: 0+300x50}
+      - {series: 'minidlt_archive_private_gaps{instance="gap"}', values: 1x50}
+      - {series: 'minidlt_archive_private_gaps{instance="good"}', values: 0x50}
+      - {series: 'minidlt_archive_check_failed{instance="damaged"}', values: 1x50}
+      - {series: 'minidlt_archive_check_failed{instance="good"}', values: 0x50}
+      - {series: 'minidlt_private_quota_percent{instance="full"}', values: 80x50}
+      - {series: 'minidlt_private_quota_percent{instance="good"}', values: 79x50}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="MinidltArchiveCheckFailed", instance="damaged"}', value: 1}
+          - {labels: '{alertname="MinidltArchiveIncomplete", instance="gap"}', value: 1}
+          - {labels: '{alertname="MinidltQuotaNearlyFull", instance="full"}', value: 1}
+
+  - interval: 5m
+    input_series:
+      - {series: 'minidlt_archive_last_success_timestamp_seconds{instance="good"}', values: 0+300x600}
+      - {series: 'minidlt_archive_check_timestamp_seconds{instance="long-ago"}', values: 0x600}
+      - {series: 'minidlt_archive_check_timestamp_seconds{instance="good"}', values: 0x300 90000x299}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 49h
+        exp_samples:
+          - {labels: '{alertname="MinidltArchiveUnverified", instance="long-ago"}', value: 1}

@@ -1,6 +1,6 @@
 //! The alert rules and the dashboard of the package, with a real Prometheus.
 
-mod prometheus;
+pub mod prometheus;
 
 use std::{fs, process::Command};
 

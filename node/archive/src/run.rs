@@ -4,7 +4,7 @@ use std::{path::Path, time::Duration};
 
 use minidlt_client_base::{
     Progress, Session,
-    follower::{Follower, Step},
+    follower::{FollowError, Follower, Step},
 };
 use minidlt_config::Recipient;
 use minidlt_protocol::{
@@ -84,6 +84,11 @@ impl Run {
         self.private.as_ref()?.missing()
     }
 
+    /// How many of those were accepted as lost.
+    pub fn private_skipped(&self) -> usize {
+        self.private.as_ref().map_or(0, PrivateWriter::skipped)
+    }
+
     pub fn saved(&self) -> Coverage {
         Coverage { height: self.writer.saved(), complete_at: self.complete_at }
     }
@@ -91,11 +96,20 @@ impl Run {
     /// Goes on until [`Self::saved`] may have changed. Nothing is lost if the future is dropped. It
     /// can be called again after an error that [may pass](ArchiveError::may_pass).
     pub async fn advance(&mut self, progress: &mut dyn Progress) -> Result<(), ArchiveError> {
+        let mut doubt = None;
         loop {
             let step = tokio::select! {
                 biased;
                 () = sleep_until(self.due.unwrap_or_else(Instant::now)), if self.due.is_some() => break,
-                step = self.follower.next() => step?,
+                step = self.follower.next() => step,
+            };
+            let step = match step {
+                // A node that is alone may have the only copies, so they are saved all the same.
+                Err(error @ (FollowError::Incomplete(_) | FollowError::Uncertified(_))) => {
+                    doubt = Some(error);
+                    break;
+                }
+                step => step?,
             };
             match step {
                 Step::Block(block) => {
@@ -125,7 +139,7 @@ impl Run {
             }
         }
         self.save()?;
-        if self.current_at.is_some() {
+        if self.current_at.is_some() || doubt.is_some() {
             let unseen = &mut ();
             let progress: &mut dyn Progress =
                 if self.complete_at.is_none() { progress } else { unseen };
@@ -135,6 +149,9 @@ impl Run {
             };
             let documents = self.documents.save(progress).await;
             private.and(documents)?;
+        }
+        if let Some(doubt) = doubt {
+            return Err(doubt.into());
         }
         self.complete_at = self.current_at;
         Ok(())

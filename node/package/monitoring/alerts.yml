@@ -171,6 +171,14 @@ groups:
             `minidlt status` shows the books. If blocks are committed, ask the keeper to check `minidlt status` and the log of
             its nodes. The transaction stays pending until it is decided or expires, so do not submit it again.
 
+      - alert: MinidltQuotaNearlyFull
+        expr: minidlt_private_quota_percent >= 80
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "One organisation's private records take {{ $value }}% of its quota at {{ $labels.instance }}"
+          description: At 100%, the node refuses its new records. Raise `limits.private.organisation_bytes`, or purge records.
+
       - alert: MinidltBookDiffers
         expr: minidlt_book_differences > 0
         labels: {severity: critical}
@@ -221,6 +229,29 @@ groups:
         annotations:
           summary: No archive of the ledger is kept up
           description: Start the service minidlt-archive as node/docs/operate/archive.md says, and have Prometheus scrape it.
+
+      - alert: MinidltArchiveIncomplete
+        expr: minidlt_archive_private_gaps > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} lacks {{ $value }} private records or attachments"
+          description: A lost disk could lose them. Read why with `journalctl -u 'minidlt-archive@*'`.
+
+      - alert: MinidltArchiveCheckFailed
+        expr: minidlt_archive_check_failed == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} cannot be restored in full"
+          description: It is damaged or out of date. Read why with `journalctl -u 'minidlt-archive-check@*'`.
+
+      - alert: MinidltArchiveUnverified
+        expr: time() - minidlt_archive_check_timestamp_seconds > 86400
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} was not restored for a trial in two days"
+          description: Run `minidlt check-archive` each day, as node/docs/operate/archive.md says.
 
   - name: minidlt-deliver
     rules:

@@ -114,6 +114,8 @@ commands! {
         CheckConfig(operation::check_config::CheckConfig),
         Renew(operation::renew::Renew),
         Archive(operation::archive::ArchiveCommand),
+        CheckArchive(operation::check_archive::CheckArchive),
+        Rebuild(operation::rebuild::Rebuild),
         Restore(operation::restore::Restore),
         Recover(operation::recover::Recover),
         MembershipProof(operation::membership_proof::MembershipProofCommand),

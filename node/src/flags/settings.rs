@@ -22,7 +22,7 @@ pub struct NodeFlags {
     /// Serve the API at this address
     #[arg(long, value_name = "IP:PORT")]
     api_listen: Option<String>,
-    /// Serve health and metrics at this address; loopback only
+    /// Serve health and metrics at this address; loopback only, unless health_public is set
     #[arg(long, value_name = "IP:PORT")]
     health_listen: Option<String>,
     /// Log at this level: off, error, warn, info, debug or trace

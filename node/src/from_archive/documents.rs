@@ -2,18 +2,21 @@
 
 use std::io::Write as _;
 
-use minidlt_actors::{custody::Refill, store::reader::Reader};
+use minidlt_actors::{
+    custody::{Refill, VaultSettings},
+    store::reader::Reader,
+};
 use minidlt_client::{
     Progress as _,
     archive::{Archive, ArchiveError},
     counted,
 };
-use minidlt_config::Settings;
 use minidlt_protocol::{
     private::{Attachment, ContentId, PrivateContent},
     types::Hash,
 };
 
+use super::scrub;
 use crate::{failure::Failure, progress::Meter, say};
 
 /// Checks each document that the blocks name against its signed digest.
@@ -37,7 +40,7 @@ pub fn verify(archive: &Archive) -> Result<(), Failure> {
 
 /// Puts back the documents that the node lacks. A bad file does not hold up the others. It can be
 /// repeated.
-pub fn restore(archive: &Archive, settings: &Settings, ledger: Reader) -> Result<(), Failure> {
+pub fn restore(archive: &Archive, settings: &VaultSettings, ledger: Reader) -> Result<(), Failure> {
     let head = ledger.head().height;
     let mut meter = Meter::new("blocks");
     let refill = Refill::open(settings, ledger, |at| {
@@ -45,6 +48,8 @@ pub fn restore(archive: &Archive, settings: &Settings, ledger: Reader) -> Result
     });
     let refill = refill.map_err(Failure::failed)?;
     meter.finish();
+    scrub(&refill)?;
+
     let mut count = 0;
     let mut restored = Ok(());
     for_each(archive, |id, content| {

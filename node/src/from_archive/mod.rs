@@ -6,21 +6,46 @@ pub mod private;
 use std::path::{Path, PathBuf};
 
 use minidlt_actors::{
+    custody::{Refill, VaultSettings},
     restore::{Restoration, RestoreError, restore_blocks},
     store::verify::{
         Blocks, FirstBad, Options, ScratchSpace, SourceError, Summary, VerifyError, verify_blocks,
     },
 };
-use minidlt_client::archive::Archive;
+use minidlt_client::{Progress as _, archive::Archive, counted};
 use minidlt_config::Settings;
 use minidlt_protocol::{
-    block::CertifiedBlock, genesis::Genesis, state::ExecutionResult, types::Height,
+    block::CertifiedBlock,
+    crypto::PublicKey,
+    genesis::Genesis,
+    state::ExecutionResult,
+    types::{Height, Identity},
 };
 use thiserror::Error;
 
-use crate::{check, failure::Failure};
+use crate::{check, failure::Failure, progress::Meter, say};
 
 pub struct Source(pub Archive);
+
+/// Where an archive is restored to: a node, or a temporary directory.
+pub struct Destination {
+    pub node: Identity,
+    pub genesis: Genesis,
+    pub vault: VaultSettings,
+    /// The node's signing key, which the restored ledger may not know yet.
+    pub node_key: Option<PublicKey>,
+}
+
+impl Destination {
+    pub fn of(node: &Settings) -> Self {
+        Self {
+            node: node.identity.clone(),
+            genesis: node.genesis.clone(),
+            vault: VaultSettings::of(node),
+            node_key: Some(node.key.public_key()),
+        }
+    }
+}
 
 #[derive(Debug, Error)]
 #[error("{}: {bad}; restore an intact copy of this file", file.display())]
@@ -67,13 +92,13 @@ impl Source {
 
     pub fn restore(
         &self,
-        settings: &Settings,
+        destination: &Destination,
         failure: fn(RestoreError) -> Failure,
     ) -> Result<Restoration, Failure> {
-        let Settings { data_dir, genesis, identity, .. } = settings;
+        let Destination { node, genesis, vault, .. } = destination;
         self.0.check_network(genesis)?;
         let restore =
-            |options: &Options<'_>| restore_blocks(data_dir, genesis, identity, self, options);
+            |options: &Options<'_>| restore_blocks(&vault.data_dir, genesis, node, self, options);
         check::run(Options::default().scratch, restore, |error| match error {
             RestoreError::Bad(VerifyError::Bad(bad)) => self.blame(bad),
             error => failure(error),
@@ -83,4 +108,16 @@ impl Source {
     fn blame(&self, bad: FirstBad) -> Failure {
         Failure::failed(BadFile { file: self.0.file_of(bad.height), bad })
     }
+}
+
+/// What a node's store has in a damaged form can then be restored.
+fn scrub(refill: &Refill) -> Result<(), Failure> {
+    let mut meter = Meter::new("percent of the private store");
+    let damaged = refill.scrub(|percent| meter.update(percent, 100, "read back"));
+    meter.finish();
+    match damaged.map_err(Failure::failed)? {
+        0 => {}
+        damaged => say::note(format_args!("the node had {}", counted(damaged, "damaged item"))),
+    }
+    Ok(())
 }

@@ -105,6 +105,27 @@ impl Search<'_> {
         Ok(events)
     }
 
+    /// The events by which a restored host takes a record of members that have moved away. It had
+    /// the record while it served them, and may have the only copy.
+    pub fn of_former_members(
+        &self,
+        record: Hash,
+        private: &PrivateRecord,
+    ) -> Result<Vec<Event>, StateError> {
+        let mut events = Vec::new();
+        for member in private.recipients().filter(|name| !self.serves(name)) {
+            if self.registry.organisations.get(member).and_then(former_host).is_some()
+                && self.history.hosts_of(member)?.contains(self.own)
+            {
+                events.push(Event::Granted { record, to: member.clone() });
+            }
+        }
+        if !events.is_empty() {
+            events.extend(self.held(record, private)?);
+        }
+        Ok(events)
+    }
+
     fn purged(&self, purge: &Purge) -> Result<Vec<Event>, StateError> {
         let Some(named) = self.history.private_record(&purge.record)? else { return Ok(vec![]) };
         let tag = named.keyed.as_ref().and_then(PrivateEdit::tag);

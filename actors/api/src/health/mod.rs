@@ -1,5 +1,6 @@
-//! Health and metrics over plain HTTP. They are served only on a loopback address, for programs on
-//! the same machine.
+//! Health and metrics over plain HTTP. Unless the operator says otherwise, they are served only on
+//! a loopback address. Other machines never learn why a program is not ready, because a reason may
+//! name members, files or records.
 
 pub mod readiness;
 
@@ -10,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use actix_web::{App, HttpResponse, HttpServer, dev::ServerHandle, middleware, web};
+use actix_web::{App, HttpRequest, HttpResponse, HttpServer, dev::ServerHandle, middleware, web};
 use minidlt_services::metrics::Metrics;
 use minidlt_storage::panics;
 
@@ -21,6 +22,19 @@ use crate::server::middleware::head_as_get;
 pub struct Health {
     pub readiness: Readiness,
     pub metrics: Arc<Metrics>,
+}
+
+/// Who may ask.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reach {
+    Loopback,
+    Network,
+}
+
+impl Reach {
+    pub fn of(is_public: bool) -> Self {
+        if is_public { Self::Network } else { Self::Loopback }
+    }
 }
 
 /// A running health server.
@@ -42,8 +56,12 @@ const TIME: Duration = Duration::from_secs(2);
 
 /// Serves on a listener that is already bound. Refuses an address that is not a loopback address.
 pub fn start(health: Health, listener: TcpListener) -> io::Result<HealthServer> {
+    start_for(Reach::Loopback, health, listener)
+}
+
+pub fn start_for(reach: Reach, health: Health, listener: TcpListener) -> io::Result<HealthServer> {
     let health = web::Data::new(health);
-    serve(listener, move |routes| {
+    serve(reach, listener, move |routes| {
         routes.app_data(health.clone()).route("/readyz", web::get().to(ready));
         routes.route("/metrics", web::get().to(metrics));
     })
@@ -57,13 +75,13 @@ pub struct Report {
     pub trouble: Option<String>,
 }
 
-/// Serves the metrics and readiness of a program that is not a node. The listener must be bound to
-/// a loopback address.
+/// Serves the metrics and readiness of a program that is not a node.
 pub fn start_reports(
+    reach: Reach,
     report: impl Fn() -> Report + Clone + Send + 'static,
     listener: TcpListener,
 ) -> io::Result<HealthServer> {
-    serve(listener, move |routes| {
+    serve(reach, listener, move |routes| {
         let of_metrics = report.clone();
         let of_readiness = report.clone();
         let metrics = move || {
@@ -76,17 +94,20 @@ pub fn start_reports(
         routes.route("/metrics", web::get().to(metrics));
         routes.route(
             "/readyz",
-            web::get().to(move || future::ready(readiness(of_readiness().trouble, None))),
+            web::get().to(move |request: HttpRequest| {
+                future::ready(readiness(&request, of_readiness().trouble, None))
+            }),
         );
     })
 }
 
 fn serve(
+    reach: Reach,
     listener: TcpListener,
     routes: impl Fn(&mut web::ServiceConfig) + Clone + Send + 'static,
 ) -> io::Result<HealthServer> {
     let address = listener.local_addr()?;
-    if !address.ip().is_loopback() {
+    if reach == Reach::Loopback && !address.ip().is_loopback() {
         let reason =
             format!("health and metrics are served on the loopback alone, not on {address}");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, reason));
@@ -115,20 +136,22 @@ fn serve(
     Ok(HealthServer { address, handle })
 }
 
-async fn ready(health: web::Data<Health>) -> HttpResponse {
+async fn ready(health: web::Data<Health>, request: HttpRequest) -> HttpResponse {
     let unready = health.readiness.check().await.err();
     readiness(
+        &request,
         unready.as_ref().map(ToString::to_string),
         unready.map(|unready| unready.has_started()),
     )
 }
 
-fn readiness(reason: Option<String>, started: Option<bool>) -> HttpResponse {
+fn readiness(request: &HttpRequest, reason: Option<String>, started: Option<bool>) -> HttpResponse {
+    let is_local = request.peer_addr().is_some_and(|peer| peer.ip().to_canonical().is_loopback());
     let mut response =
         if reason.is_none() { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };
     response.json(minidlt_wire::Readiness {
         ready: reason.is_none(),
-        reasons: reason.into_iter().collect(),
+        reasons: if is_local { reason.into_iter().collect() } else { Vec::new() },
         started,
     })
 }

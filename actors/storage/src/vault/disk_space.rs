@@ -105,6 +105,12 @@ impl DiskSpace {
         taken.saturating_add_signed(self.charges.get(by).copied().unwrap_or_default())
     }
 
+    /// The largest share of its quota that an organisation uses, in percent.
+    pub fn fullest_percent(&self) -> u64 {
+        let used = self.taken.keys().chain(self.charges.keys()).map(|by| self.used(by));
+        used.max().unwrap_or_default().saturating_mul(100) / self.limits.organisation_bytes.max(1)
+    }
+
     pub fn take(&mut self, by: &Name, bytes: u64, waits: bool) {
         let taken = self.taken.entry(by.clone()).or_default();
         taken.bytes += bytes;

@@ -37,6 +37,7 @@ mod notes;
 mod purges;
 mod rewrap;
 mod rows;
+mod scrub;
 pub(crate) mod sealer;
 pub mod sorted_set;
 #[cfg(test)]
@@ -696,6 +697,11 @@ impl Vault {
     /// Whether all its holders have destroyed a record, or are about to.
     pub fn is_purged(&self, record: &Hash) -> Result<bool, VaultError> {
         self.there(&rows::purged(record))
+    }
+
+    /// The largest share of its quota that an organisation uses, in percent.
+    pub fn quota_percent(&self) -> u64 {
+        self.change().fullest_percent()
     }
 
     pub fn is_lacking(&self, id: &ContentId) -> Result<bool, VaultError> {

@@ -7,8 +7,9 @@ use std::{
 };
 
 use minidlt_config::{Recipient, RecipientKey};
+use minidlt_protocol::codec;
 
-use super::PIECE_BYTES;
+use super::{PIECE_BYTES, VERSION};
 use crate::{ArchiveError, file::NewFile};
 
 /// A file that gets its name with [`Self::finish`].
@@ -46,9 +47,17 @@ impl Write for EncryptedFile<'_> {
     }
 }
 
-/// Writes a file that ends with messages which a node has encrypted.
-pub fn write(path: &Path, recipient: &Recipient, plain: &[u8], encrypted: &[u8]) -> io::Result<()> {
+/// Writes the version as a message of its own, then `plain`, and then the messages that a node has
+/// encrypted.
+pub fn write_records(
+    path: &Path,
+    recipient: &Recipient,
+    plain: &[u8],
+    encrypted: &[u8],
+) -> io::Result<()> {
     let mut file = EncryptedFile::create(path, recipient)?;
+    file.write_all(&codec::encode(&VERSION))?;
+    file.flush()?;
     file.write_all(plain)?;
     file.flush()?;
     file.file.append(encrypted)?;
@@ -68,6 +77,19 @@ pub fn pieces(
         Err(error) if error.kind() == ErrorKind::InvalidData => Some(Err(damaged())),
         Err(error) => Some(Err(ArchiveError::io(path)(error))),
     }))
+}
+
+/// The messages of a small file, still encrypted.
+pub fn messages(path: &Path) -> io::Result<Vec<Vec<u8>>> {
+    let mut file = File::open(path)?;
+    let mut messages = Vec::new();
+    loop {
+        let next = message(&mut file)?;
+        if next.is_empty() {
+            return Ok(messages);
+        }
+        messages.push(next);
+    }
 }
 
 /// The next value in DER, as far as it is there. Its second byte says how many bytes its length

@@ -23,9 +23,8 @@ use minidlt_wire::{
 };
 
 use super::{
-    VERSION,
     cipher::{self, EncryptedFile},
-    folder::{ENDING, Folder, Span, SpanFile},
+    folder::{Folder, Span, SpanFile},
     index::SavedObjects,
     inventory::Object,
     nodes::OwnNodes,
@@ -186,7 +185,7 @@ impl Transfer<'_> {
         objects: &[&Object],
         page: &ArchivedContents,
     ) -> Result<(), ArchiveError> {
-        let mut plain = codec::encode(&VERSION);
+        let mut plain = Vec::new();
         let mut encrypted: &[u8] = &[];
         let mut new = Vec::new();
         for (object, content) in objects.iter().zip(&page.contents) {
@@ -208,13 +207,12 @@ impl Transfer<'_> {
 
         let Some((first, last)) = new.first().zip(new.last()) else { return Ok(()) };
         let ids: Vec<_> = new.iter().map(|object| object.id()).collect();
-        let file = SpanFile::new(
+        let file = SpanFile::of_records(
             Span { first: first.height, last: last.height },
             &codec::encode(&ids),
-            ENDING,
         );
         let path = self.fetcher.folder.records(&file.name);
-        cipher::write(&path, &self.fetcher.recipient, &plain, encrypted)
+        cipher::write_records(&path, &self.fetcher.recipient, &plain, encrypted)
             .map_err(ArchiveError::io(&path))?;
 
         ids.into_iter().for_each(|id| self.saved.add_content(id, &file));

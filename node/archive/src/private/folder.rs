@@ -15,6 +15,8 @@ pub const SECRETS: &str = "secrets";
 pub const ATTACHMENTS: &str = "attachments";
 pub const LOGINS: &str = "logins";
 pub const ENDING: &str = ".cms";
+/// It follows the digest, which has no such letter.
+const MERGEABLE: char = 'm';
 
 /// Consecutive blocks, with both ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,6 +69,15 @@ impl SpanFile {
         let name =
             format!("{:012}-{:012}-{}{ending}", span.first.get(), span.last.get(), &digest[..32]);
         Self { span, name, is_legacy: false }
+    }
+
+    /// A file of records whose first message has only the version.
+    pub fn of_records(span: Span, subject: &[u8]) -> Self {
+        Self::new(span, subject, &format!("{MERGEABLE}{ENDING}"))
+    }
+
+    pub fn is_mergeable(name: &str) -> bool {
+        name.strip_suffix(ENDING).is_some_and(|stem| stem.ends_with(MERGEABLE))
     }
 
     pub fn named(name: &str, ending: &str) -> Option<Self> {

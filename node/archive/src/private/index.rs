@@ -6,7 +6,7 @@ use std::{
     path::PathBuf,
 };
 
-use minidlt_protocol::{inventory::ContentKind, limits::MAX_ATTACHMENTS, types::Hash};
+use minidlt_protocol::{inventory::ContentKind, limits::MAX_ATTACHMENTS, merkle, types::Hash};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -30,6 +30,15 @@ pub struct Index {
     pub missing: BTreeSet<Hash>,
     /// The records in `missing` whose loss the user has accepted.
     pub skipped: BTreeSet<Hash>,
+    /// The digest of each file that can be merged. Without a key, only this shows damage.
+    #[serde(default)]
+    digests: BTreeMap<String, Hash>,
+    /// How often its records were merged.
+    #[serde(default)]
+    pub generation: u32,
+    /// The indexes that were merged into this one.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub replaces: BTreeSet<String>,
 }
 
 impl Index {
@@ -49,11 +58,41 @@ impl Index {
             .filter(|_| SpanFile::new(index.span, &bytes, JSON) == *index)
     }
 
-    pub fn write(&self, folder: &Folder, span: Span) -> Result<SpanFile, ArchiveError> {
+    pub fn write(&mut self, folder: &Folder, span: Span) -> Result<SpanFile, ArchiveError> {
+        let mergeable = self.records.keys().filter(|name| SpanFile::is_mergeable(name));
+        self.digests =
+            mergeable.filter_map(|name| Some((name.clone(), digest(folder, name)?))).collect();
+
         let text = serde_json::json!(self).to_string();
         let index = SpanFile::new(span, text.as_bytes(), JSON);
         file::write_once(&folder.0.join(INDEXES).join(&index.name), text.as_bytes())?;
         Ok(index)
+    }
+
+    pub fn is_complete(&self, arrivals: u64, folder: &Folder) -> bool {
+        self.arrivals == arrivals && self.missing.is_empty() && self.absent_file(folder).is_none()
+    }
+
+    /// Whether all its files of records can be merged, and are as they were written.
+    pub fn is_intact(&self, folder: &Folder) -> bool {
+        self.records.keys().all(|name| {
+            self.digests.get(name).is_some_and(|written| digest(folder, name) == Some(*written))
+        })
+    }
+
+    pub fn record_files(&self) -> impl Iterator<Item = &String> {
+        self.records.keys()
+    }
+
+    /// Takes over a complete index, whose records are now in the file `records`.
+    pub fn absorb(&mut self, other: Self, name: String, records: &str) {
+        for ids in other.records.into_values() {
+            self.records.entry(records.into()).or_default().extend(ids);
+        }
+        self.secrets.extend(other.secrets);
+        self.attachments.extend(other.attachments);
+        self.generation = other.generation + 1;
+        self.replaces.insert(name);
     }
 
     /// A file that it names, and that is not there.
@@ -66,6 +105,10 @@ impl Index {
             .flat_map(|(id, count)| (0..*count).map(|index| folder.attachment(id, index)));
         records.chain(secrets).chain(attachments).find(|path| !path.exists())
     }
+}
+
+fn digest(folder: &Folder, records: &str) -> Option<Hash> {
+    file::read(&folder.records(records)).ok().map(|bytes| merkle::leaf_hash(&bytes))
 }
 
 /// What is on disk of some blocks: by all their indexes, and by this run.

@@ -14,6 +14,7 @@ mod folder;
 mod index;
 mod inventory;
 mod logins;
+mod merger;
 mod nodes;
 mod reader;
 mod writer;

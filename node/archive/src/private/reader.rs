@@ -145,7 +145,11 @@ impl<'a> PrivateReader<'a> {
         item(&path, &mut self.plain(&path)?.as_slice())
     }
 
+    /// A file that is gone was merged since it was listed, or its records count as missing.
     pub(super) fn records(&self, path: &Path) -> Result<Contents, ArchiveError> {
+        if !path.exists() {
+            return Ok(Vec::new());
+        }
         let plain = self.plain(path)?;
         let rest = &mut plain.as_slice();
         let mut contents = Vec::new();

@@ -19,6 +19,7 @@ use super::{
     index::{Index, SavedObjects},
     inventory::{Inventory, Object},
     logins::LoginWriter,
+    merger::{MERGED_FILES, Merger},
     nodes::OwnNodes,
 };
 use crate::{Archive, ArchiveError, Blocks, file};
@@ -34,6 +35,8 @@ pub struct PrivateWriter {
     logins: LoginWriter,
     skips_missing: bool,
     indexes: Vec<SpanFile>,
+    /// With so many indexes, small ones are merged.
+    merge_at: usize,
     legacy: Vec<SpanFile>,
     plan: Plan,
     missing: Option<usize>,
@@ -92,6 +95,7 @@ impl PrivateWriter {
             logins: LoginWriter::default(),
             skips_missing,
             indexes: Index::files(&folder)?,
+            merge_at: 0,
             legacy: folder.legacy_files()?,
             fetcher: Fetcher { own, recipient, folder },
             plan: Plan::default(),
@@ -102,6 +106,10 @@ impl PrivateWriter {
 
     pub fn missing(&self) -> Option<usize> {
         self.missing
+    }
+
+    pub fn skipped(&self) -> usize {
+        self.plan.gaps.iter().map(|gap| gap.skipped).sum()
     }
 
     /// Saves all that the nodes provide, and then fails if something is missing.
@@ -131,7 +139,19 @@ impl PrivateWriter {
         }
         let pause = if is_retry { began.elapsed() * RETRY_PAUSE_FACTOR } else { Duration::ZERO };
         self.plan.retry_at.get_or_insert(began + pause);
+        self.merge(pass.nodes.arrivals)?;
         self.report(pass.nodes.failure).and(logins)
+    }
+
+    fn merge(&mut self, arrivals: u64) -> Result<(), ArchiveError> {
+        if self.indexes.len() < self.merge_at {
+            return Ok(());
+        }
+        let Fetcher { folder, recipient, .. } = &self.fetcher;
+        Merger { folder, recipient, arrivals }.run()?;
+        self.indexes = Index::files(folder)?;
+        self.merge_at = self.indexes.len() + MERGED_FILES;
+        Ok(())
     }
 
     fn indexed_end(&self) -> Height {
@@ -141,11 +161,7 @@ impl PrivateWriter {
     fn update_plan(&mut self, arrivals: u64, head: Height, is_retry: bool) {
         if self.plan.arrivals != Some(arrivals) {
             let folder = &self.fetcher.folder;
-            let is_complete = |index: Index| {
-                index.arrivals == arrivals
-                    && index.missing.is_empty()
-                    && index.absent_file(folder).is_none()
-            };
+            let is_complete = |index: Index| index.is_complete(arrivals, folder);
             let complete = self
                 .indexes
                 .iter()

@@ -50,7 +50,7 @@ impl Deliver {
                 self.positions.unwrap_or_else(|| self.config.with_added_extension("positions"));
             let sender = Sender::open(&self.config, &positions, self.connect.session(&self.node)?)?;
             let statuses = sender.statuses();
-            health::serve(self.health_listen, move || report(&statuses))?;
+            health::serve(health::Reach::Loopback, self.health_listen, move || report(&statuses))?;
             let ended =
                 interrupts.until_interrupted(sender.run(&mut PacedMeter::new("blocks"))).await;
             sender.save()?;

@@ -97,7 +97,9 @@ impl MirrorCommand {
     /// the copy is up to date.
     async fn keep_up(&self, mirror: &mut Mirror, target: &Target) -> Result<(), Failure> {
         let (shown, seen) = watch::channel((mirror.coverage(), None));
-        health::serve(self.health_listen, move || report(seen.borrow().clone()))?;
+        health::serve(health::Reach::Loopback, self.health_listen, move || {
+            report(seen.borrow().clone())
+        })?;
 
         let mut progress = PacedMeter::new("blocks");
         let mut trouble = None;

@@ -7,3 +7,4 @@ pub mod statement;
 pub mod verify;
 mod verify_chain;
 pub mod verify_receipt;
+mod verify_store;

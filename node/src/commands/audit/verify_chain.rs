@@ -20,6 +20,7 @@ use serde::Deserialize;
 use thiserror::Error;
 use yaml_serde::{Mapping, Value};
 
+use super::verify_store::verify_store;
 use crate::{
     check,
     failure::Failure,
@@ -73,6 +74,7 @@ impl ChainCheck {
         if self.private_key.is_some() {
             return Err(Failure::usage(NoArchive));
         }
+        let node = self.node.clone().filter(|_node| self.data.is_none());
         let (genesis, ledger) = self.places()?;
         let genesis = load_genesis(&genesis)?;
         let (lineage, last) = of_its_network(&genesis, &ledger);
@@ -87,7 +89,7 @@ impl ChainCheck {
         });
         writeln!(say::out(), "ok: {summary}{former}")?;
         warn_if_short(&lineage, summary.head.height);
-        Ok(())
+        node.map_or(Ok(()), |node| verify_store(&node, ledger.parent().unwrap_or(&node)))
     }
 
     fn verify_archive(&self, archive: &Path, scratch: ScratchSpace) -> Result<(), Failure> {

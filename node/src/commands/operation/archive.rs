@@ -1,23 +1,27 @@
 //! `minidlt archive`: saves the chain in a directory, and keeps that archive up to date.
 
-use std::{io::Write as _, net::SocketAddr, path::PathBuf, time::Duration};
+use std::{fs, io::Write as _, net::SocketAddr, path::PathBuf, time::Duration};
 
 use minidlt_client::{Progress as _, archive::Run, block_on, time::parse_duration};
 use minidlt_config::Recipient;
 use minidlt_networks::interrupt::{Interrupts, Signal};
-use minidlt_protocol::types::{Height, Name};
+use minidlt_protocol::types::{Height, Name, Timestamp};
 use thiserror::Error;
 use tokio::sync::watch;
 
+use super::check_archive;
 use crate::{
     failure::Failure,
     flags::connect::Connect,
-    health::{self, Report, gauge, gauges},
+    health::{self, Reach, Report, gauge, gauges},
     output::write_file,
     progress::PacedMeter,
     say,
 };
 
+const CERTIFICATE_FILE: &str = "archive.crt";
+/// The metrics of `minidlt check-archive`, in the archive.
+const CHECK_FILE: &str = ".check.prom";
 /// Limit: the longest `--every`.
 const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3_600);
 
@@ -43,7 +47,7 @@ pub struct ArchiveCommand {
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = every)]
     every: Duration,
     /// Also archive your organisation's private records and logins, encrypted to the key in this
-    /// certificate
+    /// certificate [default: archive.crt in the user's directory, if it is there]
     ///
     /// A host's archive includes its hosted members. Purging a record does not remove it from the
     /// archive.
@@ -56,6 +60,9 @@ pub struct ArchiveCommand {
     /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3404
     #[arg(long, value_name = "ADDRESS", requires = "follow")]
     health_listen: Option<SocketAddr>,
+    /// Let --health-listen be an address that other machines reach
+    #[arg(long, requires = "health_listen")]
+    health_public: bool,
     /// Write metrics to this file whenever the archive is up to date, for the Prometheus textfile
     /// collector
     #[arg(long, value_name = "FILE")]
@@ -77,7 +84,9 @@ impl ArchiveCommand {
             let mut interrupts = Interrupts::listen()?;
             let session = self.connect.session(&self.node)?;
             let own = session.user.identity.organisation.clone();
-            let recipient = self.private.as_deref().map(Recipient::load).transpose()?;
+            let usual = Some(session.user.directory.join(CERTIFICATE_FILE));
+            let certificate = self.private.clone().or(usual.filter(|file| file.exists()));
+            let recipient = certificate.as_deref().map(Recipient::load).transpose()?;
 
             let mut run = Run::open(&self.directory, session.clone(), self.every)?;
             if self.without_lost {
@@ -106,8 +115,11 @@ impl ArchiveCommand {
         let mut told = run.saved();
         let shown = watch::Sender::new((metrics(run, own), None));
         let seen = shown.subscribe();
-        health::serve(self.health_listen, move || {
-            let (metrics, trouble) = seen.borrow().clone();
+        let check_file = self.directory.join(CHECK_FILE);
+        health::serve(Reach::of(self.health_public), self.health_listen, move || {
+            let (mut metrics, trouble) = seen.borrow().clone();
+            let unchecked = || check_archive::metrics(false, Timestamp::default());
+            metrics += &fs::read_to_string(&check_file).unwrap_or_else(|_absent| unchecked());
             Report { metrics, trouble }
         })?;
 
@@ -176,6 +188,11 @@ fn metrics(run: &Run, own: &Name) -> String {
             "archive_private",
             "1 once the archive has been saved with private records.",
             missing.is_some().into(),
+        )
+        + &gauge(
+            "archive_private_gaps",
+            "Private contents and attachments that it lacks, unless their loss was accepted.",
+            run.private_missing().unwrap_or_default().saturating_sub(run.private_skipped()) as u64,
         )
         + &missing.unwrap_or_default()
 }

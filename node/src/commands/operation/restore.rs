@@ -24,7 +24,7 @@ use crate::{
     check,
     failure::Failure,
     from_archive::{
-        Source, documents,
+        Destination, Source, documents,
         private::{NoArchive, PrivateBackup},
     },
     say,
@@ -122,14 +122,21 @@ impl Restore {
         };
         let records = key.as_ref().map(open).transpose()?;
 
+        let destination = Destination::of(settings);
         if kept.is_none() {
-            self.report(settings, source.restore(settings, failure)?)?;
+            self.report(settings, source.restore(&destination, failure)?)?;
         }
 
         let ledger = || open_ledger(settings).map_err(Failure::failed);
-        let documents =
-            if has_documents { documents::restore(&source.0, settings, ledger()?) } else { Ok(()) };
-        records.map_or(Ok(()), |records| records.restore(settings, &ledger()?)).and(documents)
+        let documents = if has_documents {
+            documents::restore(&source.0, &destination.vault, ledger()?)
+        } else {
+            Ok(())
+        };
+        if let Some(records) = records {
+            records.restore(&destination, &ledger()?)?;
+        }
+        documents
     }
 
     /// Prints the result of a restoration, any warnings, and how to start the node.

@@ -55,7 +55,7 @@ impl StatusCommand {
                     writeln!(say::out(), "rules      {UNBOUND_TERMS}")?;
                 }
 
-                for book in status.books.iter().filter(|book| book.behind > 0) {
+                for book in status.books.iter().filter(|book| book.behind > 0 || !book.whole) {
                     // The status must be shown even if the node cannot tell more.
                     let gaps = node.book_gaps(&book.name).await.unwrap_or_default();
                     for line in gap_lines(book, &gaps, status.rules.version).take(GAP_LINES) {

@@ -18,14 +18,13 @@ use minidlt_client::{
     counted,
     time::rfc3339,
 };
-use minidlt_config::Settings;
 use minidlt_protocol::{
     message::Message,
     types::{Hash, Height, Identity},
 };
 use thiserror::Error;
 
-use crate::say;
+use crate::{from_archive::Destination, say};
 
 #[derive(Debug, Error)]
 pub enum LoginsError {
@@ -91,7 +90,7 @@ pub fn verify(reader: &PrivateReader<'_>) -> Result<(), LoginsError> {
 
 pub fn restore(
     reader: &PrivateReader<'_>,
-    settings: &Settings,
+    destination: &Destination,
     ledger: &Reader,
 ) -> Result<(), LoginsError> {
     let mut buckets = Buckets::default();
@@ -100,7 +99,7 @@ pub fn restore(
     for list in reader.login_lists()? {
         let list = list?;
         let time = list.message.payload.timestamp;
-        if is_of_own_node(&list.message, settings, ledger) {
+        if is_of_own_node(&list.message, destination, ledger) {
             buckets.add(list);
             newest = newest.max(Some(time));
         } else {
@@ -115,7 +114,7 @@ pub fn restore(
     let Some(newest) = newest.filter(|_| !hashes.is_empty()) else { return Ok(()) };
 
     let archived = Logins::from_buckets(hashes.iter().map(|hash| reader.login_bucket(hash)))?;
-    let store = LoginStore::open(&settings.data_dir)?;
+    let store = LoginStore::open(&destination.vault.data_dir)?;
     let known: BTreeSet<_> = store.now().logins.iter().map(|login| login.id.clone()).collect();
     store.merge(&archived.buckets())?;
     let count = store.now().logins.iter().filter(|login| !known.contains(&login.id)).count();
@@ -128,12 +127,12 @@ pub fn restore(
     Ok(())
 }
 
-fn is_of_own_node(list: &Message, settings: &Settings, ledger: &Reader) -> bool {
+fn is_of_own_node(list: &Message, destination: &Destination, ledger: &Reader) -> bool {
     let lineage = ledger.lineage();
     let later = lineage.recoveries().iter().map(|recovery| recovery.after);
     let networks: Vec<_> = later.chain([lineage.network_at(Height::GENESIS)]).collect();
     let on_ledger = ledger.registry().active_node(&list.sender).map(|node| node.public_key);
-    let mut keys = on_ledger.into_iter().chain([settings.key.public_key()]);
-    list.sender.organisation == settings.identity.organisation
+    let mut keys = on_ledger.into_iter().chain(destination.node_key);
+    list.sender.organisation == destination.node.organisation
         && keys.any(|key| networks.iter().any(|network| list.is_signed_by(network, &key)))
 }

@@ -2,26 +2,35 @@
 //! overwritten.
 
 use std::{
+    collections::BTreeSet,
     io::Write as _,
     path::{Path, PathBuf},
 };
 
-use minidlt_actors::{custody::Refill, store::reader::Reader};
+use minidlt_actors::{
+    custody::{Admission, Refill},
+    store::reader::Reader,
+};
 use minidlt_client::{
     Progress as _,
     archive::{Archive, Inventory, PrivateReader},
     counted,
 };
-use minidlt_config::{RecipientKey, Settings};
+use minidlt_config::RecipientKey;
 use minidlt_protocol::{
     private::{ContentId, PrivateContent},
     registry::Registry,
-    types::{Hash, Name},
+    types::{Hash, Height, Name},
 };
 use thiserror::Error;
 
 use super::{amounts, logins, readers, verify::warn_of_files};
-use crate::{failure::Failure, progress::Meter, say};
+use crate::{
+    failure::Failure,
+    from_archive::{Destination, scrub},
+    progress::Meter,
+    say,
+};
 
 #[derive(Debug, Error)]
 enum PrivateRestoreError {
@@ -44,6 +53,7 @@ enum PrivateRestoreError {
 }
 
 /// What an archive has for one node.
+#[derive(Default)]
 pub struct PrivateBackup<'a> {
     readers: Vec<PrivateReader<'a>>,
     skips_damaged: bool,
@@ -91,68 +101,103 @@ impl<'a> PrivateBackup<'a> {
         Ok(Self { readers, skips_damaged })
     }
 
-    /// It can be repeated. A bad file does not hold up the others.
-    pub fn restore(&self, settings: &Settings, ledger: &Reader) -> Result<(), Failure> {
-        let records = self.restore_records(settings, ledger);
-        let own = self
-            .readers
-            .iter()
-            .find(|reader| *reader.organisation() == settings.identity.organisation);
-        match own.map_or(Ok(()), |reader| logins::restore(reader, settings, ledger)) {
+    /// Trusts the files until they are restored, which spares reading them twice.
+    pub fn unread(directory: &Path, key: &'a RecipientKey) -> Result<Self, Failure> {
+        Ok(Self { readers: readers(directory, key)?, skips_damaged: false })
+    }
+
+    /// Those that have archived to the key.
+    pub fn organisations(&self) -> impl Iterator<Item = &Name> {
+        self.readers.iter().map(PrivateReader::organisation)
+    }
+
+    /// It can be repeated. A bad file does not hold up the others. Returns the first block of which
+    /// something is lacking, unless its loss was accepted.
+    pub fn restore(&self, to: &Destination, ledger: &Reader) -> Result<Option<Height>, Failure> {
+        let records = self.restore_records(to, ledger);
+        let own = self.readers.iter().find(|reader| *reader.organisation() == to.node.organisation);
+        match own.map_or(Ok(()), |reader| logins::restore(reader, to, ledger)) {
             Err(error) if self.skips_damaged || records.is_err() => say::warn(error),
             restored => restored.map_err(Failure::failed)?,
         }
         records
     }
 
-    fn restore_records(&self, settings: &Settings, ledger: &Reader) -> Result<(), Failure> {
+    fn restore_records(
+        &self,
+        to: &Destination,
+        ledger: &Reader,
+    ) -> Result<Option<Height>, Failure> {
         let head = ledger.head().height;
         let mut meter = Meter::new("blocks");
-        let refill = Refill::open(settings, ledger.clone(), |height| {
+        let refill = Refill::open(&to.vault, ledger.clone(), |height| {
             meter.update(height.get(), head.get(), "searched for private records");
         });
         let refill = refill.map_err(Failure::failed)?;
         meter.finish();
+        scrub(&refill)?;
 
         let mut restorer = Restorer {
             refill,
             readers: &self.readers,
-            records: 0,
+            records: Admission::default(),
             attachments: 0,
-            forged: 0,
             damage: None,
         };
         self.readers.iter().try_for_each(|reader| restorer.take_files(reader))?;
-        writeln!(say::out(), "restored {}", amounts(restorer.records, restorer.attachments))?;
-        match restorer.refill.lacking().map_err(Failure::failed)? {
-            0 => {}
-            lacking if !restorer.refill.has_room().map_err(Failure::failed)? => {
-                say::warn(format_args!(
-                    "{lacking} private records or attachments are not restored; free some disk \
-                     space, and run this again"
-                ))
+        let Admission { kept, forged, expired } = restorer.records;
+        writeln!(say::out(), "restored {}", amounts(kept, restorer.attachments))?;
+        if expired > 0 {
+            say::note(format_args!(
+                "left out {} whose retention has ended by this machine's clock",
+                counted(expired, "private record")
+            ));
+        }
+
+        let first_gap = self.report_lacking(&restorer.refill)?;
+        if forged > 0 {
+            let forged = counted(forged, "private record");
+            return Err(Failure::failed(PrivateRestoreError::Forged(forged)));
+        }
+        restorer.damage.filter(|_damage| !self.skips_damaged).map_or(Ok(first_gap), Err)
+    }
+
+    fn report_lacking(&self, refill: &Refill) -> Result<Option<Height>, Failure> {
+        let mut accepted = BTreeSet::new();
+        for reader in &self.readers {
+            accepted.extend(reader.skipped()?);
+        }
+
+        let mut lacking = 0;
+        let mut first_gap = None;
+        let note = |record: &Hash, private: Option<Height>| {
+            lacking += 1;
+            if !accepted.contains(record) {
+                first_gap = first_gap.into_iter().chain(private).min();
             }
-            lacking => say::warn(format_args!(
+        };
+        refill.for_each_lacking(note).map_err(Failure::failed)?;
+
+        if lacking > 0 && !refill.has_room().map_err(Failure::failed)? {
+            say::warn(format_args!(
+                "{lacking} private records or attachments are not restored; free some disk space, \
+                 and run this again"
+            ));
+        } else if lacking > 0 {
+            say::warn(format_args!(
                 "{lacking} private records or attachments are not in the archive; the node asks \
                  other holders, and minidlt private missing lists what it still lacks"
-            )),
+            ));
         }
-        if restorer.forged > 0 {
-            return Err(Failure::failed(PrivateRestoreError::Forged(counted(
-                restorer.forged,
-                "private record",
-            ))));
-        }
-        restorer.damage.filter(|_| !self.skips_damaged).map_or(Ok(()), Err)
+        Ok(first_gap)
     }
 }
 
 struct Restorer<'a> {
     refill: Refill,
     readers: &'a [PrivateReader<'a>],
-    records: usize,
+    records: Admission,
     attachments: usize,
-    forged: usize,
     /// The last file that was not restored.
     damage: Option<Failure>,
 }
@@ -179,9 +224,10 @@ impl Restorer<'_> {
             .filter(|(_, content)| !content.attachments.is_empty())
             .cloned()
             .collect();
-        let (kept, forged) = self.refill.keep(contents).map_err(Failure::failed)?;
-        self.records += kept;
-        self.forged += forged;
+        let admission = self.refill.keep(contents).map_err(Failure::failed)?;
+        self.records.kept += admission.kept;
+        self.records.forged += admission.forged;
+        self.records.expired += admission.expired;
         with_files.iter().try_for_each(|(id, content)| self.take_attachments(id, content))
     }
 

@@ -3,6 +3,7 @@
 mod admit;
 mod new_admin;
 mod recovery_key;
+mod take_over;
 
 use std::path::PathBuf;
 
@@ -47,6 +48,7 @@ enum Action {
     RequestAdmin(RequestAdmin),
     ReplaceAdmin(SubmitRequest),
     ReplaceRecoveryKey(ReplaceRecoveryKey),
+    TakeOver(take_over::TakeOver),
     /// Stop trusting an organisation's former CA
     DropFormerCa(OfOne),
     /// Remove an organisation permanently, revoke all its members and freeze its balances
@@ -149,6 +151,7 @@ impl OrganisationCommand {
             Action::ReplaceRecoveryKey(replace) => replace.run(),
             Action::Add(add) => add.run(),
             Action::ChangeCa(change) => change.run(),
+            Action::TakeOver(take_over) => take_over.run(),
             Action::DropFormerCa(of) => of.change(|organisation, revision| {
                 Change::ChangeOrganisation(ChangeOrganisation { organisation, revision, ca: None })
             }),

@@ -1,6 +1,9 @@
 //! `minidlt organisation request-admin` and `replace-admin`: replace a lost last admin.
 
-use std::{io::Write as _, path::PathBuf};
+use std::{
+    io::Write as _,
+    path::{Path, PathBuf},
+};
 
 use minidlt_client::{
     ClientError, block_on,
@@ -107,22 +110,15 @@ impl RequestAdmin {
             ));
             return Ok(());
         }
-        let approval = match (&self.issuer, &self.issued) {
-            (Some(directory), _) => {
-                let (ca, _) = read_ca(directory, own)?;
-                Some(
-                    csr.public_key()
-                        .and_then(|key| ca.answer(&name, &[], &key, APPROVAL_DAYS))
-                        .map_err(RenewError::from)?,
-                )
-            }
+        let certificate = match (&self.issuer, &self.issued) {
+            (Some(directory), _) => approve(&request, directory)?,
             (_, Some(path)) => {
-                Chain::from_pem(&delivery::to_pem(&read(path, MAX_TRANSACTION_BYTES)?))
+                let chain = Chain::from_pem(&delivery::to_pem(&read(path, MAX_TRANSACTION_BYTES)?));
+                chain.as_ref().map(leaf_pem).unwrap_or_default()
             }
-            (None, None) => None,
+            (None, None) => String::new(),
         };
-        let pem = approval.and_then(|chain| chain.leaf.to_pem().ok()).unwrap_or_default();
-        let replace = ReplaceAdmin { request, certificate: String::from_utf8_lossy(&pem).into() };
+        let replace = ReplaceAdmin { request, certificate };
         replace.check(&organisation.ca, now()).map_err(Failure::usage)?;
         if let Err(ApprovalRefusal::OtherCa(_)) = replace.check_by(&organisation.ca, now(), rules) {
             let what = format!(
@@ -149,6 +145,20 @@ impl RequestAdmin {
         });
         Ok(())
     }
+}
+
+/// Returns the approval by the CA in this directory, in PEM.
+pub fn approve(request: &AdminRequest, issuer: &Path) -> Result<String, Failure> {
+    let organisation = &request.admin.organisation;
+    let name = request.common_name();
+    let (ca, _) = read_ca(issuer, organisation)?;
+    let key = request_named(&name, organisation).and_then(|csr| csr.public_key());
+    let approval = key.and_then(|key| ca.answer(&name, &[], &key, APPROVAL_DAYS));
+    Ok(leaf_pem(&approval.map_err(RenewError::from)?))
+}
+
+fn leaf_pem(chain: &Chain) -> String {
+    String::from_utf8_lossy(&chain.leaf.to_pem().unwrap_or_default()).into()
 }
 
 impl SubmitRequest {

@@ -13,7 +13,7 @@ use minidlt_protocol::{
     private::ContentId,
     types::{Height, Identity, Name},
 };
-use minidlt_wire::InventoryItem;
+use minidlt_wire::{InventoryItem, Peer, PeerState, Status};
 use thiserror::Error;
 
 use crate::{
@@ -134,8 +134,9 @@ impl CheckCopies {
 
     async fn compare(&self, archived: &BTreeSet<ContentId>) -> Result<(), Failure> {
         let client = one_node(&self.connect).await?;
-        let node = client.status().await?.node;
-        let mut others = self.other_nodes(&node).await?;
+        let status = client.status().await?;
+        let mut others = self.other_nodes(&status).await?;
+        let node = status.node;
         let mut stored = StoredContents::open(client).await?;
         // A ledger that is behind does not name all that is on the disk.
         if let Some(stage) = stored.recovering.take() {
@@ -174,19 +175,10 @@ impl CheckCopies {
         )?)
     }
 
-    async fn other_nodes(&self, checked: &Identity) -> Result<Vec<StoredContents>, ClientError> {
+    async fn other_nodes(&self, checked: &Status) -> Result<Vec<StoredContents>, ClientError> {
         let mut all = Vec::new();
         for client in self.connect.connect.session(&self.other_node)?.nodes {
-            let open = async {
-                // The checked node may also be known under another address.
-                let is_other = client.is_own().await? && client.status().await?.node != *checked;
-                if is_other {
-                    StoredContents::open(client.clone()).await.map(Some)
-                } else {
-                    Ok(None)
-                }
-            };
-            match open.await {
+            match copies_at(&client, checked).await {
                 Ok(other) => all.extend(other),
                 Err(error) => {
                     say::warn(format_args!("copies at {} do not count: {error}", client.url()))
@@ -195,6 +187,27 @@ impl CheckCopies {
         }
         Ok(all)
     }
+}
+
+/// `None` for another organisation's node, and for the checked one under another address.
+async fn copies_at(
+    client: &NodeClient,
+    checked: &Status,
+) -> Result<Option<StoredContents>, ClientError> {
+    if !client.is_own().await? {
+        return Ok(None);
+    }
+    let node = client.status().await?.node;
+    if node == checked.node {
+        return Ok(None);
+    }
+
+    // A revoked node still answers users, but could never hand its copies back.
+    let is_connected = |peer: &Peer| peer.identity == node && peer.state == PeerState::Connected;
+    if !checked.peers.iter().any(is_connected) {
+        return Err(ClientError::Usage(format!("{node} is not connected to {}", checked.node)));
+    }
+    StoredContents::open(client.clone()).await.map(Some)
 }
 
 /// A client that never switches to another node, because the answer is about this one.

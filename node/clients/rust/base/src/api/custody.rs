@@ -18,6 +18,14 @@ use crate::{
 pub const ANSWER_TIME: Duration = Duration::from_secs(60);
 
 impl NodeClient {
+    /// Stops the node. Only its administrators may.
+    #[doc(hidden)]
+    pub async fn stop(&self) -> Result<(), ClientError> {
+        self.post::<serde_json::Value>("/v1/admin/stop", "application/json", Vec::new())
+            .await
+            .map(drop)
+    }
+
     /// Whether it is a node of the user's organisation.
     pub async fn is_own(&self) -> Result<bool, ClientError> {
         let is_own = async {

@@ -1,0 +1,167 @@
+//! `check-archive` and `rebuild`, and the merging of small files.
+
+use std::{
+    fs,
+    path::PathBuf,
+    time::{Duration, SystemTime},
+};
+
+use minidlt_integration::{Cluster, Foreground, Mode, free_base_port, program, root, until};
+
+use crate::{
+    manual::{marked, type_in},
+    monitoring::prometheus::Prometheus,
+};
+
+const KEY: &str = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc \
+                   -subj /CN=archive -keyout archive.key -out archive.crt";
+const ARCHIVE: &str = "minidlt archive backup --private archive.crt --as network/users/trader";
+const CHECK: &str = "minidlt check-archive backup --private-key archive.key --max-age 0s \
+                     --metrics-file backup/.check.prom --as network/users/trader 2>&1 || echo exit $?";
+
+fn network(nodes: usize) -> Cluster {
+    let mut cluster = Cluster::init(nodes, Mode::Bft);
+    type_in(&cluster, KEY);
+    cluster.configure(0, "private: {archive_to: ../../archive.crt}\n");
+    cluster.start_all();
+    cluster
+}
+
+/// Only Org01 has it.
+fn submit_private(cluster: &Cluster, number: u64, flags: &str) {
+    let submit = "minidlt submit memo.json --private-to Org01 --wait --as network/users/trader";
+    type_in(cluster, &format!("echo '{{\"memo\": {number}}}' > memo.json; {submit} {flags}"));
+}
+
+fn files(cluster: &Cluster, kind: &str) -> Vec<PathBuf> {
+    let listed = type_in(cluster, &format!("ls -d $PWD/backup/private/*/{kind}/*"));
+    listed.lines().map(PathBuf::from).collect()
+}
+
+fn archive_two_days_later(cluster: &Cluster) {
+    let two_days_ago = SystemTime::now() - Duration::from_secs(2 * 86_400);
+    for index in files(cluster, "indexes") {
+        fs::File::open(index).unwrap().set_modified(two_days_ago).unwrap();
+    }
+    type_in(cluster, ARCHIVE);
+}
+
+#[track_caller]
+fn assert_check_fails(cluster: &Cluster, cause: &str) {
+    let said = type_in(cluster, CHECK);
+    assert!(said.contains(cause) && said.contains("exit 1"), "{said}");
+}
+
+#[test]
+#[ignore = "full"]
+fn damaged_truncated_or_stale_archive_fails_its_check_and_raises_the_alert() {
+    let cluster = network(1);
+    submit_private(&cluster, 1, "");
+    type_in(&cluster, ARCHIVE);
+    submit_private(&cluster, 2, "");
+    assert_check_fails(&cluster, "the archive lacks all of block");
+
+    type_in(&cluster, &format!("{ARCHIVE}; cp -a backup whole"));
+    let page = marked(
+        "node/docs/operate/archive.md",
+        "<!-- run by integration/tests/archive/trial.rs -->",
+        &[],
+    );
+    let said = type_in(&cluster, &page);
+    let height = cluster.height(0);
+    assert!(said.contains("restored 2 private records"), "{said}");
+    assert!(
+        said.contains(&format!("complete up to block {height}, with the key archive.key")),
+        "{said}"
+    );
+
+    let faults = [
+        (
+            "rm $(ls backup/recent/* | tail -n 1) $(ls backup/private/*/records/* | tail -n 1)",
+            "lacks all of block",
+        ),
+        ("rm $(ls backup/private/*/records/* | tail -n 1)", "lacks private records of block"),
+        ("chmod u+w backup/recent/*; truncate --size -1 backup/recent/*", "restore an intact copy"),
+        ("cd backup/private/*/records; chmod u+w *; truncate --size -1 *", "truncated or modified"),
+    ];
+    for (fault, cause) in faults {
+        type_in(&cluster, &format!("rm -rf backup; cp -a whole backup; {fault}"));
+        assert_check_fails(&cluster, cause);
+    }
+
+    let address = format!("127.0.0.1:{}", free_base_port(1));
+    let mut follow = program(&[]);
+    follow.args(["archive", "backup", "--follow", "--health-listen", &address]);
+    follow.args(["--as", "network/users/trader"]).current_dir(&cluster.directory);
+    let _following = Foreground::start(follow);
+    let settings = format!(
+        "rule_files: [{}]\n\
+         scrape_configs: [{{job_name: minidlt-archive, static_configs: [{{targets: ['{address}']}}]}}]",
+        root().join("node/package/monitoring/alerts.yml").display()
+    );
+    let prometheus = Prometheus::start(cluster.directory.path(), &settings);
+    let alert = r#"ALERTS{alertname="MinidltArchiveCheckFailed", alertstate="firing"}"#;
+    until("the alert fires", || prometheus.has_data(alert));
+}
+
+#[test]
+#[ignore = "full"]
+fn small_files_are_merged_and_removed_a_day_later() {
+    let cluster = network(1);
+    for number in 0..65 {
+        submit_private(&cluster, number, "");
+        type_in(&cluster, ARCHIVE);
+    }
+    assert_eq!(files(&cluster, "records").len(), 66);
+
+    // The sources of a damaged file stay, and are merged again.
+    type_in(&cluster, "cp -a backup whole");
+    type_in(
+        &cluster,
+        "cd backup/private/*/records; file=$(ls -S | head -n 1); chmod u+w $file; truncate --size -1 $file",
+    );
+    archive_two_days_later(&cluster);
+    assert_eq!(files(&cluster, "records").len(), 67);
+
+    type_in(&cluster, "rm -rf backup; mv whole backup");
+    archive_two_days_later(&cluster);
+    assert_eq!([files(&cluster, "records").len(), files(&cluster, "indexes").len()], [2, 2]);
+    let said = type_in(&cluster, CHECK);
+    assert!(said.contains("restored 65 private records") && !said.contains("exit"), "{said}");
+}
+
+#[test]
+#[ignore = "full"]
+fn rebuild_stops_before_a_loss_and_otherwise_brings_all_back() {
+    let mut cluster = network(4);
+    type_in(&cluster, ARCHIVE);
+    type_in(&cluster, "echo 'the only copy' > terms.txt");
+    submit_private(&cluster, 1, "--attach terms.txt");
+
+    let said =
+        type_in(&cluster, "minidlt rebuild network/node0 --as network/users/admin 2>&1 || true");
+    assert!(said.contains("something would be lost, so the node runs on"), "{said}");
+    assert!(cluster.is_ready(0));
+
+    let mark = "<!-- run by integration/tests/archive/trial.rs: rebuild -->";
+    let rebuild = marked("node/docs/operate/recovery.md", mark, &[]);
+    assert!(type_in(&cluster, &rebuild).contains("rebuilt node0@Org01"));
+    assert_eq!(cluster.exit_code(0), Some(0));
+
+    // Damage in the private store is found, and mended from the archive.
+    let damage = "truncate --size -1 network/node0/data/private.attachments/*";
+    let said = type_in(&cluster, &format!("{damage}; minidlt verify network/node0 2>&1 || true"));
+    assert!(said.contains("1 damaged item of the private store"), "{said}");
+    let said =
+        type_in(&cluster, "minidlt restore network/node0 --from backup --private-key archive.key");
+    assert!(said.contains("0 private records and 1 attachment"), "{said}");
+
+    type_in(&cluster, "rm -r network/node0/data");
+    let said =
+        type_in(&cluster, "minidlt rebuild network/node0 --as network/users/admin 2>&1 || true");
+    assert!(said.contains("private records are missing"), "{said}");
+    type_in(&cluster, &rebuild);
+    assert!(
+        !type_in(&cluster, "cat network/node0/node.log").contains("takes part, from height 1 ")
+    );
+}

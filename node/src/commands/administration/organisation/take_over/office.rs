@@ -1,0 +1,123 @@
+//! The new operator's directory: a CA, an admin and a node, as a joining organisation has them.
+
+use std::{
+    fs::{self, File},
+    io::Write as _,
+    path::PathBuf,
+};
+
+use minidlt_client::{
+    ClientError,
+    files::{read_text, write_private},
+};
+use minidlt_config::{
+    Flags, NODE_FILE,
+    certificates::Authority,
+    network::{Network, Newcomer},
+    user::{self, UserSettings},
+};
+use minidlt_networks::layout::{Stop, lay_out_joining};
+use minidlt_protocol::{
+    genesis::Genesis,
+    limits::MAX_TRANSACTION_BYTES,
+    registry::{MemberStatus, Node, NodeRole},
+    types::Name,
+};
+
+use super::plan::{Entries, Successor};
+use crate::{failure::Failure, output::to_device};
+
+const ARCHIVE_CERTIFICATE: &str = "archive.crt";
+const ARCHIVE_KEY: &str = "archive.key";
+const NODE: &str = "node";
+/// It has the address that other nodes are given.
+const ADDRESS_FILE: &str = "address";
+
+pub struct Office {
+    pub directory: PathBuf,
+    pub organisation: Name,
+    pub admin: Name,
+}
+
+impl Office {
+    pub fn node(&self) -> PathBuf {
+        self.directory.join(NODE)
+    }
+
+    pub fn admin(&self) -> PathBuf {
+        self.directory.join("users").join(self.admin.as_str())
+    }
+
+    pub fn ca(&self) -> PathBuf {
+        self.directory.join("organisations").join(self.organisation.as_str())
+    }
+
+    /// The transaction that waits for the members' signatures.
+    pub fn draft(&self) -> PathBuf {
+        self.directory.join("change.json")
+    }
+
+    pub fn exists(&self) -> bool {
+        self.directory.join(ADDRESS_FILE).exists()
+    }
+
+    pub fn create(
+        &self,
+        newcomer: Newcomer,
+        genesis: &Genesis,
+        entries: &Entries,
+    ) -> Result<(), Failure> {
+        let mut network = Network::joining(newcomer)?;
+        network.users[0].name = self.admin.clone();
+        let node = &mut network.nodes[0];
+        node.name = seat(&entries.nodes).unwrap_or(&self.admin).clone();
+        let name = node.name.clone();
+        let address = node.at(node.peers_port());
+
+        lay_out_joining(&network, genesis, &self.directory, &Stop::default())
+            .map_err(Failure::usage)?;
+        fs::rename(self.directory.join(name.as_str()), self.node())?;
+        // The vote log of a new node says that it has never voted, and its predecessor may have.
+        fs::remove_dir_all(self.node().join("data"))?;
+        self.create_archive_key()?;
+        Ok(fs::write(self.directory.join(ADDRESS_FILE), address)?)
+    }
+
+    /// The former operator may have a copy of the old one. It lies beside the CA, for the deposit.
+    fn create_archive_key(&self) -> Result<(), Failure> {
+        let pair = Authority::new(&self.organisation).map_err(Failure::failed)?;
+        let key = pair.key_pem().map_err(Failure::failed)?;
+        let certificate = pair.certificate_pem().map_err(Failure::failed)?;
+        write_private(&self.ca().join(ARCHIVE_KEY), key, to_device)?;
+        for directory in [self.ca(), self.node(), self.admin()] {
+            fs::write(directory.join(ARCHIVE_CERTIFICATE), &certificate)?;
+        }
+
+        let mut settings = File::options().append(true).open(self.node().join(NODE_FILE))?;
+        Ok(writeln!(settings, "private:\n  archive_to: {ARCHIVE_CERTIFICATE}")?)
+    }
+
+    pub fn user(&self) -> Result<UserSettings, ClientError> {
+        Ok(user::load(&self.admin())?)
+    }
+
+    pub fn successor(&self) -> Result<Successor, Failure> {
+        let admin = self.user()?;
+        let node = minidlt_config::load(&self.node(), Flags::default())?;
+        Ok(Successor {
+            admin_key: admin.signing_key()?.0.public_key(),
+            admin: admin.identity,
+            node_key: node.key.public_key(),
+            node: node.identity,
+            address: read_text(&self.directory.join(ADDRESS_FILE), MAX_TRANSACTION_BYTES)?,
+            ca: read_text(&self.ca().join("ca.crt"), MAX_TRANSACTION_BYTES)?,
+        })
+    }
+}
+
+/// The name that the new node takes: that of a validator, if there is one.
+fn seat(nodes: &[Node]) -> Option<&Name> {
+    let usable = nodes.iter().filter(|node| node.standing != MemberStatus::Revoked);
+    let best = usable.min_by_key(|node| !node.roles.contains(&NodeRole::Orderer));
+    best.map(|node| &node.name)
+}

@@ -3,7 +3,7 @@
 # repository. This needs root, and the right to create namespaces. What a machine does not permit is reported as NOT
 # RUN.
 #
-#   integration/package.sh [demo] [service] [organisations] [containers]     all, or those that are named
+#   integration/package.sh [demo] [service] [organisations] [containers] [kubernetes]     all, or those that are named
 #
 # Each part is a script in package/, which says what it tests. It can also be run alone, with the path of a package.
 set -euo pipefail
@@ -13,7 +13,7 @@ cd "$root"
 # shellcheck source=node/setup.sh
 . "$root/node/setup.sh"
 
-parts=(demo service organisations containers)
+parts=(demo service organisations containers kubernetes)
 for part in "$@"; do
     [[ " ${parts[*]} " == *" $part "* ]] || die "what is $part? integration/package.sh [${parts[*]}]"
 done

@@ -5,22 +5,15 @@
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)"
 # shellcheck source=node/setup.sh
 . "$root/node/setup.sh"
+# shellcheck source=integration/tiers/outside.sh
+. "$root/integration/tiers/outside.sh"
 
 # The package runs on the Debian that it was made on, and on later ones.
 oldest="$(. /etc/os-release && [ "${ID:-}" = debian ] && echo "${VERSION_CODENAME:-}")" || oldest=bookworm
 export oldest
 
-# For anything that is waited for.
-export PATIENCE_SECONDS=120
-
-# not_run WHAT WHY: ends the script, for this machine does not permit it.
-not_run() {
-    printf '\n*** NOT RUN: %s: %s\n\n' "$1" "$2" >&2
-    exit 0
-}
-
 [ -f "${1:-}" ] || EXIT_CODE=2 die "which package? $0 FILE.deb"
-package="$1"
+package="$(realpath "$1")"
 if [ "$(id -u)" -ne 0 ] || ! unshare --mount --pid --net --fork true 2>/dev/null; then
     not_run "$(basename "$0" .sh)" "it needs root, and leave to make namespaces"
 fi
@@ -36,15 +29,6 @@ trap clean_up EXIT
 environment=(
     env --ignore-environment --chdir=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive
 )
-
-# await WHAT COMMAND…: runs it until it succeeds.
-await() {
-    local what="$1" deadline=$((SECONDS + PATIENCE_SECONDS))
-    until "${@:2}"; do
-        [ "$SECONDS" -lt "$deadline" ] || die "not within $PATIENCE_SECONDS s: $what"
-        sleep 0.1
-    done
-}
 
 # lay_out DEBIAN: sets `archive` to where this bare root is. It is made of Debian's packages once, and kept.
 lay_out() {

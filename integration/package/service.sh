@@ -66,11 +66,7 @@ has_booted() {
 within() { nsenter --target "$systemd" --all -- "${environment[@]}" timeout "$PATIENCE_SECONDS" "$@"; }
 
 # page NAME NODE: the commands that the manual marks by this name, for this node.
-page() {
-    awk -v mark="<!-- run by integration/package.sh: $1 -->" '
-        $0 == mark { marked = 1 } /^```/ && marked { marked++; next } marked == 2' "$root"/node/docs/operate/{deploy,upgrade}.md |
-        sed "s/node0/$2/g"
-}
+page() { marked "integration/package.sh: $1" | sed "s/node0/$2/g"; }
 
 # of PROPERTY: what systemd says of each node's service.
 of() { within systemctl show --property "$1" --value "${units[@]}" | xargs; }

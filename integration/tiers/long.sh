@@ -7,7 +7,7 @@ declare -A areas=(
     [random]="promises examples histories scenarios simulation fuzzing"
     [resilience]="faults fault_points modes race balances private webhooks limits security sizes console"
     [compatibility]="builds upgrade old_clients older_clients python_versions typescript_versions"
-    [outside]="cel schemas peppol e_invoices workbooks hledger keycloak mirror advisories"
+    [outside]="cel schemas peppol e_invoices workbooks hledger keycloak mirror object_storage advisories"
     [packaging]="package install cargo_install"
     [performance]="speed capacity costs disk growth measurements"
 )
@@ -122,6 +122,8 @@ long_mirror() {
 
 # Skips the tests in the mode in which they run every day.
 long_modes() { tests --test modes -- --skip main_job:: --skip fifth_organisation:: --skip rotation::; }
+
+long_object_storage() { integration/object-storage.sh "$(program)"; }
 
 long_old_clients() {
     # The Rust client as programs get it that were written against a release: without `unstable-types`.

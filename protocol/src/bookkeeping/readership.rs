@@ -72,16 +72,23 @@ impl<'a> Bookkeeping<'a> {
         Ok(true)
     }
 
+    /// The ledger names only a member's last two hosts. Each move is a revision.
+    fn may_have_hosted(&self) -> bool {
+        self.registry.organisations.values().any(|member| {
+            let Some(hosting) = &member.hosting else { return false };
+            let is_named = hosting.host.iter().chain(&hosting.former_host).any(|it| it == self.own);
+            is_named || (hosting.former_host.is_some() && member.revision > 1)
+        })
+    }
+
     /// The absent records with which a decision moves a book.
     pub(super) fn missed_in(
         &self,
         committed: &CommittedDecision<'a>,
         book: &Name,
     ) -> Result<MissedRecords, StateError> {
-        // No record stands for a restatement. And the records at a host may be those of its members.
-        let tenants = self.tenants();
-        let is_host = tenants.arrivals() > 0 || tenants.hosted().next().is_some();
-        if committed.decision.restatement().is_some() || is_host {
+        // No record stands for a restatement, and the records at a host may be those of its members.
+        if committed.decision.restatement().is_some() || self.may_have_hosted() {
             return Ok([(IRREPLACEABLE, Hash::ZERO)].into());
         }
 

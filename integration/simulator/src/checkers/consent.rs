@@ -346,6 +346,12 @@ fn check_parties(record: &Record, model: &Model) -> Option<Violation> {
     if transition.step().is_some_and(|step| step.is_match) && !parties.iter().any(has_signed) {
         return Some(Consent.violation("a record is matched by none of its parties", &record.name));
     }
+    // A forged consent is a violation of the revision that states it first, and protects nobody.
+    let was_given = |party: &Org| {
+        let mut signers = record.revisions.iter().map(|revision| &revision.origin.signers);
+        signers.any(|signers| party.member(Role::Submitter).is_among(signers))
+    };
+    parties.retain(|party| !earlier.contains(party) || was_given(party));
     let missing = parties
         .iter()
         .find(|party| model.is_member(**party) && !has_signed(party) && !is_carried(party))?;

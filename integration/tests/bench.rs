@@ -1,7 +1,7 @@
 //! `minidlt bench` runs: it settles trades with a node down, and makes records with a key. The long
 //! run (`long/speed/`) checks its performance targets.
 
-use std::fs;
+use std::{fs, process::Command};
 
 use minidlt_integration::{alone, binary, contracts::built, program, run};
 use serde_json::Value;
@@ -138,4 +138,18 @@ fn bench_refuses_to_kill_more_nodes_than_may_fail() {
     let output = program(&[]).args(["bench", "--down", "2"]).output().expect("it runs");
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(2) && said.contains("tolerate at most 1 down"), "{said}");
+}
+
+#[test]
+#[ignore = "full"]
+fn terminal_gets_a_summary_unless_all_is_asked_for() {
+    let on_terminal = |flags: &str| {
+        let line = format!("\"$PROGRAM\" bench --nodes 1 --moves --duration 1s {flags}");
+        run(Command::new("script").env("PROGRAM", binary()).args(["-qec", &line, "/dev/null"]))
+    };
+    alone(|| {
+        let summary = on_terminal("");
+        assert!(summary.contains("records_per_s") && !summary.contains("verify_us"), "{summary}");
+        assert!(on_terminal("--all").contains("verify_us"));
+    });
 }

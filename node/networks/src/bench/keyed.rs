@@ -41,6 +41,9 @@ const KEY_FIELD: &str = "reference";
 const FILL_RECORDS: usize = MAX_BATCH_RECORDS;
 const FILL_UNDER_WAY: usize = 8;
 const PROGRESS_EVERY: Duration = Duration::from_secs(5);
+/// A trial ends with the first round that takes so long, or has so many records.
+const TRIAL_TIME: Duration = Duration::from_millis(500);
+const MAX_TRIAL_RECORDS: usize = 64 * FILL_RECORDS;
 /// Records that are read after the load.
 const READS: usize = 2_000;
 /// A basket names some of these, so that they have links.
@@ -242,6 +245,29 @@ impl Series {
             (directory, nodes, notices),
         )
         .await
+    }
+
+    /// Commits rounds of records in the largest batches, each twice as many as the last, and
+    /// returns how many the last round committed in a second. They count as part of the fill.
+    pub async fn try_rate(
+        &mut self,
+        directory: &Path,
+        nodes: &[NodeClient],
+    ) -> Result<f64, BenchError> {
+        let unheard = Notices::default();
+        let mut count = FILL_RECORDS;
+        loop {
+            let began = Instant::now();
+            let edit = |number| self.trade(self.keyed.fill + number);
+            self.commit_all(count, edit, None, (directory, nodes, &unheard)).await?;
+            let took = began.elapsed();
+
+            self.keyed.fill += count;
+            if took >= TRIAL_TIME || count >= MAX_TRIAL_RECORDS {
+                return Ok(count as f64 / took.as_secs_f64());
+            }
+            count *= 2;
+        }
     }
 
     /// Commits `total` records in concurrent transactions, and waits until all nodes have them.

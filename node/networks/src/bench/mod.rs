@@ -90,6 +90,8 @@ const MAX_PRIVATE_UNDER_WAY: usize = 500;
 /// Transactions that are signed beforehand if no rate is given, as a multiple of what the bound
 /// allows.
 const RESERVE: f64 = 1.1;
+/// The load may be so much faster than a short trial, in which the nodes are still cold.
+const TRIAL_RESERVE: f64 = 3.0;
 const PROBES_PER_S: f64 = 20.0;
 
 /// Runs the bench. Ctrl-C, SIGTERM and SIGHUP end it and the cluster.
@@ -154,12 +156,18 @@ async fn measure(
     let running = &running[..running.len().saturating_sub(plan.down)];
     let is_private = plan.keyed.is_some_and(|keyed| keyed.private);
     let node = if is_private { session.own_node().await? } else { session.first_alive().await?.0 };
+    let mut most_per_s = f64::INFINITY;
     let work = match (plan.contract.clone(), plan.keyed) {
         (None, None) => Work::Records(plan.records_per_transaction),
         (None, Some(keyed)) => {
-            let series = Series::begin(keyed, &users, &node, notices).await?;
+            let mut series = Series::begin(keyed, &users, &node, notices).await?;
             tracker.enter(Stage::Filling);
             series.fill(&users, &session.nodes, notices).await?;
+            if plan.rate_per_s.is_none() {
+                notices.note("trying how many records the nodes take");
+                let records_per_s = series.try_rate(&users, &session.nodes).await?;
+                most_per_s = TRIAL_RESERVE * records_per_s / plan.records_per_transaction as f64;
+            }
             Work::Keyed(plan.records_per_transaction, series)
         }
         (Some(contract), _) => {
@@ -177,9 +185,12 @@ async fn measure(
     let under_way = most_records.div_ceil(plan.records_per_transaction).min(most);
     let pace = plan.rate_per_s.map_or(Pace::Closed { under_way }, |per_s| Pace::Open { per_s });
     let seconds = (WARM_UP + plan.duration).as_secs_f64();
-    let by_records = cores as f64 / (running.len() as f64 * work.least_time().as_secs_f64());
-    let wanted = (plan.rate_per_s.unwrap_or(by_records.min(bound_per_s * RESERVE)) * seconds).ceil()
-        as usize;
+    let wanted = match pace {
+        Pace::Open { per_s } => (per_s * seconds).ceil() as usize,
+        Pace::Closed { under_way } => {
+            under_way + (most_per_s.min(bound_per_s * RESERVE) * seconds).ceil() as usize
+        }
+    };
     tracker.enter(Stage::Signing);
     notices.note(format_args!("signing up to {wanted} transactions beforehand"));
     let mut signers = Users::of(users.clone(), notices.clone());

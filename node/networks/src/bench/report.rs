@@ -17,6 +17,21 @@ use super::{
 /// Longer keys widen their column.
 const KEY_WIDTH: usize = 28;
 
+/// The keys of the summary, of any kind of load.
+const SUMMARY: [&str; 11] = [
+    "nodes",
+    "trades",
+    "duration_s",
+    "trades_per_s",
+    "peak_memory_mib",
+    "committed_per_s",
+    "records_per_s",
+    "latency_p50_ms",
+    "latency_p99_ms",
+    "probe_p99_ms",
+    "nothing_committed",
+];
+
 /// What is known before the load.
 pub struct Facts<'a> {
     pub consensus: ConsensusMode,
@@ -173,6 +188,11 @@ impl Report {
         }
         let UsageSamples { before, after, .. } = measured.client;
         self.add("client_cpu_seconds", rounded(after.cpu_seconds - before.cpu_seconds));
+    }
+
+    /// The few figures that answer how fast it was.
+    pub fn summary(&self) -> Self {
+        Self(self.0.iter().filter(|(key, _)| SUMMARY.contains(&key.as_str())).cloned().collect())
     }
 
     /// A JSON object, one key a line.

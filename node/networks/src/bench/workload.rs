@@ -9,7 +9,6 @@ use std::{
         atomic::{AtomicBool, Ordering},
     },
     thread,
-    time::Duration,
 };
 
 use actix_rt::task::spawn_blocking;
@@ -60,18 +59,6 @@ impl Work {
             Self::Records(_) | Self::Probe => 1.0,
             Self::Keyed(_, series) => 1.0 + series.endorsers() as f64,
             Self::Calls(calls) => calls.signatures(),
-        }
-    }
-
-    /// Less than a fast node needs for the records of a transaction. Signing for a higher rate
-    /// would waste time.
-    pub fn least_time(&self) -> Duration {
-        match self {
-            Self::Keyed(count, series) if series.endorsers() > 0 => {
-                Duration::from_micros(20) * *count as u32
-            }
-            Self::Keyed(count, _) => Duration::from_micros(3) * *count as u32,
-            Self::Records(_) | Self::Probe | Self::Calls(_) => Duration::ZERO,
         }
     }
 

@@ -179,7 +179,10 @@ pub struct Bench {
         help_heading = "Workload"
     )]
     modules: PathBuf,
-    /// Also write the results to this file, as JSON
+    /// Print all figures; without it, a terminal gets only a summary
+    #[arg(long)]
+    all: bool,
+    /// Also write all figures to this file, as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     /// Benchmark the reachable nodes of this running network as the user trader; the transactions
@@ -284,7 +287,11 @@ impl Bench {
         }
 
         // The result took long to measure, so it is printed even if the file cannot be written.
-        let printed = write!(say::lines(), "{report}");
+        let printed = if self.all || !say::is_terminal() {
+            write!(say::lines(), "{report}")
+        } else {
+            writeln!(say::lines(), "{}for all figures, add --all or --json", report.summary())
+        };
         if let Some(path) = &self.json {
             write_file(path, report.to_json())?;
         }

@@ -57,6 +57,11 @@ fn assert_check_fails(cluster: &Cluster, cause: &str) {
 fn damaged_truncated_or_stale_archive_fails_its_check_and_raises_the_alert() {
     let cluster = network(1);
     submit_private(&cluster, 1, "");
+    let public = "export MINIDLT_AS=network/users/trader; minidlt archive public; \
+                  minidlt check-archive public 2>&1 || echo exit $?";
+    let said = type_in(&cluster, public);
+    assert!(said.contains("none of your private records") && said.contains("exit 1"), "{said}");
+
     type_in(&cluster, ARCHIVE);
     submit_private(&cluster, 2, "");
     assert_check_fails(&cluster, "the archive lacks all of block");

@@ -77,6 +77,11 @@ enum Finding {
         rfc3339(*created)
     )]
     Incomplete { what: &'static str, height: Height, created: Timestamp },
+    #[error(
+        "the archive has none of your private records; set private.archive_to at your nodes, and \
+         run minidlt archive --private"
+    )]
+    NoPrivateRecords,
     #[error("no node tells whether the archive is up to date: {0}; to skip that, add --offline")]
     NoNode(ClientError),
 }
@@ -101,6 +106,7 @@ impl CheckArchive {
     }
 
     fn check(&self) -> Result<(), Failure> {
+        let source = Source::open(&self.directory)?;
         let user = block_on(async { self.session().map(|session| session.user) })?;
         let key_file = self.key_file(&user)?;
         let key = key_file.as_deref().map(RecipientKey::load).transpose()?;
@@ -109,7 +115,6 @@ impl CheckArchive {
 
         let place = tempfile::Builder::new().prefix("minidlt-check-").tempdir()?;
         let destination = destination(&user, records.as_ref(), place.path())?;
-        let source = Source::open(&self.directory)?;
         let summary = source.restore(&destination, Failure::failed)?.summary;
         writeln!(say::out(), "restored the chain: {summary}")?;
 
@@ -118,14 +123,18 @@ impl CheckArchive {
         if source.0.has_documents() {
             documents::restore(&source.0, &destination.vault, ledger.clone())?;
         }
-        let first_lacking = records.unwrap_or_default().restore(&destination, &ledger)?;
+        let private = records.unwrap_or_default().restore(&destination, &ledger)?;
 
         let head = summary.head.height;
-        let gap = self.first_gap(first_lacking, &ledger)?;
+        let gap = self.first_gap(private.first_gap, &ledger)?;
         let complete = gap.as_ref().and_then(|gap| gap.height.previous()).unwrap_or(head);
         let keys = key_file.map_or("no key".into(), |file| format!("the key {}", file.display()));
         writeln!(say::out(), "complete up to block {complete}, with {keys}")?;
 
+        // That is a mistake in the setup, which no later run mends.
+        if private.first_gap.is_some() && private.records == 0 {
+            return Err(Failure::failed(Finding::NoPrivateRecords));
+        }
         let Some(Gap { what, height, created }) = gap else { return Ok(()) };
         if Duration::from_millis(now().millis().saturating_sub(created.millis())) < self.max_age {
             return Ok(());

@@ -139,8 +139,8 @@ impl Rebuild {
         writeln!(say::out(), "rebuilt {}; start it as usual:", node.identity)?;
         writeln!(say::out(), "  minidlt start {}", typed(&self.directory))?;
         say::note(
-            "a validator votes again once the others have decided two more blocks; if they cannot \
-             without it, see --vote-from in operate/recovery.md",
+            "a validator is ready again once the others have decided two more blocks, so submit any \
+             records if the network is idle; if they cannot without it, see --vote-from in operate/recovery.md",
         );
         let Some(replaced) = replaced else { return Ok(()) };
         let place = replaced.display();

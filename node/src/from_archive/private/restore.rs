@@ -111,9 +111,8 @@ impl<'a> PrivateBackup<'a> {
         self.readers.iter().map(PrivateReader::organisation)
     }
 
-    /// It can be repeated. A bad file does not hold up the others. Returns the first block of which
-    /// something is lacking, unless its loss was accepted.
-    pub fn restore(&self, to: &Destination, ledger: &Reader) -> Result<Option<Height>, Failure> {
+    /// It can be repeated. A bad file does not hold up the others.
+    pub fn restore(&self, to: &Destination, ledger: &Reader) -> Result<Extent, Failure> {
         let records = self.restore_records(to, ledger);
         let own = self.readers.iter().find(|reader| *reader.organisation() == to.node.organisation);
         match own.map_or(Ok(()), |reader| logins::restore(reader, to, ledger)) {
@@ -123,11 +122,7 @@ impl<'a> PrivateBackup<'a> {
         records
     }
 
-    fn restore_records(
-        &self,
-        to: &Destination,
-        ledger: &Reader,
-    ) -> Result<Option<Height>, Failure> {
+    fn restore_records(&self, to: &Destination, ledger: &Reader) -> Result<Extent, Failure> {
         let head = ledger.head().height;
         let mut meter = Meter::new("blocks");
         let refill = Refill::open(&to.vault, ledger.clone(), |height| {
@@ -154,12 +149,12 @@ impl<'a> PrivateBackup<'a> {
             ));
         }
 
-        let first_gap = self.report_lacking(&restorer.refill)?;
+        let extent = Extent { records: kept, first_gap: self.report_lacking(&restorer.refill)? };
         if forged > 0 {
             let forged = counted(forged, "private record");
             return Err(Failure::failed(PrivateRestoreError::Forged(forged)));
         }
-        restorer.damage.filter(|_damage| !self.skips_damaged).map_or(Ok(first_gap), Err)
+        restorer.damage.filter(|_damage| !self.skips_damaged).map_or(Ok(extent), Err)
     }
 
     fn report_lacking(&self, refill: &Refill) -> Result<Option<Height>, Failure> {
@@ -191,6 +186,13 @@ impl<'a> PrivateBackup<'a> {
         }
         Ok(first_gap)
     }
+}
+
+/// What a restore has brought back.
+pub struct Extent {
+    pub records: usize,
+    /// The first block of which something is lacking, unless its loss was accepted.
+    pub first_gap: Option<Height>,
 }
 
 struct Restorer<'a> {

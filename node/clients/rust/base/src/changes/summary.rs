@@ -79,7 +79,7 @@ pub fn advice(operation: &Operation) -> Option<String> {
                 let key = replace.request.public_key;
                 Some(format!(
                     "this gives {admin} control of its organisation, and suspends its other \
-                     admins; sign only if {} has confirmed the key {key}, for example by phone. \
+                     admins; sign only if whoever is to run {} has confirmed the key {key}, for example by phone. \
                      {OLD_CERTIFICATES}",
                     admin.organisation
                 ))

@@ -150,8 +150,11 @@ impl TakeOver {
                 draft = endorsed;
             }
 
-            if !node.explain(&draft).await?.met {
-                return ask_members(office, &draft, &successor, node).await;
+            let signatures = node.explain(&draft).await?;
+            if !signatures.met {
+                ask_members(office, &draft, &successor, node).await?;
+                say::note(format_args!("it waits for {}", signatures.waits_for));
+                return Ok(());
             }
             if let Err(failure) = submit(std::slice::from_ref(node), &draft, &[]).await {
                 say::note(
@@ -190,6 +193,7 @@ impl TakeOver {
             "1. restore its node: minidlt rebuild {node} --from ARCHIVE --private-key archive.key \
              --as {admin}"
         )?;
+        writeln!(out, "   ignore its warnings that the node's key and CA were different before")?;
         writeln!(out, "2. start it: minidlt start {node}")?;
         writeln!(out, "3. give the members a copy of {}, for their deposit", typed(&office.ca()))?;
         Ok(())

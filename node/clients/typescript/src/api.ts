@@ -2286,6 +2286,12 @@ export interface components {
         /** @description What a node lacks of a private book, and what was restated. */
         BookGaps: {
             blocked: components["schemas"]["BlockedAccounts"][];
+            /** @description Up to 1,000 records that it then lacks to check all of it, by their private ids. Empty if no share can bring the book back. */
+            missed?: components["schemas"]["Hash"][];
+            /** @description The organisation is a reader of the book, but checks only its own accounts. */
+            partial?: boolean;
+            /** @description The restatements that contradict this node's records. It shows no balance of their accounts. */
+            refuted?: components["schemas"]["BookDifference"][];
             /** @description The last 100, the latest first. */
             restatements: components["schemas"]["RestatedAccounts"][];
             skipped_roots: components["schemas"]["SkippedRoots"][];

@@ -822,6 +822,12 @@ class BookGaps(TypedDict):
     """What a node lacks of a private book, and what was restated."""
 
     blocked: list[BlockedAccounts]
+    missed: NotRequired[list[Hash]]
+    """Up to 1,000 records that it then lacks to check all of it, by their private ids. Empty if no share can bring the book back."""
+    partial: NotRequired[bool]
+    """The organisation is a reader of the book, but checks only its own accounts."""
+    refuted: NotRequired[list[BookDifference]]
+    """The restatements that contradict this node's records. It shows no balance of their accounts."""
     restatements: list[RestatedAccounts]
     """The last 100, the latest first."""
     skipped_roots: list[SkippedRoots]

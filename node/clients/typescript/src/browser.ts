@@ -38,7 +38,7 @@ export type { CompareOptions, LoadOptions, LoadReport, Preview } from "./keyed/l
 export { privateLookalike } from "./keyed/lookalikes.js";
 export {
   BadDocument,
-  combineDocuments,
+  DocumentBatch,
   type DocumentOptions,
   type MappedDocument,
   type MappedRecord,

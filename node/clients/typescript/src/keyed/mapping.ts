@@ -39,8 +39,6 @@ export interface MappedDocument {
   readonly notes: readonly string[];
   /** How many values the mapping leaves out, by their paths. */
   readonly leftOut?: Readonly<Record<string, number>>;
-  /** Only a bank statement has these. `combineDocuments` reads them. */
-  readonly periods?: readonly unknown[] | undefined;
 }
 
 /** A document cannot be read. The message has its name, the place and the cause. */
@@ -79,43 +77,66 @@ export async function readParties(table: string): Promise<Record<string, string>
 export async function readDocument(
   file: Attachable,
   schema: unknown,
-  { mapping, parties = {} }: MappingOptions = {},
+  options: MappingOptions = {},
 ): Promise<MappedDocument> {
-  const name = typeof file === "string" ? file : file.name;
-  const bytes = await bytesOf(file);
-  const answer = (await ask(
-    { map_document: { name, bytes: toBase64(bytes), schema, mapping, parties } },
-    TypeError,
-  )) as Answer | Refusal;
-  if ("refusal" in answer) {
-    throw Object.assign(new BadDocument(answer.refusal), { unknownParty: answer.unknown_party ?? undefined });
-  }
-
-  const original = answer.original === null ? undefined : new File([bytes], answer.original);
-  const records = answer.records.map((record, at) => ({
-    ...record,
-    original: at === answer.attached_to ? original : undefined,
-  }));
-  const periods = answer.is_statement ? answer.periods : undefined;
-  return { records, fields: answer.fields, notes: answer.notes, leftOut: answer.left_out, periods };
+  return new DocumentBatch(schema, options).add(file);
 }
 
-/** Joins the documents of one load. A booking that several statements have counts once, and gaps become notes. */
-export async function combineDocuments(documents: readonly MappedDocument[]): Promise<MappedDocument> {
-  const bookings = documents.flatMap(({ records, periods }) => records.map(({ value }) => (periods ? value : null)));
-  const periods = documents.flatMap((document) => document.periods ?? []);
-  const { superfluous, gaps } = (await ask({ combine_statements: { bookings, periods } }, TypeError)) as Combination;
-  const skipped = new Set(superfluous);
-  const records = documents.flatMap((document) => document.records).filter((_record, row) => !skipped.has(row));
+/** The documents of one load. A booking that several statements have counts once, and gaps become notes. */
+export class DocumentBatch {
+  readonly #schema: unknown;
+  readonly #options: MappingOptions;
+  readonly #documents: MappedDocument[] = [];
+  /** One for each record, and `null` unless it is from a bank statement. */
+  readonly #bookings: (Fields | null)[] = [];
+  readonly #periods: unknown[] = [];
 
-  const leftOut = new Map<string, number>();
-  for (const [path, count] of documents.flatMap((document) => Object.entries(document.leftOut ?? {}))) {
-    leftOut.set(path, (leftOut.get(path) ?? 0) + count);
+  constructor(schema: unknown, options: MappingOptions = {}) {
+    this.#schema = schema;
+    this.#options = options;
   }
 
-  const notes = new Set([...gaps, ...documents.flatMap((document) => document.notes)]);
-  const fields = new Set(documents.flatMap((document) => document.fields));
-  return { records, fields: [...fields], notes: [...notes], leftOut: Object.fromEntries(leftOut) };
+  /** Returns the records of this document alone. Throws `BadDocument`, and then adds nothing. */
+  async add(file: Attachable): Promise<MappedDocument> {
+    const name = typeof file === "string" ? file : file.name;
+    const bytes = await bytesOf(file);
+    const { mapping, parties = {} } = this.#options;
+    const request = { name, bytes: toBase64(bytes), schema: this.#schema, mapping, parties };
+    const answer = (await ask({ map_document: request }, TypeError)) as Answer | Refusal;
+    if ("refusal" in answer) {
+      throw Object.assign(new BadDocument(answer.refusal), { unknownParty: answer.unknown_party ?? undefined });
+    }
+
+    const original = answer.original === null ? undefined : new File([bytes], answer.original);
+    const records = answer.records.map((record, at) => ({
+      ...record,
+      original: at === answer.attached_to ? original : undefined,
+    }));
+    const document = { records, fields: answer.fields, notes: answer.notes, leftOut: answer.left_out };
+
+    this.#documents.push(document);
+    for (const { value } of records) this.#bookings.push(answer.is_statement ? value : null);
+    for (const period of answer.periods) this.#periods.push(period);
+    return document;
+  }
+
+  /** Returns the records of all documents that were added. */
+  async combine(): Promise<MappedDocument> {
+    const documents = this.#documents;
+    const request = { bookings: this.#bookings, periods: this.#periods };
+    const { superfluous, gaps } = (await ask({ combine_statements: request }, TypeError)) as Combination;
+    const skipped = new Set(superfluous);
+    const records = documents.flatMap((document) => document.records).filter((_record, row) => !skipped.has(row));
+
+    const leftOut = new Map<string, number>();
+    for (const [path, count] of documents.flatMap((document) => Object.entries(document.leftOut ?? {}))) {
+      leftOut.set(path, (leftOut.get(path) ?? 0) + count);
+    }
+
+    const notes = new Set([...gaps, ...documents.flatMap((document) => document.notes)]);
+    const fields = new Set(documents.flatMap((document) => document.fields));
+    return { records, fields: [...fields], notes: [...notes], leftOut: Object.fromEntries(leftOut) };
+  }
 }
 
 async function bytesOf(file: Attachable): Promise<Uint8Array<ArrayBuffer>> {
@@ -137,9 +158,9 @@ export async function loadDocuments(
   const type = await table.session.connection.json<{ value: { schema: unknown } }>(
     route`/v1/record-types/${table.type}`,
   );
-  const documents: MappedDocument[] = [];
-  for (const file of files) documents.push(await readDocument(file, type.value.schema, options));
-  const { records, fields, notes } = await combineDocuments(documents);
+  const batch = new DocumentBatch(type.value.schema, options);
+  for (const file of files) await batch.add(file);
+  const { records, fields, notes } = await batch.combine();
   for (const note of notes) platform.warn(note);
 
   const rows = records.map(({ value }) => value);

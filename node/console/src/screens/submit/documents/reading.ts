@@ -1,13 +1,6 @@
 /** Reads dropped files: documents, and perhaps their mapping and a table of parties. */
 
-import {
-  BadDocument,
-  combineDocuments,
-  type MappedDocument,
-  type MappedRecord,
-  readDocument,
-  readParties,
-} from "minidlt/browser";
+import { BadDocument, DocumentBatch, type MappedDocument, type MappedRecord, readParties } from "minidlt/browser";
 
 import type { Parties } from "./parties.js";
 
@@ -51,15 +44,14 @@ export async function readAll(
   const table = await files.findLast(({ name }) => TABLE.test(name))?.text();
   const parties = { ...known, ...(table !== undefined && (await readParties(table))) };
 
-  const mapped: MappedDocument[] = [];
+  const batch = new DocumentBatch(schema, { mapping, parties });
   const refusals: Refusal[] = [];
   const sources = new Map<MappedRecord, File>();
   for (const [done, file] of documents.entries()) {
     signal.throwIfAborted();
     onProgress(done);
     try {
-      const document = await readDocument(file, schema, { mapping, parties });
-      mapped.push(document);
+      const document = await batch.add(file);
       for (const record of document.records) sources.set(record, file);
     } catch (error) {
       if (!(error instanceof BadDocument)) throw error;
@@ -67,7 +59,7 @@ export async function readAll(
     }
   }
 
-  const combined = await combineDocuments(mapped);
+  const combined = await batch.combine();
   const records = combined.records.map((record) => ({ ...record, file: sources.get(record)! }));
   return { ...combined, records, refusals };
 }

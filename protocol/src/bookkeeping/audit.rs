@@ -307,7 +307,8 @@ fn is_correctable(difference: &Difference, visited: &CommittedDecision<'_>) -> b
     difference.decision != visited.entry.transaction || visited.decision.restatement().is_some()
 }
 
-/// Stores the first restatement with false movements for each organisation's accounts.
+/// Stores the first replacement with false movements for each organisation's accounts. A false
+/// release leaves the balances right, because each node posts what its own books reserve.
 fn note_false_restatements<'d>(
     rows: &mut Rows<'_>,
     book: &Name,
@@ -315,7 +316,8 @@ fn note_false_restatements<'d>(
     differences: impl Iterator<Item = &'d Difference>,
 ) -> Result<(), StateError> {
     for difference in differences {
-        if is_correctable(difference, committed) && difference.kind == DifferenceKind::Movements {
+        let is_of_replacement = difference.decision != committed.entry.transaction;
+        if is_of_replacement && difference.kind == DifferenceKind::Movements {
             rows.change(misstated_key(book), |row: &mut BTreeMap<Name, Difference>| {
                 row.entry(difference.organisation.clone()).or_insert_with(|| difference.clone());
             })?;

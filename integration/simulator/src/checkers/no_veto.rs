@@ -329,8 +329,8 @@ fn is_promised(record: &Record, signers: &BTreeSet<Org>, model: &Model) -> bool 
 fn changed_terms(record: &Record, refusal: &Objection, model: &Model) -> Option<KnownFault> {
     let current = record.current();
     let record_type = record.type_in(&model.definitions);
-    let asks_for_people =
-        ["submitter of", "admin of"].iter().any(|signer| refusal.detail.contains(signer));
+    let signers = ["submitter of", "admin of", "is no organisation"];
+    let asks_for_people = signers.iter().any(|signer| refusal.detail.contains(signer));
     let is_by_terms = asks_for_people || REFUSALS_BY_TERMS.contains(&refusal.kind.as_str());
     if current.content.0.contains_key(PADDING) && refusal.detail.contains(" bytes") {
         Some(FaultOfRules5::PaddingStopsStep.into())

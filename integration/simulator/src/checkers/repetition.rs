@@ -133,7 +133,7 @@ fn check_creation(
     let cause =
         (earlier.is_purged() && first != second).then_some(KnownFault::PurgedPaymentPaidAgain);
     let violation = Promise::Repetition.violation("a row gets a second record", &record.name);
-    Some(violation.caused_by(cause, model.rules))
+    Some(violation.caused_by(cause, model.rules_of(created)))
 }
 
 fn check_amendment(load: &Load, record: &Record, index: usize) -> Option<&'static str> {

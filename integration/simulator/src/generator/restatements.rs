@@ -324,10 +324,10 @@ impl Generator {
     }
 
     fn purge_by_keeper(&mut self, record: &Record, model: &Model) -> Option<Action> {
-        let keeper = model
-            .definitions
-            .keeper_of(&record.name.record_type)
-            .filter(|_| !record.is_purged())?;
+        if record.is_purged() {
+            return None;
+        }
+        let keeper = model.definitions.keeper_of(&record.name.record_type)?;
         Some(self.submit(keeper.member(Role::Admin), Request::Purge(record.name.clone())))
     }
 

@@ -1,6 +1,6 @@
 //! Reads back the private records, attachments and documents of a stopped node.
 
-use std::{io::Write as _, os::unix::fs::MetadataExt as _, path::Path};
+use std::{os::unix::fs::MetadataExt as _, path::Path};
 
 use minidlt_actors::{custody::VaultSettings, restore::LEDGER, store::open_copy};
 use minidlt_client::{Progress as _, counted};
@@ -55,7 +55,10 @@ pub fn verify_store(node: &Path, data_dir: &Path) -> Result<(), Failure> {
         return Err(Failure::failed(Damage { damaged: report.damaged, checked: report.checked }));
     }
     if report.checked > 0 {
-        writeln!(say::out(), "ok: {} of the private store", counted(report.checked, "item"))?;
+        say::note(format_args!(
+            "read back {} of the private store",
+            counted(report.checked, "item")
+        ));
     }
     Ok(())
 }

@@ -22,10 +22,10 @@ pub fn groups(program: &Command) -> impl Iterator<Item = (&'static str, Vec<&Com
     listed(program, GROUPS)
 }
 
-fn listed<'a>(
-    program: &'a Command,
+fn listed(
+    program: &Command,
     groups: Groups,
-) -> impl Iterator<Item = (&'static str, Vec<&'a Command>)> {
+) -> impl Iterator<Item = (&'static str, Vec<&Command>)> {
     let find = |variant: &&str| {
         let mut all = program.get_subcommands();
         all.find(|command| variant.eq_ignore_ascii_case(&command.get_name().replace('-', "")))

@@ -184,8 +184,8 @@ const FILES: &[(&str, &str, &str)] = &[
         "api_lsten",
         "api_lsten in D/node0/config.yaml: is not known; use one of identity, genesis, \
          introduction, key, data_dir, peers_listen, api_listen, api_origins, administrators, \
-         health_listen, sign_in, tls, log_level, log_format, core_dumps, skip_slow_validators, \
-         endorse, indexes, prune_after_seconds, private, limits, or remove it",
+         health_listen, health_public, sign_in, tls, log_level, log_format, core_dumps, \
+         skip_slow_validators, endorse, indexes, prune_after_seconds, private, limits, or remove it",
     ),
     (
         "api_listen: 127.0.0.1:3401",
@@ -395,9 +395,9 @@ fn settings_errors_name_the_variable_or_flag() {
             "x",
             "apilisten from the environment variable MINIDLT_APILISTEN: is not known; use one of \
              identity, genesis, introduction, key, data_dir, peers_listen, api_listen, \
-             api_origins, administrators, health_listen, sign_in, tls, log_level, log_format, \
-             core_dumps, skip_slow_validators, endorse, indexes, prune_after_seconds, private, \
-             limits, or remove it",
+             api_origins, administrators, health_listen, health_public, sign_in, tls, \
+             log_level, log_format, core_dumps, skip_slow_validators, endorse, indexes, \
+             prune_after_seconds, private, limits, or remove it",
         ),
         (
             "MINIDLT_TLS",

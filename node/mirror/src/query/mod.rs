@@ -73,7 +73,9 @@ impl LocalCopy {
             let Self(mut connection) = self;
             let mut to_begin = Some(to_begin);
             let mut begin = |columns, omissions| {
-                drop(to_begin.take().map(|sender| sender.send((columns, omissions))))
+                if let Some(sender) = to_begin.take() {
+                    drop(sender.send((columns, omissions)));
+                }
             };
             let ended = prepare(&mut connection, &select, flags, found).and_then(|omissions| {
                 run(

@@ -99,7 +99,7 @@ impl<'a> StepChecks<'a> {
 
 /// The fields that the user enters with a step, and those that may be computed from them.
 fn open_fields(version: &RecordType, step: &Step) -> Vec<String> {
-    let mut fields: Vec<_> = step.fields.iter().cloned().collect();
+    let mut fields = step.fields.clone();
     if !fields.is_empty() {
         fields.extend(Formula::all(version).into_iter().map(|formula| formula.field));
     }

@@ -86,9 +86,9 @@ fn row(
     when.extend(movement.date.map(|day| format!("\nvalue date {day}")));
     when.extend(movement.forced.then_some("\nforced by the authority"));
 
-    let mut record = match movement.key.get(OMITTED_DIGITS..).filter(|_| summary.keeper.is_some()) {
-        Some(end) => format!("{} …{end}", movement.record_type),
-        None => format!("{} {}", movement.record_type, movement.key),
+    let mut record = match movement.key.get(OMITTED_DIGITS..) {
+        Some(end) if summary.keeper.is_some() => format!("{} …{end}", movement.record_type),
+        _ => format!("{} {}", movement.record_type, movement.key),
     };
     record.extend(movement.owner.as_ref().map(|owner| format!("@{owner}")));
 

@@ -140,7 +140,7 @@ impl TakeOver {
                     let change = self.appointment(&entries, &successor, session)?;
                     sign(change, &session.user, lifetime)?
                 }
-                Step::Change(change) => sign(change, &admin, lifetime)?,
+                Step::Change(change) => sign(*change, &admin, lifetime)?,
                 Step::Done => return self.print_last_steps(office),
             };
             if let Ok(endorsed) = read_draft(&office.draft(), &session.user.network)
@@ -161,7 +161,7 @@ impl TakeOver {
                     "if the former operator has taken this name or address, or revoked this node, \
                      begin again with another --dir, and another --admin or --base-port",
                 );
-                return Err(failure.into());
+                return Err(failure);
             }
         }
     }

@@ -35,7 +35,7 @@ pub enum Step {
     /// The former CA approves the new admin, and another member submits that.
     Appoint,
     /// The new admin signs this.
-    Change(Change),
+    Change(Box<Change>),
     Done,
 }
 
@@ -56,7 +56,7 @@ pub fn next_step(entries: &Entries, successor: &Successor) -> Step {
         .or_else(|| change_of_own_node(&entries.nodes, successor))
         .or_else(|| suspension(others))
         .or_else(|| change_of_ca(&entries.organisation, &successor.ca));
-    change.map_or(Step::Done, Step::Change)
+    change.map(Box::new).map_or(Step::Done, Step::Change)
 }
 
 /// Users are suspended, because one whom a policy needs cannot be revoked.

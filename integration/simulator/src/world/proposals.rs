@@ -38,6 +38,8 @@ impl World {
             ProposalAction::Block(entries) => {
                 let transactions =
                     entries.iter().map(|entry| self.block_entry(entry)).collect::<Result<_>>()?;
+                // The holders have got the contents, even if the block is refused.
+                self.network.catch_up()?;
                 self.network.commit_block(transactions, self.network.chain.registry.rules)?;
                 self.network.settle()
             }

@@ -31,7 +31,6 @@ use ::secp256k1;
 #[cfg(target_arch = "wasm32")]
 use pure_secp256k1 as secp256k1;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
 pub use self::{
@@ -40,7 +39,10 @@ pub use self::{
     secret_key::{NotSigned, SecretKey, Token},
     signature::Signature,
 };
-use crate::types::{Hash, RulesVersion};
+use crate::{
+    sha256::Hasher,
+    types::{Hash, RulesVersion},
+};
 
 /// The purpose of what is hashed or signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,9 +85,9 @@ impl Domain {
 /// SHA-256 over the tag of the domain, a zero byte, the id of the network, and each part after its
 /// length (8 bytes, big-endian).
 pub fn digest(domain: Domain, network: &Hash, parts: &[&[u8]]) -> Hash {
-    let mut hasher = Sha256::new();
+    let mut hasher = Hasher::default();
     put(domain, network, parts.iter().copied(), |bytes| hasher.update(bytes));
-    Hash::from_bytes(hasher.finalize().into())
+    hasher.finish()
 }
 
 fn put<'a>(
@@ -231,6 +233,8 @@ pub enum CryptoError {
 
 #[cfg(test)]
 mod tests {
+    use sha2::{Digest as _, Sha256};
+
     use super::*;
 
     /// The orders of the curves (SEC 2, sections 2.4.1 and 2.4.2).

@@ -5,14 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use minidlt_core::private::{Attachment, PrivateContent};
+use minidlt_core::{
+    private::{Attachment, PrivateContent},
+    sha256::sha256,
+};
 use minidlt_rules::{
     api::draft::Draft,
     keyed::{FieldChange, changes, whole},
     transaction::Operation,
 };
 use serde_json::{Map, Value, json};
-use sha2::{Digest as _, Sha256};
 
 /// Limit: about how many pairs of rows are tried to find the row that each changed one comes from.
 const COMPARED_PAIRS: usize = 50_000;
@@ -225,5 +227,5 @@ pub(crate) fn fingerprint(value: &Value) -> [u8; 32] {
         }
     }
 
-    Sha256::digest(normal(value).to_string()).into()
+    *sha256(&[normal(value).to_string().as_bytes()]).as_bytes()
 }

@@ -3,14 +3,13 @@
 
 use std::fmt;
 
-use minidlt_core::codec;
+use minidlt_core::{codec, sha256::sha256};
 use minidlt_rules::{
     advice::Matching,
     api::rows::{ComparedRow, NeededSigner, PrivateFields},
     keyed::Edit,
 };
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
 use crate::sheet::{Change, InputRow};
 
@@ -155,7 +154,7 @@ impl PackedChange {
 pub(crate) type Digest = [u8; 16];
 
 pub(crate) fn digest(bytes: impl AsRef<[u8]>) -> Digest {
-    Sha256::digest(bytes).first_chunk().copied().unwrap_or_default()
+    sha256(&[bytes.as_ref()]).as_bytes().first_chunk().copied().unwrap_or_default()
 }
 
 fn digest_of(InputRow { given, .. }: &InputRow) -> Digest {

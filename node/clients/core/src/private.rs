@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use minidlt_core::{
     content::Content,
     private::{Attachment, PrivateContent},
+    sha256::sha256,
     types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_rules::{
@@ -20,7 +21,6 @@ use minidlt_rules::{
     transaction::Operation,
 };
 use serde_json::json;
-use sha2::{Digest as _, Sha256};
 
 use crate::{
     audience::listed,
@@ -247,7 +247,7 @@ pub(crate) fn deadline(fields: &PrivateFields, changes: &[Change]) -> Option<Tim
 
 /// Derives a seed that reveals neither `seed` nor the other seeds derived from it.
 pub(crate) fn derived(seed: &Hash, number: u64) -> Hash {
-    Hash::from_bytes(Sha256::digest([&seed.as_bytes()[..], &number.to_be_bytes()].concat()).into())
+    sha256(&[seed.as_bytes(), &number.to_be_bytes()])
 }
 
 /// The new files, and the earlier ones that a joining holder gets.

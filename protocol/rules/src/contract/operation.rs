@@ -5,12 +5,12 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_bytes::ByteBuf;
-use sha2::{Digest as _, Sha256};
 
 use crate::registry::Policy;
 use minidlt_core::{
     content::Content,
     limits::contracts::MIGRATION_FUEL,
+    sha256::sha256,
     types::{Hash, Name},
 };
 
@@ -189,7 +189,7 @@ impl ModuleBytes {
     /// The key of the module in the state: the plain SHA-256 of its file, which any tool can
     /// compute.
     pub fn hash(&self) -> Hash {
-        Hash::from_bytes(Sha256::digest(&self.0).into())
+        sha256(&[&self.0])
     }
 }
 

@@ -7,11 +7,11 @@
 use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
 use super::revision::{Moment, Revision};
 use minidlt_core::{
     codec::{self, CodecError},
+    sha256::sha256,
     types::{Hash, Height, Timestamp},
 };
 
@@ -83,5 +83,5 @@ pub fn entry_of<'a>(revision: &Revision, encoded: &'a [u8]) -> Cow<'a, [u8]> {
 
 /// What the next revision has as `previous`.
 pub fn digest(encoded: &[u8]) -> Hash {
-    Hash::from_bytes(Sha256::digest(encoded).into())
+    sha256(&[encoded])
 }

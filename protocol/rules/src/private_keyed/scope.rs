@@ -1,10 +1,9 @@
 //! Where the state has the entries of private records with a key.
 
-use sha2::{Digest as _, Sha256};
-
 use crate::{keyed::TAGS, private::PrivateRecord};
 use minidlt_core::{
     codec,
+    sha256::sha256,
     types::{Hash, Name},
 };
 use minidlt_state::{self as state, StateError, StateReader, StateRow};
@@ -36,9 +35,7 @@ impl Scope {
     /// What tells the record with this tag from all others. It covers the holders, so others cannot
     /// take a tag that they see on its way.
     pub fn record(&self, tag: &Hash) -> Hash {
-        Hash::from_bytes(
-            Sha256::digest(codec::encode(&(&self.record_type, &self.holders, tag))).into(),
-        )
+        sha256(&[&codec::encode(&(&self.record_type, &self.holders, tag))])
     }
 
     /// Returns the hash that identifies a revision's record, or `None` if it has no key.

@@ -4,7 +4,6 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
 use super::Place;
 use crate::{
@@ -17,6 +16,7 @@ use crate::{
 use minidlt_core::{
     codec,
     frontier::Frontier,
+    sha256::Hasher,
     types::{Hash, Height, Name},
 };
 use minidlt_state::{self as state, REVISIONS, StateError, StateReader, StateRow, Writes};
@@ -42,7 +42,7 @@ impl Tally {
 
 /// The SHA-256 of the leaf hashes of encoded excerpts, one after the other.
 #[derive(Default)]
-pub struct PostingDigest(Sha256);
+pub struct PostingDigest(Hasher);
 
 impl PostingDigest {
     pub fn add(&mut self, leaf: &Hash) {
@@ -50,7 +50,7 @@ impl PostingDigest {
     }
 
     pub fn finish(self) -> Hash {
-        Hash::from_bytes(self.0.finalize().into())
+        self.0.finish()
     }
 }
 

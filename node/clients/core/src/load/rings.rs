@@ -7,9 +7,8 @@
 use std::{array, collections::BTreeMap};
 
 use futures_util::{StreamExt as _, stream};
-use minidlt_core::codec;
+use minidlt_core::{codec, sha256::Hasher};
 use minidlt_rules::netting::GroupLabel;
-use sha2::{Digest as _, Sha256};
 
 use crate::{error::Result, sheet::Change};
 
@@ -47,12 +46,12 @@ pub(super) async fn send_rings<T, E>(
 /// Splits a ring into one transaction for each set of holders, and labels them as a group.
 fn labelled_transactions(ring: &[Change]) -> Vec<Vec<Change>> {
     // The ledger shows these tags anyway, so the group's id tells nothing about contents.
-    let mut tags = Sha256::new();
+    let mut tags = Hasher::default();
     for change in ring {
-        tags.update(codec::encode(&change.private.keyed));
+        tags.update(&codec::encode(&change.private.keyed));
     }
-    let digest = tags.finalize();
-    let group_id = array::from_fn(|index| digest[index]);
+    let digest = tags.finish();
+    let group_id = array::from_fn(|index| digest.as_bytes()[index]);
 
     let mut by_holders = BTreeMap::<_, Vec<Change>>::new();
     for change in ring {

@@ -102,11 +102,15 @@ impl Worker {
     /// Forgets contents whose time is over. `ledger` is the time of the last block that was
     /// searched.
     pub fn forget(&self, ledger: Timestamp) -> Result<(), DiskError> {
+        self.vault.forget_expired(ledger, self.time_for_terms(ledger))?;
+        Ok(())
+    }
+
+    /// The time by which records expire.
+    pub(super) fn time_for_terms(&self, ledger: Timestamp) -> Timestamp {
         // One wrong clock may have moved the ledger's time. Then at least this node's own must
         // agree.
-        let now = self.members.agreed_time().unwrap_or_else(|| ledger.min(clock::now()));
-        self.vault.forget_expired(ledger, now)?;
-        Ok(())
+        self.members.agreed_time().unwrap_or_else(|| ledger.min(clock::now()))
     }
 
     fn events_of(&self, height: Height, head: &Head) -> Result<Vec<Event>, DiskError> {

@@ -202,9 +202,13 @@ impl Worker {
         record: &Hash,
         committed: &CommittedRecord,
     ) -> Result<bool, DiskError> {
+        if committed.is_public {
+            return Ok(true);
+        }
+
         let registry = self.reader.registry();
-        Ok(committed.is_public
-            || notes.may_send(record, &committed.private, registry.tenants(organisation))?)
+        let now = self.time_for_terms(self.reader.head().created);
+        Ok(notes.may_send(record, &committed.private, registry.tenants(organisation), now)?)
     }
 
     /// The contents that nodes of this organisation may have, as many as fit into a message.

@@ -117,7 +117,12 @@ pub trait VaultNotes {
         record: &Hash,
         private: &PrivateRecord,
         to: Tenants<'_>,
+        now: Timestamp,
     ) -> Result<bool, Self::Error> {
+        // A copy that waits for its share can outlast the record's term.
+        if private.until.is_some_and(|until| until < now) {
+            return Ok(false);
+        }
         // Nodes of this organisation may have what it holds, however it came to hold it.
         if to.host == self.own() {
             return Ok(true);

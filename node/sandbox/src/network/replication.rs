@@ -57,9 +57,12 @@ impl Network {
             for source in
                 node.sources(&id, &self.chain)?.iter().filter_map(|name| self.source(name))
             {
-                if let Some(content) =
-                    source.content_for(&node.identity.organisation, &id.record, &self.chain)?
-                {
+                if let Some(content) = source.content_for(
+                    &node.identity.organisation,
+                    &id.record,
+                    &self.chain,
+                    self.now,
+                )? {
                     node.receive(id.record, content, &self.chain)?;
                     break;
                 }

@@ -20,10 +20,11 @@ impl Node {
         asker: &Name,
         record: &Hash,
         chain: &Chain,
+        now: Timestamp,
     ) -> Result<Option<&PrivateContent>> {
         let Some(private) = chain.private_record(record)? else { return Ok(None) };
         let is_sent = self.sends_contents
-            && self.vault.may_send(record, &private, chain.registry.tenants(asker))?;
+            && self.vault.may_send(record, &private, chain.registry.tenants(asker), now)?;
         Ok(self.vault.get(&ContentId { record: *record, root: private.root }).filter(|_| is_sent))
     }
 

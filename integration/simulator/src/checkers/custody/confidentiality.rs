@@ -71,17 +71,15 @@ impl Confidentiality {
 pub fn check_answers(asker: Org, census: &Census<'_>) -> Result<Option<Violation>> {
     let Some(site) = census.site_of(asker) else { return Ok(None) };
     let name = asker.name();
+    let network = &census.world.network;
     for position in (0..census.ids.len()).filter(|position| !census.is_owed(*position, site)) {
         for source in census
             .sites
             .iter()
             .filter(|source| source.owner != asker && census.has(position, source))
         {
-            if source
-                .node
-                .content_for(&name, &census.ids[position].record, &census.world.network.chain)?
-                .is_some()
-            {
+            let record = &census.ids[position].record;
+            if source.node.content_for(&name, record, &network.chain, network.now)?.is_some() {
                 let detail = format!("{asker} gets {}", census.describe(position, source.owner));
                 return Ok(leak("a node sends a content to a stranger", detail));
             }

@@ -166,7 +166,8 @@ fn rebuild_stops_before_a_loss_and_otherwise_brings_all_back() {
         type_in(&cluster, "minidlt rebuild network/node0 --as network/users/admin 2>&1 || true");
     assert!(said.contains("private records are missing"), "{said}");
     type_in(&cluster, &rebuild);
-    assert!(
-        !type_in(&cluster, "cat network/node0/node.log").contains("takes part, from height 1 ")
-    );
+
+    // Only its very first start may vote from the beginning.
+    let log = type_in(&cluster, "cat network/node0/node.log");
+    assert_eq!(log.matches("takes part, from height 1 ").count(), 1, "{log}");
 }

@@ -1,6 +1,10 @@
 //! Reads back the private records, attachments and documents of a stopped node.
 
-use std::{os::unix::fs::MetadataExt as _, path::Path};
+use std::{
+    io::{self, ErrorKind, Write as _},
+    os::unix::fs::MetadataExt as _,
+    path::Path,
+};
 
 use minidlt_actors::{custody::VaultSettings, restore::LEDGER, store::open_copy};
 use minidlt_client::{Progress as _, counted};
@@ -11,6 +15,8 @@ use crate::{failure::Failure, progress::Meter, say};
 
 /// The store's database, in the data directory.
 const STORE: &str = "private";
+/// Opening the store may write its two write buffers to tables.
+const PROBE_BYTES: usize = 8 << 20;
 
 #[derive(Debug, Error)]
 #[error(
@@ -28,10 +34,8 @@ pub fn verify_store(node: &Path, data_dir: &Path) -> Result<(), Failure> {
     if !data_dir.join(STORE).exists() {
         return Ok(());
     }
-    // Opening the store writes files, which the node must be able to use afterwards.
-    let probe = tempfile::tempfile_in(data_dir).and_then(|file| file.metadata());
-    if probe.ok().map(|probe| probe.uid()) != Some(data_dir.metadata()?.uid()) {
-        say::note("the private store was not read; for that, run this as the node's system user");
+    if let Some(advice) = obstacle(data_dir)? {
+        say::note(format_args!("the private store was not read; for that, {advice}"));
         return Ok(());
     }
 
@@ -61,4 +65,23 @@ pub fn verify_store(node: &Path, data_dir: &Path) -> Result<(), Failure> {
         ));
     }
     Ok(())
+}
+
+/// Opening the store writes files, which need room, and which the node must be able to use
+/// afterwards. Returns what the user must do first, if anything.
+fn obstacle(data_dir: &Path) -> io::Result<Option<&'static str>> {
+    const OTHER_USER: &str = "run this as the node's system user";
+    const NO_ROOM: &str = "make room on its disk";
+
+    let mut probe = match tempfile::tempfile_in(data_dir) {
+        Ok(probe) => probe,
+        Err(error) if error.kind() == ErrorKind::StorageFull => return Ok(Some(NO_ROOM)),
+        Err(_) => return Ok(Some(OTHER_USER)),
+    };
+    if probe.metadata()?.uid() != data_dir.metadata()?.uid() {
+        return Ok(Some(OTHER_USER));
+    }
+
+    let has_room = probe.write_all(&vec![0; PROBE_BYTES]).is_ok();
+    Ok((!has_room).then_some(NO_ROOM))
 }

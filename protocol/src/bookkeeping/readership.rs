@@ -7,7 +7,9 @@ use super::{
     visit::CommittedDecision,
 };
 use crate::{
-    private::ContentId,
+    keyed::Moment,
+    private::{ContentId, PrivateRecord},
+    private_keyed::{Scope, TagTable},
     state::StateError,
     types::{Hash, Name},
 };
@@ -95,12 +97,27 @@ impl<'a> Bookkeeping<'a> {
         let mut missed = MissedRecords::new();
         for transaction in &committed.accepted {
             for (record, private) in transaction.private_ids() {
-                let id = ContentId { record, root: private.root };
-                if self.books_of(private).contains(book) && (self.contents)(&id)?.is_none() {
-                    missed.insert(record, private.root);
+                if !self.books_of(private).contains(book) {
+                    continue;
+                }
+
+                // A revision moves the difference from the one that it replaces.
+                let revision = ContentId { record, root: private.root };
+                for id in [revision].into_iter().chain(self.replaced_by(private)?) {
+                    if (self.contents)(&id)?.is_none() {
+                        missed.insert(id.record, id.root);
+                    }
                 }
             }
         }
         Ok(missed)
+    }
+
+    fn replaced_by(&self, private: &PrivateRecord) -> Result<Option<ContentId>, StateError> {
+        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(None) };
+        let Some(revision) = keyed.replaces() else { return Ok(None) };
+
+        let table = TagTable::at(self.ledger, Moment::LATEST);
+        Ok(table.get(&scope, keyed.tag(), revision)?.map(|entry| entry.content()))
     }
 }

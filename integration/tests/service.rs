@@ -144,8 +144,13 @@ fn unit(directory: &Path, name: &str) -> PathBuf {
     let read = |file: &str| {
         fs::read_to_string(root().join("node/package").join(file)).expect("a part of the unit")
     };
-    let unit = read(&format!("{name}@.service"))
-        + &if name == "minidlt" { String::new() } else { read("follower.conf") };
+    let shared: &[&str] = match name {
+        "minidlt" => &[],
+        "minidlt-archive-check" => &["sandbox.conf"],
+        _ => &["follower.conf", "sandbox.conf"],
+    };
+    let mut unit = read(&format!("{name}@.service"));
+    unit.extend(shared.iter().map(|file| read(file)));
     let path = directory.join(format!("{name}@node0.service"));
     let program = binary().display().to_string();
     fs::write(&path, unit.replace("/usr/bin/minidlt", &program)).expect("written");
@@ -156,8 +161,14 @@ fn unit(directory: &Path, name: &str) -> PathBuf {
 #[ignore = "full"]
 fn service_unit_is_valid_and_has_low_exposure() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let units = ["minidlt", "minidlt-archive", "minidlt-deliver", "minidlt-mirror"]
-        .map(|name| unit(directory.path(), name));
+    let units = [
+        "minidlt",
+        "minidlt-archive",
+        "minidlt-archive-check",
+        "minidlt-deliver",
+        "minidlt-mirror",
+    ]
+    .map(|name| unit(directory.path(), name));
     // The manual page exists only after the package is installed. The threshold is ten times the
     // exposure level that systemd prints. It leaves room for checks that later versions add.
     let checks = [

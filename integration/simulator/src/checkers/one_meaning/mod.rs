@@ -296,8 +296,11 @@ fn cause_of_acceptance(
         committed.is_some_and(|committed| committed.created >= transaction.created)
     };
     let author = signers.first()?.organisation;
+    // After a purge, the author can take a namesake for the target.
     let is_unseen = |target: &Record| {
-        is_later(target.current()) || (target.tag.is_some() && !target.holders().contains(&author))
+        model.namesakes(&target.name).any(Record::is_purged)
+            || is_later(target.current())
+            || (target.tag.is_some() && !target.holders().contains(&author))
     };
     let transition = record.transition_in(revision.replaces, &revision.origin.definitions);
     let mut blamed =

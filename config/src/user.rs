@@ -29,6 +29,10 @@ use crate::{
 
 /// The name of the user file in the user's directory.
 pub const USER_FILE: &str = "user.yaml";
+/// In the user's directory, this certificate encrypts an archive without being named.
+pub const ARCHIVE_CERTIFICATE: &str = "archive.crt";
+/// In the user's directory, this key opens an archive without being named.
+pub const ARCHIVE_KEY: &str = "archive.key";
 
 /// `users/NAME/user.yaml`. Paths are relative to the file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,10 +2,7 @@
 
 use std::io::Write as _;
 
-use minidlt_actors::{
-    custody::{Refill, VaultSettings},
-    store::reader::Reader,
-};
+use minidlt_actors::custody::Refill;
 use minidlt_client::{
     Progress as _,
     archive::{Archive, ArchiveError},
@@ -16,7 +13,6 @@ use minidlt_protocol::{
     types::Hash,
 };
 
-use super::scrub;
 use crate::{failure::Failure, progress::Meter, say};
 
 /// Checks each document that the blocks name against its signed digest.
@@ -40,16 +36,7 @@ pub fn verify(archive: &Archive) -> Result<(), Failure> {
 
 /// Puts back the documents that the node lacks. A bad file does not hold up the others. It can be
 /// repeated.
-pub fn restore(archive: &Archive, settings: &VaultSettings, ledger: Reader) -> Result<(), Failure> {
-    let head = ledger.head().height;
-    let mut meter = Meter::new("blocks");
-    let refill = Refill::open(settings, ledger, |at| {
-        meter.update(at.get(), head.get(), "searched for documents")
-    });
-    let refill = refill.map_err(Failure::failed)?;
-    meter.finish();
-    scrub(&refill)?;
-
+pub fn restore(archive: &Archive, refill: &Refill) -> Result<(), Failure> {
     let mut count = 0;
     let mut restored = Ok(());
     for_each(archive, |id, content| {

@@ -8,8 +8,12 @@ use std::path::{Path, PathBuf};
 use minidlt_actors::{
     custody::{Refill, VaultSettings},
     restore::{Restoration, RestoreError, restore_blocks},
-    store::verify::{
-        Blocks, FirstBad, Options, ScratchSpace, SourceError, Summary, VerifyError, verify_blocks,
+    store::{
+        reader::Reader,
+        verify::{
+            Blocks, FirstBad, Options, ScratchSpace, SourceError, Summary, VerifyError,
+            verify_blocks,
+        },
     },
 };
 use minidlt_client::{Progress as _, archive::Archive, counted};
@@ -44,6 +48,20 @@ impl Destination {
             vault: VaultSettings::of(node),
             node_key: Some(node.key.public_key()),
         }
+    }
+
+    /// Opens its private store, and finds out what that lacks.
+    pub fn open_store(&self, ledger: &Reader) -> Result<Refill, Failure> {
+        let head = ledger.head().height;
+        let mut meter = Meter::new("blocks");
+        let refill = Refill::open(&self.vault, ledger.clone(), |height| {
+            meter.update(height.get(), head.get(), "searched for private records and documents");
+        });
+        let refill = refill.map_err(Failure::failed)?;
+        meter.finish();
+
+        scrub(&refill)?;
+        Ok(refill)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::{fs, io::Write as _, net::SocketAddr, path::PathBuf, time::Duration};
 
 use minidlt_client::{Progress as _, archive::Run, block_on, time::parse_duration};
-use minidlt_config::Recipient;
+use minidlt_config::{Recipient, user::ARCHIVE_CERTIFICATE};
 use minidlt_networks::interrupt::{Interrupts, Signal};
 use minidlt_protocol::types::{Height, Name, Timestamp};
 use thiserror::Error;
@@ -19,7 +19,6 @@ use crate::{
     say,
 };
 
-const CERTIFICATE_FILE: &str = "archive.crt";
 /// The metrics of `minidlt check-archive`, in the archive.
 const CHECK_FILE: &str = ".check.prom";
 /// Limit: the longest `--every`.
@@ -84,7 +83,7 @@ impl ArchiveCommand {
             let mut interrupts = Interrupts::listen()?;
             let session = self.connect.session(&self.node)?;
             let own = session.user.identity.organisation.clone();
-            let usual = Some(session.user.directory.join(CERTIFICATE_FILE));
+            let usual = Some(session.user.directory.join(ARCHIVE_CERTIFICATE));
             let certificate = self.private.clone().or(usual.filter(|file| file.exists()));
             let recipient = certificate.as_deref().map(Recipient::load).transpose()?;
 

@@ -17,7 +17,10 @@ use minidlt_client::{
     block_on,
     time::{now, parse_duration, rfc3339},
 };
-use minidlt_config::{PrivateLimits, RecipientKey, WrappingKeys, user::UserSettings};
+use minidlt_config::{
+    PrivateLimits, RecipientKey, WrappingKeys,
+    user::{ARCHIVE_KEY, UserSettings},
+};
 use minidlt_protocol::types::{Height, Timestamp};
 use minidlt_wire::CertifiedBlocksQuery;
 use thiserror::Error;
@@ -30,9 +33,6 @@ use crate::{
     output::write_file,
     say,
 };
-
-/// A key of this name in the user's directory is used without being named.
-const KEY_FILE: &str = "archive.key";
 
 /// Restore an archive for a trial, and tell how far it reaches
 ///
@@ -120,10 +120,11 @@ impl CheckArchive {
 
         let ledger = open_copy(&place.path().join(LEDGER), user.genesis.clone().into());
         let ledger = ledger.map_err(Failure::failed)?;
+        let refill = destination.open_store(&ledger)?;
         if source.0.has_documents() {
-            documents::restore(&source.0, &destination.vault, ledger.clone())?;
+            documents::restore(&source.0, &refill)?;
         }
-        let private = records.unwrap_or_default().restore(&destination, &ledger)?;
+        let private = records.unwrap_or_default().restore(&destination, &ledger, &refill)?;
 
         let head = summary.head.height;
         let gap = self.first_gap(private.first_gap, &ledger)?;
@@ -154,7 +155,7 @@ impl CheckArchive {
         if !PrivateReader::exists(&self.directory, &user.identity.organisation)? {
             return Ok(None);
         }
-        let file = user.directory.join(KEY_FILE);
+        let file = user.directory.join(ARCHIVE_KEY);
         if !file.exists() {
             return Err(Failure::failed(Finding::NoKey(file)));
         }

@@ -127,14 +127,15 @@ impl Restore {
             self.report(settings, source.restore(&destination, failure)?)?;
         }
 
-        let ledger = || open_ledger(settings).map_err(Failure::failed);
-        let documents = if has_documents {
-            documents::restore(&source.0, &destination.vault, ledger()?)
-        } else {
-            Ok(())
-        };
+        if !has_documents && records.is_none() {
+            return Ok(());
+        }
+
+        let ledger = open_ledger(settings).map_err(Failure::failed)?;
+        let refill = destination.open_store(&ledger)?;
+        let documents = if has_documents { documents::restore(&source.0, &refill) } else { Ok(()) };
         if let Some(records) = records {
-            records.restore(&destination, &ledger()?)?;
+            records.restore(&destination, &ledger, &refill)?;
         }
         documents
     }

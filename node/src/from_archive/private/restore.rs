@@ -25,12 +25,7 @@ use minidlt_protocol::{
 use thiserror::Error;
 
 use super::{amounts, logins, readers, verify::warn_of_files};
-use crate::{
-    failure::Failure,
-    from_archive::{Destination, scrub},
-    progress::Meter,
-    say,
-};
+use crate::{failure::Failure, from_archive::Destination, progress::Meter, say};
 
 #[derive(Debug, Error)]
 enum PrivateRestoreError {
@@ -112,8 +107,13 @@ impl<'a> PrivateBackup<'a> {
     }
 
     /// It can be repeated. A bad file does not hold up the others.
-    pub fn restore(&self, to: &Destination, ledger: &Reader) -> Result<Extent, Failure> {
-        let records = self.restore_records(to, ledger);
+    pub fn restore(
+        &self,
+        to: &Destination,
+        ledger: &Reader,
+        refill: &Refill,
+    ) -> Result<Extent, Failure> {
+        let records = self.restore_records(refill);
         let own = self.readers.iter().find(|reader| *reader.organisation() == to.node.organisation);
         match own.map_or(Ok(()), |reader| logins::restore(reader, to, ledger)) {
             Err(error) if self.skips_damaged || records.is_err() => say::warn(error),
@@ -122,16 +122,7 @@ impl<'a> PrivateBackup<'a> {
         records
     }
 
-    fn restore_records(&self, to: &Destination, ledger: &Reader) -> Result<Extent, Failure> {
-        let head = ledger.head().height;
-        let mut meter = Meter::new("blocks");
-        let refill = Refill::open(&to.vault, ledger.clone(), |height| {
-            meter.update(height.get(), head.get(), "searched for private records");
-        });
-        let refill = refill.map_err(Failure::failed)?;
-        meter.finish();
-        scrub(&refill)?;
-
+    fn restore_records(&self, refill: &Refill) -> Result<Extent, Failure> {
         let mut restorer = Restorer {
             refill,
             readers: &self.readers,
@@ -149,7 +140,7 @@ impl<'a> PrivateBackup<'a> {
             ));
         }
 
-        let extent = Extent { records: kept, first_gap: self.report_lacking(&restorer.refill)? };
+        let extent = Extent { records: kept, first_gap: self.report_lacking(refill)? };
         if forged > 0 {
             let forged = counted(forged, "private record");
             return Err(Failure::failed(PrivateRestoreError::Forged(forged)));
@@ -196,7 +187,7 @@ pub struct Extent {
 }
 
 struct Restorer<'a> {
-    refill: Refill,
+    refill: &'a Refill,
     readers: &'a [PrivateReader<'a>],
     records: Admission,
     attachments: usize,

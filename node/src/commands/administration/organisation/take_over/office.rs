@@ -14,7 +14,7 @@ use minidlt_config::{
     Flags, NODE_FILE,
     certificates::Authority,
     network::{Network, Newcomer},
-    user::{self, UserSettings},
+    user::{self, ARCHIVE_CERTIFICATE, ARCHIVE_KEY, UserSettings},
 };
 use minidlt_networks::layout::{Stop, lay_out_joining};
 use minidlt_protocol::{
@@ -27,8 +27,6 @@ use minidlt_protocol::{
 use super::plan::{Entries, Successor};
 use crate::{failure::Failure, output::to_device};
 
-const ARCHIVE_CERTIFICATE: &str = "archive.crt";
-const ARCHIVE_KEY: &str = "archive.key";
 const NODE: &str = "node";
 /// It has the address that other nodes are given.
 const ADDRESS_FILE: &str = "address";

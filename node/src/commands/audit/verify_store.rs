@@ -47,8 +47,13 @@ pub fn verify_store(node: &Path, data_dir: &Path) -> Result<(), Failure> {
             return Ok(());
         }
     };
-    let ledger = open_copy(&data_dir.join(LEDGER), settings.genesis.clone().into());
-    let Ok(ledger) = ledger else { return Ok(()) };
+    let ledger = match open_copy(&data_dir.join(LEDGER), settings.genesis.clone().into()) {
+        Ok(ledger) => ledger,
+        Err(error) => {
+            say::note(format_args!("the private store was not read: {error}"));
+            return Ok(());
+        }
+    };
     let vault = VaultSettings::of(&settings).open(&ledger).map_err(Failure::failed)?;
 
     let mut meter = Meter::new("percent of the private store");

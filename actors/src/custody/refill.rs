@@ -3,7 +3,7 @@
 //! says is lacking is taken.
 
 use minidlt_protocol::{
-    private::{ContentId, PrivateContent, PrivateRecord},
+    private::{ContentId, PrivateContent},
     types::{Hash, Height},
 };
 use minidlt_services::{clock, members::Members};
@@ -68,7 +68,7 @@ impl Refill {
         for (record, _) in &contents {
             let Some(committed) = self.0.reader.private_record(record)? else { continue };
             let id = ContentId { record: *record, root: committed.record.root };
-            if has_expired(&committed.record) {
+            if committed.record.has_expired(clock::now()) {
                 expired.push(*record);
             } else if committed.is_ok
                 && !self.0.vault.is_lacking(&id)?
@@ -110,7 +110,7 @@ impl Refill {
             for id in &page {
                 match self.0.reader.private_record(&id.record)? {
                     None => report(&id.record, None),
-                    Some(committed) if has_expired(&committed.record) => {}
+                    Some(committed) if committed.record.has_expired(clock::now()) => {}
                     Some(committed) => {
                         let place = self.0.reader.locate(&committed.transaction)?;
                         report(&id.record, place.map(|place| place.height));
@@ -121,8 +121,4 @@ impl Refill {
         }
         Ok(())
     }
-}
-
-fn has_expired(record: &PrivateRecord) -> bool {
-    record.until.is_some_and(|until| until < clock::now())
 }

@@ -240,6 +240,11 @@ impl PrivateRecord {
         }
     }
 
+    /// Whether its term is over at this time, so that holders destroy the content.
+    pub fn has_expired(&self, now: Timestamp) -> bool {
+        self.until.is_some_and(|until| until < now)
+    }
+
     /// Checks what needs no registry.
     pub fn check_form(&self) -> Result<(), String> {
         check_holders(&self.holders)?;

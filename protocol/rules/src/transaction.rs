@@ -150,7 +150,7 @@ impl Transaction {
             return Err(Refusal::Malformed("it lives longer than 90 days".into()));
         }
         if let Operation::Private(private) = &body.operation
-            && private.until.is_some_and(|until| until < body.expires)
+            && private.has_expired(body.expires)
         {
             return Err(Refusal::Malformed(
                 "the private record would be destroyed before its transaction expires".into(),

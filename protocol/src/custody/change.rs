@@ -63,24 +63,18 @@ impl ChangeCheck<'_> {
         vault: &impl VaultNotes,
     ) -> Result<Result<(), PrivateRefused>, StateError> {
         let organisation = &self.author.organisation;
-        Ok(
-            if self.private.and_then(|private| private.until).is_some_and(|until| until < self.now)
-            {
-                // Its term is over, also if this node has not destroyed it yet.
-                refused(DESTROYED)
-            } else if self.registry.host_of(organisation) != vault.own() {
-                Err(PrivateRefused::ShareGateway(organisation.clone()))
-            } else if !self.may_read {
-                refused("its author may not read the record")
-            } else if vault
-                .is_noted(&share.record, Note::Shared, &share.with)
-                .map_err(unreadable)?
-            {
-                refused("the organisation holds the record already")
-            } else {
-                Ok(())
-            },
-        )
+        Ok(if self.private.is_some_and(|private| private.has_expired(self.now)) {
+            // Its term is over, also if this node has not destroyed it yet.
+            refused(DESTROYED)
+        } else if self.registry.host_of(organisation) != vault.own() {
+            Err(PrivateRefused::ShareGateway(organisation.clone()))
+        } else if !self.may_read {
+            refused("its author may not read the record")
+        } else if vault.is_noted(&share.record, Note::Shared, &share.with).map_err(unreadable)? {
+            refused("the organisation holds the record already")
+        } else {
+            Ok(())
+        })
     }
 }
 

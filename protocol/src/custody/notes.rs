@@ -81,7 +81,7 @@ pub trait VaultNotes {
         now: Timestamp,
     ) -> Result<bool, Self::Error> {
         Ok(!private.is_secret()
-            && private.until.is_none_or(|until| until >= now)
+            && !private.has_expired(now)
             && self.gives(record, private, to)?
             && !self.is_purged_for(record, to)?)
     }
@@ -120,7 +120,7 @@ pub trait VaultNotes {
         now: Timestamp,
     ) -> Result<bool, Self::Error> {
         // A copy that waits for its share can outlast the record's term.
-        if private.until.is_some_and(|until| until < now) {
+        if private.has_expired(now) {
             return Ok(false);
         }
         // Nodes of this organisation may have what it holds, however it came to hold it.

@@ -64,7 +64,7 @@ impl Search<'_> {
     }
 
     fn held(&self, record: Hash, private: &PrivateRecord) -> Result<Vec<Event>, StateError> {
-        if private.until.is_some_and(|until| until < self.now) {
+        if private.has_expired(self.now) {
             return Ok(vec![]);
         }
         let hosted = private.recipients().filter(|name| *name != self.own && self.serves(name));

@@ -123,8 +123,7 @@ impl Access {
         if record.is_secret() {
             return Ok(Absence::Secret(id));
         }
-        let is_over =
-            record.until.is_some_and(|until| until < self.records.members.ledger_clock().now);
+        let is_over = record.has_expired(self.records.members.ledger_clock().now);
         if is_over || vault.is_purged_for(&id, &own)? {
             return Ok(Absence::Destroyed(id));
         }

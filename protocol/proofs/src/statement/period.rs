@@ -294,8 +294,7 @@ fn add_private(
         let purged = roots.value(&purge_key(&entry.transaction, &private), purge)?;
         ensure(purged.is_some(), "a record is called purged, and is not")?;
     }
-    let destroyed =
-        purge.is_some() || private.until.is_some_and(|until| until < roots.moment.created);
+    let destroyed = purge.is_some() || private.has_expired(roots.moment.created);
 
     let Selection { content, documents, lacks } =
         Selection::of(fields, disclosed, (&entry.author, &private.root))?;

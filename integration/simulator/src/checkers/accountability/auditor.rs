@@ -35,11 +35,11 @@ impl<'a> Auditor<'a> {
             let recipients = &model.inventory.items[position].recipients;
             self.holds(&entry.content) || recipients.contains(&node)
         };
-        let mut hidden =
-            model.decisions.of(book).filter(|extract| !extract.is_for(node)).peekable();
-        if hidden.peek().is_none() {
+        if self.first_hidden().is_none() {
             return true;
         }
+
+        let mut hidden = model.decisions.of(book).filter(|extract| !extract.is_for(node));
         hidden.all(|extract| !extract.is_release && extract.entries.iter().all(is_given))
             && world.has_whole_book(book, node).unwrap_or_default()
     }

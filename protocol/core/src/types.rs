@@ -3,8 +3,9 @@
 //! A hash is 32 bytes in CBOR, and 64 hexadecimal digits in JSON and YAML. Numbers do not convert
 //! to heights and rounds implicitly, and their arithmetic does not overflow.
 
-use std::{fmt, str::FromStr, sync::Arc};
+use std::{fmt, str::FromStr};
 
+use ecow::EcoString;
 use schemars::JsonSchema;
 use serde::{
     Deserialize, Deserializer, Serialize, Serializer,
@@ -345,7 +346,7 @@ pub const MAX_NAME_CHARS: usize = 64;
 /// certificate.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, JsonSchema)]
 #[schemars(with = "String", extend("pattern" = "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"))]
-pub struct Name(Arc<str>);
+pub struct Name(EcoString);
 
 /// The error for a text that is not a name or an identity.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -390,7 +391,7 @@ impl fmt::Display for Name {
 
 impl fmt::Debug for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(&self.0, f)
+        fmt::Debug::fmt(self.as_str(), f)
     }
 }
 

@@ -51,10 +51,11 @@ impl Scope {
 
     /// Whether this is the key of a revision. Its value never changes.
     pub fn is_revision_key(key: &[u8]) -> bool {
-        let parts = key
-            .strip_prefix(TAGS.as_bytes())
-            .and_then(|rest| rest.split_at_checked(2 * size_of::<Hash>()));
-        parts.is_some_and(|(record, _)| record.iter().all(u8::is_ascii_hexdigit))
+        let rest = key.strip_prefix(TAGS.as_bytes()).unwrap_or_default();
+        let Some(record) = rest.first_chunk::<{ 2 * size_of::<Hash>() }>() else { return false };
+
+        // `all` would branch on each random digit, which the processor cannot predict.
+        record.iter().fold(true, |is_hex, digit| is_hex & digit.is_ascii_hexdigit())
     }
 
     pub(super) fn keys(&self, tag: Option<&Hash>) -> RevisionKeys {

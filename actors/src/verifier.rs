@@ -172,7 +172,7 @@ impl Verifier {
     }
 
     fn parse(&self, bytes: &TransactionBytes) -> Result<Transaction, Refusal> {
-        let parsed = Transaction::parse(bytes.clone(), &self.network);
+        let parsed = Transaction::parse_to_verify(bytes.clone(), &self.network);
 
         // What was committed before a recovery stays committed, though it is signed for another id.
         if let Err(Refusal::WrongNetwork { .. }) = parsed {

@@ -80,7 +80,7 @@ use crate::{
     contract::{self, ContractRefused},
     edits::{Consent, KeptPlan},
     governance::{self, Change, ChangeRefused, JoinRefusal, JoinRequest},
-    keyed::{self, EditRefused},
+    keyed::{self, Edit, EditRefused},
     record_type,
     registry::{Ambiguities, Book, Check, EntryKey, Privacy, RecordType, Registry, User},
 };
@@ -105,6 +105,8 @@ pub struct Transaction {
     /// The expiry in its body, or the `deadline` of a private record if that is earlier.
     pub expires: Timestamp,
     pub effect: Effect,
+    /// Its public edits, from [`Self::parse_to_verify`] until [`Self::verify`]. Otherwise empty.
+    decoded_edits: Vec<Edit>,
     documents: Box<[Attachment]>,
     pub signature: Signature,
     pub endorsements: Vec<Endorsement>,
@@ -139,6 +141,13 @@ pub struct Transaction {
 impl Transaction {
     /// Makes all checks that need only the bytes and the network's id.
     pub fn parse(bytes: TransactionBytes, network: &Hash) -> Result<Self, Refusal> {
+        let transaction = Self::parse_to_verify(bytes, network)?;
+        Ok(Self { decoded_edits: Vec::new(), ..transaction })
+    }
+
+    /// Parses a transaction that is verified next. It keeps its edits until then, which takes more
+    /// memory, and spares decoding them again.
+    pub fn parse_to_verify(bytes: TransactionBytes, network: &Hash) -> Result<Self, Refusal> {
         let (signed, body) = open(bytes.as_slice())?;
         if body.network != *network {
             return Err(Refusal::WrongNetwork { theirs: body.network, ours: *network });
@@ -160,14 +169,21 @@ impl Transaction {
         let deadlines =
             body.operation.private_records().iter().filter_map(|private| private.deadline);
         let expires = deadlines.fold(body.expires, Timestamp::min);
+        let documents = body.operation.checked_documents()?;
+        let versions = versions::NamedVersions::of(body.operation.edits());
+        let mut decoded_edits = Vec::new();
+        let size = bytes.as_slice().len();
+        let effect = Effect::of(body.operation, size, network, &mut decoded_edits)?;
+
         Ok(Self {
             id: id_of(network, &signed.body),
             network: *network,
             leaf: merkle::leaf_hash(bytes.as_slice()),
-            documents: body.operation.checked_documents()?,
-            versions: versions::NamedVersions::of(body.operation.edits()),
+            documents,
+            versions,
             moves_nothing: false,
-            effect: Effect::of(body.operation, bytes.as_slice().len(), network)?,
+            effect,
+            decoded_edits,
             author: body.author,
             created: body.created,
             expires,

@@ -6,7 +6,7 @@ use crate::{
     decision::Decision,
     evidence::UnverifiedEvidence,
     governance::{self, Change},
-    keyed::Edits,
+    keyed::{Edit, Edits},
     private::{CustodyChange, PrivateRecord},
     record_type::{self, Records},
     registry::{Registry, Role},
@@ -43,28 +43,33 @@ pub enum Effect {
 }
 
 impl Effect {
-    /// Checks the form of an operation. `size` is that of the whole transaction.
-    pub(super) fn of(operation: Operation, size: usize, network: &Hash) -> Result<Self, Refusal> {
+    /// Checks the form of an operation. `size` is that of the whole transaction. An effect has only
+    /// the sizes of public edits, so these are left in `edits`.
+    pub(super) fn of(
+        operation: Operation,
+        size: usize,
+        network: &Hash,
+        edits: &mut Vec<Edit>,
+    ) -> Result<Self, Refusal> {
         match operation {
             Operation::Record { record_type, contents, .. } => {
                 let records = check_contents(&contents, size)?;
                 Ok(Self::Records { record_type, records })
             }
-            Operation::Revise(edits) => Ok(Self::Revise {
-                edits: Edits::of(&edits).map_err(Refusal::Malformed)?,
-                private: vec![],
-            }),
+            Operation::Revise(public) => {
+                let sizes = Edits::of(&public).map_err(Refusal::Malformed)?;
+                *edits = public;
+                Ok(Self::Revise { edits: sizes, private: vec![] })
+            }
             Operation::Batch(batch) => {
                 batch.check_form().map_err(Refusal::Malformed)?;
-                let edits = if batch.edits.is_empty() {
-                    Ok(Edits::default())
+                let sizes = if batch.edits.is_empty() {
+                    Edits::default()
                 } else {
-                    Edits::of(&batch.edits)
+                    Edits::of(&batch.edits).map_err(Refusal::Malformed)?
                 };
-                Ok(Self::Revise {
-                    edits: edits.map_err(Refusal::Malformed)?,
-                    private: batch.private,
-                })
+                *edits = batch.edits;
+                Ok(Self::Revise { edits: sizes, private: batch.private })
             }
             Operation::Private(private) => {
                 private.check_form().map_err(Refusal::Malformed)?;

@@ -9,7 +9,7 @@
 //! | at the gateway | [`Transaction::conflict`] | whether execution would fail now |
 //! | in a block | [`Transaction::execute_edits`] | what is written |
 
-use std::{borrow::Cow, sync::Arc};
+use std::{borrow::Cow, mem, sync::Arc};
 
 use super::{
     Operation, Refusal, Transaction,
@@ -75,12 +75,14 @@ impl Transaction {
 
     /// Validates the public edits, and keeps their demands and the plan for execution.
     pub(super) fn derive_edits(&mut self, registry: &Registry) -> Result<(), Refusal> {
+        let decoded = mem::take(&mut self.decoded_edits);
         let Some(sizes) = self.effect.edits() else { return Ok(()) };
         if self.is_validation_current(registry) {
             return Ok(());
         }
 
-        let ValidEdits { consent, plan } = self.validate_edits(sizes, registry)?;
+        let edits = if decoded.is_empty() { self.edits()? } else { decoded };
+        let ValidEdits { consent, plan } = self.validate_edits(edits, sizes, registry)?;
         self.consent = Some(Arc::new(consent));
 
         // Proposals would take up the memory for plans for weeks.
@@ -101,14 +103,18 @@ impl Transaction {
             return Ok(self.consent.clone());
         }
 
-        let ValidEdits { consent, .. } = self.validate_edits(sizes, registry)?;
+        let ValidEdits { consent, .. } = self.validate_edits(self.edits()?, sizes, registry)?;
         Ok(Some(Arc::new(consent)))
     }
 
-    fn validate_edits(&self, sizes: &Edits, registry: &Registry) -> Result<ValidEdits, Refusal> {
+    fn validate_edits(
+        &self,
+        edits: Vec<Edit>,
+        sizes: &Edits,
+        registry: &Registry,
+    ) -> Result<ValidEdits, Refusal> {
         self.permit_edits(sizes, registry)?;
 
-        let edits = self.edits()?;
         check_public(&edits, registry)?;
         for creation in edits.iter().filter(|edit| edit.before.is_none()) {
             record_type::active(&creation.record_type, registry)?;

@@ -24,6 +24,7 @@ use super::{
     page::{COST, PAGE_BYTES, SearchError},
     private::PrivateSource,
     records::{AsOf, Candidates, Records, behind, private_cost, size},
+    row_cursor::RowCursor,
     table::{Table, links_key},
 };
 use crate::ledger::reader::ReadError;
@@ -256,8 +257,7 @@ impl<'a> Walk<'a> {
         }
 
         let table = self.table;
-        let prefix = links_key(of);
-        let mut lists = vec![Candidates::Rows(vec![(prefix.clone(), table.parts(&prefix))])];
+        let mut lists = vec![Candidates::Rows(vec![RowCursor::new(table, links_key(of))])];
         if let Some(private) = self.private {
             lists.push(Candidates::Private(private, private.referrers(of)?));
         }

@@ -30,6 +30,7 @@ mod private;
 mod private_indexer;
 pub mod query;
 pub mod records;
+mod row_cursor;
 pub mod scalar;
 mod search;
 mod subject;

@@ -19,13 +19,13 @@ use minidlt_protocol::{
     types::{Height, Name},
 };
 use minidlt_wire::conditions::{Condition, Scalar, Test, bounds, equalities, meets};
-use rocksdb::DBRawIterator;
 
 use super::{
     Chain, Progress,
     page::{COST, LOOK_BYTES, PAGE_BYTES, SearchError},
     private::{List, PrivateSource, start_of, state_key},
     query::key_range,
+    row_cursor::RowCursor,
     scalar::{IndexKey as _, MANY},
     subject::{fields_of, sole_key},
     table::{IndexError, Table, records_key},
@@ -79,9 +79,8 @@ pub struct RecordPage {
 
 /// The state keys, in order, of the records that may meet a condition.
 pub(super) enum Candidates<'a> {
-    /// The records that have any of several values, with one iterator for each value. A row
-    /// consists of the value's prefix and a state key.
-    Rows(Vec<(Vec<u8>, DBRawIterator<'a>)>),
+    /// The records that have any of several values, with one cursor for each value.
+    Rows(Vec<RowCursor<'a>>),
     Few(BTreeSet<Vec<u8>>),
     /// The records in any of these lists of the private index.
     Private(&'a PrivateSource<'a>, Vec<List>),
@@ -101,9 +100,8 @@ impl Candidates<'_> {
             Self::Few(keys) => Ok(keys.range(from.to_vec()..).next().cloned()),
             Self::Rows(values) => {
                 let mut first = None;
-                for (prefix, rows) in values {
-                    rows.seek([prefix, from].concat());
-                    let found = table.row(rows)?.map(|(key, _)| key[prefix.len()..].to_vec());
+                for cursor in values {
+                    let found = cursor.seek(table, from)?;
                     first = first.into_iter().chain(found).min();
                 }
                 Ok(first)
@@ -311,8 +309,8 @@ impl<'a> Listing<'a> {
                     .map(Scalar::key)
                     .chain([MANY.to_vec()])
                     .map(|key| records_key(number, &key));
-                let rows = prefixes.map(|prefix| (prefix.clone(), self.table.parts(&prefix)));
-                lists.push(Candidates::Rows(rows.collect()));
+                let cursors = prefixes.map(|prefix| RowCursor::new(self.table, prefix));
+                lists.push(Candidates::Rows(cursors.collect()));
             }
         }
 

@@ -51,7 +51,7 @@ use super::{
     query::{Attribute, PRIVATE},
     subject::Subject,
 };
-use crate::ledger::{ManifestError, check_list_of_files, table_options};
+use crate::ledger::{ManifestError, NEW_TABLES_PER_COMPACTION, check_list_of_files, table_options};
 
 const LAYOUT: u32 = 8;
 
@@ -502,6 +502,7 @@ fn options() -> Options {
     options.set_write_buffer_size(WRITE_BUFFER_BYTES);
     options.set_db_write_buffer_size(2 * WRITE_BUFFER_BYTES);
     options.set_max_total_wal_size(MAX_LOG_BYTES);
+    options.set_level_zero_file_num_compaction_trigger(NEW_TABLES_PER_COMPACTION);
     options.set_compression_type(DBCompressionType::Lz4);
     crate::open_files::bound(&mut options, MAX_OPEN_FILES);
     options.set_max_log_file_size(INFO_LOG_BYTES);

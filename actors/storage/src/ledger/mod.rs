@@ -45,6 +45,6 @@ pub use self::{
         peek,
     },
     pruner::{PruneError, Pruner, PrunerHandle},
-    schema::{MAX_OPEN_FILES, table_options},
+    schema::{MAX_OPEN_FILES, NEW_TABLES_PER_COMPACTION, table_options},
     writer::{CommitError, Writer, thread_time},
 };

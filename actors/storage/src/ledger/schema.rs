@@ -170,6 +170,10 @@ const MAX_LOG_BYTES: u64 = 64 << 20;
 /// Limit: its open files.
 pub const MAX_OPEN_FILES: usize = 256;
 const BACKGROUND_JOBS: i32 = 2;
+/// The number of new tables at which a family with scattered writes is compacted. Each new table
+/// spans all its keys, so a compaction rewrites the whole next level, however little was added.
+/// RocksDB's own number is 4, and it slows writes down from 20 on.
+pub const NEW_TABLES_PER_COMPACTION: i32 = 10;
 /// A table goes to the disk in such parts, so that the syncs of votes and blocks do not wait for
 /// all of it.
 const WRITE_BACK_BYTES: u64 = 1 << 20;
@@ -231,6 +235,9 @@ fn family_options(family: Family, cache: &Cache) -> Options {
     }
     if matches!(family, Family::History | Family::State(Table::Leaves)) {
         table.set_block_size(RARELY_READ_BLOCK_BYTES);
+    }
+    if matches!(family, Family::State(Table::Current | Table::Pages)) {
+        options.set_level_zero_file_num_compaction_trigger(NEW_TABLES_PER_COMPACTION);
     }
     options.set_block_based_table_factory(&table);
     options.set_write_buffer_size(WRITE_BUFFER_BYTES);

@@ -40,3 +40,32 @@ impl<'a> RowCursor<'a> {
         self.rows.key().is_some_and(|key| key < target)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::index::table::{Batch, records_key};
+
+    #[test]
+    fn cursor_finds_the_same_rows_in_any_order_of_seeks() {
+        let directory = tempfile::tempdir().unwrap();
+        let table = Table::open(directory.path()).unwrap();
+        let keys = [2, 3, 4, 8];
+        let mut batch = Batch::new();
+        for key in keys {
+            batch.add_record(records_key(1, b"a"), &[key]);
+        }
+        batch.add_record(records_key(1, b"b"), &[1]);
+        table.write(batch).unwrap();
+
+        let mut cursor = RowCursor::new(&table, records_key(1, b"a"));
+        for first in 0..10 {
+            for second in 0..10 {
+                for from in [first, second] {
+                    let expected = keys.iter().find(|key| **key >= from).map(|key| vec![*key]);
+                    assert_eq!(cursor.seek(&table, &[from]).unwrap(), expected, "from {from}");
+                }
+            }
+        }
+    }
+}

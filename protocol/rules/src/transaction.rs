@@ -7,7 +7,7 @@
 //!
 //! | check | needs | when |
 //! |---|---|---|
-//! | [`Transaction::parse`] | only the network's id | on arrival, once on each node |
+//! | [`Transaction::parse_to_verify`] | only the network's id | on arrival, once on each node |
 //! | [`Transaction::check_time`] | the time | on arrival, and against `created` of every block |
 //! | [`Transaction::authorise`] | the registry | on arrival, and in every block |
 //! | [`Transaction::verify`] | the registry | on arrival, once on each node |

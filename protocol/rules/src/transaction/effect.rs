@@ -44,7 +44,7 @@ pub enum Effect {
 
 impl Effect {
     /// Checks the form of an operation. `size` is that of the whole transaction. An effect has only
-    /// the sizes of public edits, so these are left in `edits`.
+    /// the sizes of public edits. The edits themselves are moved to `edits`.
     pub(super) fn of(
         operation: Operation,
         size: usize,

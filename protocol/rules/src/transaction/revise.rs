@@ -34,22 +34,11 @@ impl Transaction {
         }
 
         let body = Body::decode(body_in(self.bytes.as_slice()));
-        let mut edits = match body.map(|body| body.operation) {
-            Ok(Operation::Revise(edits)) => edits,
-            Ok(Operation::Batch(batch)) => batch.edits,
-            _ => return Err(Refusal::Malformed("its edits cannot be read again".into())),
-        };
-
-        // `Edits::of` scanned the contents when these bytes were parsed.
-        for edit in &mut edits {
-            if let Some(before) = &mut edit.before {
-                before.assume_scanned();
-            }
-            if let Some(content) = &mut edit.content {
-                content.assume_scanned();
-            }
+        match body.map(|body| body.operation) {
+            Ok(Operation::Revise(edits)) => Ok(as_scanned(edits)),
+            Ok(Operation::Batch(batch)) => Ok(as_scanned(batch.edits)),
+            _ => Err(Refusal::Malformed("its edits cannot be read again".into())),
         }
-        Ok(edits)
     }
 
     /// Makes the checks that need only the types and the sizes of the edits.
@@ -81,7 +70,7 @@ impl Transaction {
             return Ok(());
         }
 
-        let edits = if decoded.is_empty() { self.edits()? } else { decoded };
+        let edits = if decoded.is_empty() { self.edits()? } else { as_scanned(decoded) };
         let ValidEdits { consent, plan } = self.validate_edits(edits, sizes, registry)?;
         self.consent = Some(Arc::new(consent));
 
@@ -289,4 +278,17 @@ fn check_parties(edits: &[Edit], registry: &Registry) -> Result<(), EditRefused>
             .map_err(|cause| cause.of(position, &edit.record_type))?;
     }
     Ok(())
+}
+
+/// Spares the edits of a parsed transaction another scan: `Edits::of` has scanned their contents.
+fn as_scanned(mut edits: Vec<Edit>) -> Vec<Edit> {
+    for edit in &mut edits {
+        if let Some(before) = &mut edit.before {
+            before.assume_scanned();
+        }
+        if let Some(content) = &mut edit.content {
+            content.assume_scanned();
+        }
+    }
+    edits
 }

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Makes a Debian package and a .tar.gz of the program and its files, and prints their paths. They run on the system on
 # which they were made, and on later ones.
+#
+#   node/package.sh [--profile-guided]    with the option, it compiles twice for a faster program
 set -euo pipefail
 
 # Files in a package must be readable by others, whatever the umask of the user who makes it.
@@ -10,9 +12,16 @@ cd "$here/.."
 # shellcheck source=node/setup.sh
 . "$here/setup.sh"
 
+[[ "$*" == "" || "$*" == --profile-guided ]] || EXIT_CODE=2 die "usage: node/package.sh [--profile-guided]"
+
 command -v dpkg-shlibdeps >/dev/null || install_packages dpkg-dev
 ensure_build_tools
-cargo_build --release -p minidlt
+if [ -z "$*" ]; then
+    cargo_build --release -p minidlt
+    program="$CARGO_TARGET_DIR/release/minidlt"
+else
+    program="$("$here/package/profile-guided.sh")"
+fi
 
 version="$(cargo pkgid -p minidlt)" && version="${version##*[#@]}"
 # Later commits give later packages. Without git, as in an archive, later builds do. The clone may belong to another
@@ -30,8 +39,8 @@ put() { install -D -m 644 "$1" "$stage/$2"; }
 
 lay_out() {
     local manual="$stage/manual" page unit
-    install -D -m 755 "$CARGO_TARGET_DIR/release/minidlt" "$stage/usr/bin/minidlt"
-    "$CARGO_TARGET_DIR/release/minidlt" manual "$manual"
+    install -D -m 755 "$program" "$stage/usr/bin/minidlt"
+    "$program" manual "$manual"
     strip "$stage/usr/bin/minidlt"
     gzip --best --no-name "$manual"/*.1
     for page in "$manual"/*.1.gz; do put "$page" "usr/share/man/man1/$(basename "$page")"; done

@@ -24,6 +24,8 @@
 //! | [`batch`] | several private records in one operation |
 //! | [`effect`] | what a transaction does, after its form was checked |
 //! | [`kind`] | its kind, and what it names |
+//! | [`permission`] | whether the rules allow it, and its author may submit it |
+//! | [`verification`] | whether its signatures hold |
 //! | [`endorsements`] | which endorsements it needs, and which it has |
 //! | [`cost`] | how much of a block's and the mempool's limits it uses |
 //! | [`private`] | the content of its private record, which comes with it |
@@ -44,6 +46,7 @@ mod documents;
 mod effect;
 mod endorsements;
 mod kind;
+mod permission;
 mod private;
 mod readable;
 mod records;
@@ -52,6 +55,7 @@ mod revise;
 mod roles;
 mod schema;
 mod signed;
+mod verification;
 mod versions;
 mod withdrawals;
 
@@ -79,18 +83,17 @@ pub use self::{
 use crate::{
     contract::{self, ContractRefused},
     edits::{Consent, KeptPlan},
-    governance::{self, Change, ChangeRefused, JoinRefusal, JoinRequest},
-    keyed::{self, Edit, EditRefused},
+    governance,
+    keyed::{Edit, EditRefused},
     record_type,
-    registry::{Ambiguities, Book, Check, EntryKey, Privacy, RecordType, Registry, User},
+    registry::{Ambiguities, EntryKey, RecordType, Registry},
 };
 use minidlt_core::{
-    crypto::{self, Claim, Domain, PublicKey, Signature, Statement},
-    limits::{CLOCK_WINDOW_MILLIS, LONGEST_LIFETIME_MILLIS, max_endorsements, max_lifetime_millis},
+    crypto::{Domain, PublicKey, Signature, Statement},
+    limits::{CLOCK_WINDOW_MILLIS, LONGEST_LIFETIME_MILLIS},
     merkle,
     private::Attachment,
     types::{Hash, Identity, Name, RulesVersion, Timestamp},
-    verified::Verified,
 };
 
 /// A well-formed transaction of this network. Its signatures are not verified yet.
@@ -219,362 +222,6 @@ impl Transaction {
         Ok(())
     }
 
-    /// Checks that the rules in force allow the operation, the author's standing and role, and that
-    /// the accused in evidence is a validator. `gateway` is the node that the author submitted the
-    /// transaction to; other nodes do not know it.
-    pub fn authorise(
-        &self,
-        registry: &Registry,
-        gateway: Option<&Identity>,
-    ) -> Result<(), Refusal> {
-        self.check_kind_of_key(registry)?;
-        if self.expires > self.created.plus_millis(max_lifetime_millis(registry.rules)) {
-            let what =
-                "it lives longer than 24 hours, which is possible from version 3 of the rules on";
-            return Err(Refusal::Malformed(what.into()));
-        }
-        self.check_roles_are_readable(registry)?;
-        let most = max_endorsements(registry.rules);
-        if self.endorsements.len() > most {
-            return Err(Refusal::Malformed(format!("more than {most} endorsements")));
-        }
-
-        if self.has_documents() && registry.rules < DOCUMENTS_SINCE {
-            return Err(Refusal::DocumentsTooEarly(registry.rules));
-        }
-        let has_deadline =
-            || self.private_records().iter().any(|private| private.deadline.is_some());
-        if registry.rules < Check::SINCE && (self.sets_checks() || has_deadline()) {
-            return Err(EditRefused::Checks(registry.rules).into());
-        }
-        #[cfg(feature = "unstable-types")]
-        if let Effect::Change(change) = &self.effect {
-            change.check_options_known(registry.rules)?;
-        }
-
-        match &self.effect {
-            Effect::Evidence(accusation) => drop(accusation.voter_key(registry)?),
-            Effect::Revise { .. } => {
-                self.permit_private(registry)?;
-                self.permit_kept(registry)?;
-                self.effect.edits().map_or(Ok(()), |edits| self.permit_edits(edits, registry))?;
-            }
-            Effect::Change(change)
-                if registry.rules < JoinRequest::SINCE && change.needs_fourth_rules() =>
-            {
-                return Err(ChangeRefused::from(JoinRefusal::Rules(registry.rules)).into());
-            }
-            Effect::Change(change) if registry.rules < Book::SINCE && change.uses_books() => {
-                return Err(EditRefused::Books(registry.rules).into());
-            }
-            Effect::Change(change)
-                if registry.rules < Privacy::SINCE && change.is_of_private_type() =>
-            {
-                return Err(EditRefused::PrivateTypes(registry.rules).into());
-            }
-            Effect::Change(change) if registry.rules < keyed::SINCE => {
-                if matches!(
-                    &**change,
-                    Change::SetRecordType(set)
-                        if set.keyed.is_some() || !set.indexes.is_empty() || set.tally
-                ) {
-                    return Err(EditRefused::Rules(registry.rules).into());
-                }
-            }
-            Effect::Change(change) => {
-                if matches!(
-                    &**change,
-                    Change::SetRecordType(set)
-                        if set.keyed.iter().any(|it| it.since() > registry.rules)
-                ) {
-                    return Err(EditRefused::StepDocuments(registry.rules).into());
-                }
-            }
-            Effect::Custody(change) => change.permit(registry)?,
-            Effect::Decide(_) => self.permit_decision(registry)?,
-            Effect::Withdraw(withdrawal) => withdrawal.permit(&self.author, registry)?,
-            Effect::Records { .. } | Effect::Contract(_) | Effect::Invoke(_) => {}
-        }
-
-        let Some(user) = registry.active_user(&self.author) else {
-            // A node needs no gateway.
-            return self.author_key(registry).map(|_| ());
-        };
-
-        let roles = self.effect.roles(&self.author, registry);
-        if let Some(role) =
-            roles.first().filter(|_| !roles.iter().any(|role| user.roles.contains(role)))
-        {
-            return Err(Refusal::NotPermitted { author: self.author.clone(), role: *role });
-        }
-        gateway.map_or(Ok(()), |gateway| self.check_gateway(user, gateway, registry))
-    }
-
-    /// Checks that the rules allow the kind of the key that a member gets. Programs that know only
-    /// the first version of the rules cannot read the later kinds.
-    fn check_kind_of_key(&self, registry: &Registry) -> Result<(), Refusal> {
-        let key = if let Effect::Change(change) = &self.effect { change.new_key() } else { None };
-        match key.map(PublicKey::kind).filter(|kind| kind.since() > registry.rules) {
-            Some(kind) => Err(ChangeRefused::KeyKind { kind, in_force: registry.rules }.into()),
-            None => Ok(()),
-        }
-    }
-
-    /// Checks that there is a node through which its author may submit it.
-    pub fn check_has_gateway(&self, registry: &Registry) -> Result<(), Refusal> {
-        let Some(user) = registry.active_user(&self.author) else { return Ok(()) };
-        let mut nodes = user.gateways.iter().chain(registry.nodes.keys());
-        let usable = nodes.find(|node| registry.active_node(node).is_some());
-        usable.map_or(Ok(()), |node| self.check_gateway(user, node, registry))
-    }
-
-    /// Checks that the user may submit through this node.
-    ///
-    /// A user submits through its gateways. If none of them is active, any active node will do.
-    /// Otherwise, its organisation could not enrol another node, or resume the one that it
-    /// suspended. The same holds for a user without gateways as long as its organisation has never
-    /// had a node, for changes that may repair a gateway, and for withdrawals, which cannot wait
-    /// for one.
-    ///
-    /// From version 4 of the rules on, a gateway of the user's own organisation stands for all its
-    /// nodes, and a hosted member may use all nodes of its host.
-    fn check_gateway(
-        &self,
-        user: &User,
-        gateway: &Identity,
-        registry: &Registry,
-    ) -> Result<(), Refusal> {
-        let usable: Vec<_> =
-            user.gateways.iter().filter(|one| registry.active_node(one).is_some()).collect();
-        let is_first = || !registry.nodes.keys().any(|node| node.organisation == user.organisation);
-        let has_none_left = usable.is_empty() && (!user.gateways.is_empty() || is_first());
-        let any_will_do = has_none_left
-            || self.effect.may_mend_a_gateway()
-            || matches!(self.effect, Effect::Withdraw(_));
-
-        let host = registry.host_of(&user.organisation);
-        let is_at_home = registry.rules >= JoinRequest::SINCE
-            && gateway.organisation == *host
-            && (*host != user.organisation
-                || user.gateways.iter().any(|named| named.organisation == *host));
-
-        if registry.active_node(gateway).is_some()
-            && (any_will_do || is_at_home || usable.contains(&gateway))
-        {
-            return Ok(());
-        }
-
-        let allowed = usable.into_iter().map(Identity::to_string).collect::<Vec<_>>().join(", ");
-        let allowed = match (any_will_do, allowed.is_empty()) {
-            (true, _) => "any node in good standing".to_owned(),
-            (false, true) => "none is named; have it given one".to_owned(),
-            (false, false) => allowed,
-        };
-        Err(Refusal::GatewayNotPermitted {
-            author: self.author.clone(),
-            gateway: gateway.clone(),
-            allowed,
-        })
-    }
-
-    /// The key of the author: a user or, if nodes may author this operation, a node.
-    fn author_key(&self, registry: &Registry) -> Result<PublicKey, Refusal> {
-        if let Some(user) = registry.active_user(&self.author) {
-            return Ok(user.public_key);
-        }
-        match registry.active_node(&self.author) {
-            None => Err(Refusal::UnknownAuthor(self.author.clone())),
-            Some(node)
-                if matches!(
-                    &self.effect,
-                    Effect::Change(change) if change.promotes(node)
-                ) =>
-            {
-                Ok(node.public_key)
-            }
-            Some(_) if !self.effect.is_for_nodes() => Err(Refusal::NodeAuthor(self.author.clone())),
-            Some(node) => Ok(node.public_key),
-        }
-    }
-
-    /// Verifies the signatures inside the operation.
-    pub fn verify_effect(&self, registry: &Registry) -> Result<(), Refusal> {
-        match &self.effect {
-            Effect::Evidence(accusation) => Ok(accusation.verify(registry)?),
-            _ => Ok(()),
-        }
-    }
-
-    /// Verifies all signatures, and checks the records, the schema and the module. Only this and
-    /// [`Self::endorsed`] make a `Verified<Transaction>`.
-    pub fn verify(self, registry: &Registry) -> Result<Verified<Self>, Refusal> {
-        let keys = self.verify_all_signatures(registry)?;
-        self.verified(keys, registry)
-    }
-
-    /// Verifies several transactions, with the same results as [`Self::verify`]. The signatures are
-    /// checked together, which is faster for Ed25519.
-    pub fn verify_each(
-        transactions: Vec<Self>,
-        registry: &Registry,
-    ) -> Vec<Result<Verified<Self>, Refusal>> {
-        let keys: Vec<_> =
-            transactions.iter().map(|transaction| transaction.signers_keys(registry)).collect();
-        let signed = Self::are_signed(&transactions, &keys);
-        let verify =
-            |((transaction, keys), is_signed): ((Self, Result<Vec<PublicKey>, Refusal>), bool)| {
-                match keys {
-                    Ok(keys) if is_signed => {
-                        transaction.verify_effect(registry)?;
-                        transaction.verified(keys, registry)
-                    }
-                    // Verifying the transaction alone finds the reason for its refusal.
-                    _ => transaction.verify(registry),
-                }
-            };
-        transactions.into_iter().zip(keys).zip(signed).map(verify).collect()
-    }
-
-    /// Whether all signatures of each transaction hold. `keys` are those of its signers.
-    fn are_signed(transactions: &[Self], keys: &[Result<Vec<PublicKey>, Refusal>]) -> Vec<bool> {
-        let statements: Vec<Statement<'_>> = transactions.iter().map(Self::statement).collect();
-        let mut claims = Vec::new();
-        let mut owners = Vec::new();
-        for (at, (transaction, keys)) in transactions.iter().zip(keys).enumerate() {
-            let signatures =
-                transaction.endorsements.iter().map(|endorsement| endorsement.signature);
-            let signatures = [transaction.signature].into_iter().chain(signatures);
-            for (key, signature) in keys.iter().flatten().zip(signatures) {
-                claims.push(Claim { key: *key, statement: &statements[at], signature });
-                owners.push(at);
-            }
-        }
-
-        let mut signed = vec![true; transactions.len()];
-        for (at, result) in owners.into_iter().zip(crypto::verify_each(&claims)) {
-            signed[at] &= result.is_ok();
-        }
-        signed
-    }
-
-    /// The rest of [`Self::verify`], after the signatures were verified by these keys.
-    fn verified(
-        mut self,
-        keys: Vec<PublicKey>,
-        registry: &Registry,
-    ) -> Result<Verified<Self>, Refusal> {
-        self.keys = keys;
-        self.accused = self.accused_key(registry)?;
-        self.fits = self.check_records(registry)?;
-        self.ambiguities = self.compile_own_checks()?;
-        self.schema_taken_by = self.check_schema(registry)?;
-        self.fits_by = registry.rules;
-        self.moves_nothing = self.has_only_types_without_moves(registry);
-        self.module = self.check_module(registry.rules)?;
-        self.derive_edits(registry)?;
-
-        #[expect(clippy::disallowed_methods, reason = "its signatures were checked just now")]
-        let verified = Verified::new_unchecked(self);
-        Ok(verified)
-    }
-
-    /// Returns a copy of a verified transaction with these endorsements instead of its own.
-    /// Endorsements of inactive signers are dropped. Only new signatures are verified.
-    pub fn endorsed(
-        verified: &Verified<Self>,
-        endorsements: &[Endorsement],
-        registry: &Registry,
-    ) -> Result<Verified<Self>, Refusal> {
-        let before: Vec<_> =
-            verified.endorsements.iter().zip(verified.keys.iter().skip(1)).collect();
-        let mut all = Vec::new();
-        let mut keys = verified.keys.iter().take(1).copied().collect::<Vec<_>>();
-
-        for endorsement in endorsements {
-            let Some(current) = registry.key_of(&endorsement.endorser) else { continue };
-            keys.push(match before.iter().find(|(known, _)| *known == endorsement) {
-                Some((_, key)) => **key,
-                None => {
-                    let held = current.verify(&verified.statement(), &endorsement.signature);
-                    held.map_err(|reason| {
-                        bad_endorsement(&endorsement.endorser, &reason.to_string())
-                    })?;
-                    current
-                }
-            });
-            all.push(endorsement.clone());
-        }
-
-        let signed = SignedTransaction::new(
-            signed::body_in(verified.bytes.as_slice()).to_vec(),
-            verified.signature,
-        );
-        let bytes = TransactionBytes::from(&SignedTransaction { endorsements: all, ..signed });
-        // Endorsements make it larger, so its form is checked again.
-        let parsed = Self::parse(bytes, &verified.network)?;
-
-        #[expect(
-            clippy::disallowed_methods,
-            reason = "its signatures were checked, each by the key that is kept here"
-        )]
-        let endorsed = Verified::new_unchecked(Self {
-            keys,
-            accused: verified.accused,
-            moves_nothing: verified.moves_nothing,
-            ..parsed.with_checks_of(verified, registry)
-        });
-        Ok(endorsed)
-    }
-
-    /// Reuses the results of the checks of `earlier`, if it has the same body and was checked by
-    /// the same rules. Then only a changed type is checked again.
-    pub fn with_checks_of(self, earlier: &Self, registry: &Registry) -> Self {
-        if earlier.id != self.id || earlier.fits_by != registry.rules {
-            return self;
-        }
-
-        let fits = earlier.fits.clone();
-        let module = earlier.module.clone();
-        let consent = earlier.consent.clone();
-        let Self { fits_by, schema_taken_by, .. } = *earlier;
-        Self {
-            fits,
-            module,
-            consent,
-            plan: earlier.plan.clone(),
-            fits_by,
-            schema_taken_by,
-            ambiguities: earlier.ambiguities.clone(),
-            ..self
-        }
-    }
-
-    /// Verifies all signatures, and returns the keys. Does not repeat [`Self::check_rules`].
-    pub fn verify_all_signatures(&self, registry: &Registry) -> Result<Vec<PublicKey>, Refusal> {
-        let keys = self.signers_keys(registry)?;
-        self.verify_signatures(&keys)?;
-        self.verify_effect(registry)?;
-        Ok(keys)
-    }
-
-    /// Verifies the signatures of the author and of the endorsers. `keys` are theirs, in this
-    /// order.
-    pub fn verify_signatures(&self, keys: &[PublicKey]) -> Result<(), Refusal> {
-        let (author, endorsers) =
-            keys.split_first().ok_or_else(|| Refusal::UnknownAuthor(self.author.clone()))?;
-        let statement = self.statement();
-        author.verify(&statement, &self.signature).map_err(Refusal::BadSignature)?;
-
-        for (at, Endorsement { endorser, signature }) in self.endorsements.iter().enumerate() {
-            let key = endorsers
-                .get(at)
-                .ok_or_else(|| bad_endorsement(endorser, "its key is not known"))?;
-            key.verify(&statement, signature)
-                .map_err(|reason| bad_endorsement(endorser, &reason.to_string()))?;
-        }
-        Ok(())
-    }
-
     /// The keys of the signers' entries in the registry, in the order of the signatures.
     pub fn signers_entries(&self, registry: &Registry) -> Vec<EntryKey> {
         let entry = |signer: &Identity| {
@@ -585,16 +232,6 @@ impl Transaction {
             }
         };
         self.signed_by().map(entry).collect()
-    }
-
-    /// The public keys of the signers, the author's first. Never empty.
-    fn signers_keys(&self, registry: &Registry) -> Result<Vec<PublicKey>, Refusal> {
-        let endorsers = self.endorsements.iter().map(|Endorsement { endorser, .. }| {
-            registry
-                .key_of(endorser)
-                .ok_or_else(|| bad_endorsement(endorser, "not enrolled, or not in good standing"))
-        });
-        [self.author_key(registry)].into_iter().chain(endorsers).collect()
     }
 
     /// The signers: the author, then the endorsers.
@@ -655,36 +292,6 @@ impl Transaction {
         match self.body()?.operation {
             Operation::Record { contents, .. } => Ok(contents),
             _ => Ok(vec![]),
-        }
-    }
-
-    /// Checks that no signer's key was replaced since [`Self::verify`]. Whoever replaces a key
-    /// thereby withdraws the transactions signed with it that are not in a block yet. The same
-    /// holds for the accused in evidence about a height whose validators may still change:
-    /// otherwise, a node that verifies it later would judge it differently.
-    pub fn check_keys(&self, registry: &Registry) -> Result<(), Refusal> {
-        let keys = self.signers_keys(registry)?;
-        if let Some((signer, _)) =
-            self.signed_by().zip(keys.iter().zip(&self.keys)).find(|(_, (now, then))| now != then)
-        {
-            return Err(Refusal::KeyReplaced(signer.clone()));
-        }
-
-        match &self.effect {
-            Effect::Evidence(accusation)
-                if self.accused.is_some() && self.accused_key(registry)? != self.accused =>
-            {
-                Err(Refusal::KeyReplaced(accusation.subject.voter.clone()))
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// For evidence, the key of the accused. Fails if it was not a validator.
-    fn accused_key(&self, registry: &Registry) -> Result<Option<PublicKey>, Refusal> {
-        match &self.effect {
-            Effect::Evidence(accusation) => Ok(Some(accusation.voter_key(registry)?)),
-            _ => Ok(None),
         }
     }
 
@@ -755,8 +362,4 @@ impl Transaction {
 fn without_key<'a>(name: &Name, registry: &'a Registry) -> Result<&'a RecordType, Refusal> {
     let found = record_type::active(name, registry)?;
     if found.keyed.is_none() { Ok(found) } else { Err(EditRefused::HasKey(name.clone()).into()) }
-}
-
-fn bad_endorsement(endorser: &Identity, reason: &str) -> Refusal {
-    Refusal::BadEndorsement { endorser: endorser.clone(), reason: reason.to_owned() }
 }

@@ -1,6 +1,7 @@
 //! Reads back the private records, attachments and documents of a stopped node.
 
 use std::{
+    fmt::Display,
     io::{self, ErrorKind, Write as _},
     os::unix::fs::MetadataExt as _,
     path::Path,
@@ -40,19 +41,17 @@ pub fn verify_store(node: &Path, data_dir: &Path) -> Result<(), Failure> {
     }
 
     allow_prompts(false);
+    let not_read = |cause: &dyn Display| {
+        say::note(format_args!("the private store was not read: {cause}"));
+        Ok(())
+    };
     let settings = match minidlt_config::load(node, Flags::default()) {
         Ok(settings) => settings,
-        Err(error) => {
-            say::note(format_args!("the private store was not read: {error}"));
-            return Ok(());
-        }
+        Err(error) => return not_read(&error),
     };
     let ledger = match open_copy(&data_dir.join(LEDGER), settings.genesis.clone().into()) {
         Ok(ledger) => ledger,
-        Err(error) => {
-            say::note(format_args!("the private store was not read: {error}"));
-            return Ok(());
-        }
+        Err(error) => return not_read(&error),
     };
     let vault = VaultSettings::of(&settings).open(&ledger).map_err(Failure::failed)?;
 

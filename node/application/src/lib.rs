@@ -23,6 +23,7 @@ mod plan;
 mod remainder;
 pub mod scenario;
 mod source;
+pub mod step_fields;
 #[cfg(test)]
 mod tests;
 mod validation;

@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 
 use minidlt_client::counted;
+use minidlt_protocol::registry::{Check, ComputedField};
+use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::differences::{IDENTIFIERS, items, names, step_name, surplus};
@@ -96,11 +98,17 @@ impl Phrases {
     }
 
     fn add_checks(&mut self, now: &Value, then: &Value) {
-        let added = surplus(then, now).len();
-        let removed = surplus(now, then).len();
+        let added = surplus(then, now);
+        let removed = surplus(now, then);
+        let recomputed = &computed_fields(&added) & &computed_fields(&removed);
+        self.add_names("changes the formula of", &recomputed);
+
+        let is_reordered = added.is_empty() && removed.is_empty() && items(now) != items(then);
+        let added = added.len() - recomputed.len();
+        let removed = removed.len() - recomputed.len();
         self.add_if(added > 0, &format!("adds {}", counted(added, "check")));
         self.add_if(removed > 0, &format!("removes {}", counted(removed, "check")));
-        self.add_if(added + removed == 0 && items(now) != items(then), "reorders its checks");
+        self.add_if(is_reordered, "reorders its checks");
     }
 
     fn add_schema(&mut self, now: &Value, then: &Value) {
@@ -151,6 +159,13 @@ fn shorten(name: &str) -> String {
     }
 }
 
+/// Returns the fields that these checks compute.
+fn computed_fields(checks: &[(usize, &Value)]) -> BTreeSet<String> {
+    let checks: Vec<Check> =
+        checks.iter().filter_map(|(_, check)| Check::deserialize(*check).ok()).collect();
+    ComputedField::all(&checks).map(|field| field.name.to_owned()).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -171,6 +186,16 @@ mod tests {
     #[test]
     fn new_type_is_described_by_its_books_and_holders() {
         assert_eq!(of_new(&charge()), ["new", "moves amounts in cash", "held by /payer"]);
+    }
+
+    #[test]
+    fn changed_formula_is_no_added_and_removed_check() {
+        let with_fee = |formula| {
+            let mut definition = charge();
+            definition["checks"] = json!([ComputedField::new("fee", formula, None).to_check()]);
+            definition
+        };
+        assert_eq!(of_changed(&with_fee("1"), &with_fee("2")), ["changes the formula of fee"]);
     }
 
     #[test]

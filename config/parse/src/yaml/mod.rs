@@ -25,9 +25,17 @@ pub fn documents<'a, T: Deserialize<'a>>(text: &'a str) -> Result<Vec<T>, Error>
     all.map_err(|error| explained(error, text))
 }
 
-/// Names a character that the parser only describes.
+/// Names a character that the parser only describes, and says what to do.
 fn explained(error: Error, text: &str) -> Error {
     let Some(place) = error.location() else { return error };
+    if error.to_string().contains("mapping values are not allowed") {
+        return Error::custom(format!(
+            "a colon is not allowed here; put quotes around a value that has one, or correct the \
+             indentation at line {} column {}",
+            place.line(),
+            place.column()
+        ));
+    }
     if !error.to_string().contains("cannot start any token") {
         return error;
     }
@@ -51,6 +59,11 @@ mod tests {
     fn assert_refused(text: &str, cause: &str) {
         let message = from_str::<Value>(text).unwrap_err().to_string();
         assert!(message.contains(cause), "{message}");
+    }
+
+    #[test]
+    fn colon_in_a_plain_value_asks_for_quotes() {
+        assert_refused("fee: a > 1 ? 0.9 : 1", "put quotes around a value that has one");
     }
 
     #[test]

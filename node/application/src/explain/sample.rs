@@ -24,6 +24,8 @@ pub const OWNER: &str = "the record's creator";
 #[derive(Clone)]
 pub struct Sample {
     pub condition: String,
+    /// The fields that decide which of the type's moves apply.
+    pub condition_fields: BTreeSet<String>,
     /// The type's rules, with only the moves that apply to this sample.
     pub rules: KeyRules,
     /// A copy of the registry in which the type has these rules, and the made-up parties are
@@ -47,8 +49,19 @@ impl Sample {
         let conditions: BTreeSet<_> =
             moves.iter().filter_map(|stated| stated.when().map(Condition::as_str)).collect();
 
+        let of_records = moves.iter().filter(|stated| stated.each.is_none());
+        let condition_fields: BTreeSet<_> = of_records
+            .filter_map(Move::when)
+            .flat_map(Condition::fields)
+            .map(String::from)
+            .collect();
+
+        let has_opposite = |condition: &&str| conditions.contains(format!("!{condition}").as_str());
+        let one_always_holds = conditions.iter().any(has_opposite);
+        let without_condition = (!one_always_holds).then_some(None);
+
         let mut samples = Vec::new();
-        for when in conditions.iter().copied().map(Some).chain([None]) {
+        for when in conditions.iter().copied().map(Some).chain(without_condition) {
             let applying = moves
                 .iter()
                 .filter(|stated| stated.when().is_none_or(|own| Some(own.as_str()) == when));
@@ -65,6 +78,7 @@ impl Sample {
                 let condition = parts.into_iter().collect::<Vec<_>>().join(", and ");
                 samples.extend(Self::new(name, moves.clone(), registry).map(|sample| Self {
                     condition,
+                    condition_fields: condition_fields.clone(),
                     is_negative,
                     ..sample
                 }));
@@ -104,6 +118,7 @@ impl Sample {
         let owner = parties[OWNER].clone();
         Some(Self {
             condition: String::new(),
+            condition_fields: BTreeSet::new(),
             id: RecordId::new(name, &rules, "sample".into(), &owner),
             author: Identity::new(parties[OWNER].clone(), owner),
             rules,

@@ -139,6 +139,7 @@ impl Walk<'_> {
         match self.derive(&self.edit(kind, position), &mut action) {
             Ok(consent) => {
                 self.add_conditional_checks(kind, &mut action);
+                self.add_other_moves(kind, &mut action);
                 if matches!(kind, Kind::Creation | Kind::Step(_)) {
                     action.agrees = self.new_payers(position.consent.as_ref(), consent.as_ref());
                 }
@@ -247,6 +248,19 @@ impl Walk<'_> {
         }
 
         Ok(consent)
+    }
+
+    /// The sample keeps its moves, but a real step may change which of them apply.
+    fn add_other_moves(&self, kind: Kind<'_>, action: &mut Action) {
+        let (Kind::Step(step) | Kind::StepWithTerms(step)) = kind else { return };
+        for field in &step.fields {
+            if self.sample.condition_fields.contains(field) {
+                action.moves.push(format!(
+                    "or, depending on the new {field}, the moves of another case, with their \
+                     payers' signatures"
+                ));
+            }
+        }
     }
 
     /// Adds the type's checks that are not due for the sample's edit, but read a field that an edit

@@ -15,6 +15,7 @@ use crate::{
     mistake::{Mistake, Mistakes},
     months,
     source::{Document, Source},
+    step_fields,
 };
 
 /// Replaces an invalid schema, so that the rest of its type, and the types that refer to it, can
@@ -43,6 +44,9 @@ pub fn check(
         let Some(record_type) = types.get(&set.name) else { continue };
         for warning in months::warnings(record_type, &types) {
             mistakes.warn(file.mistake_in_item(&warning.place, &warning));
+        }
+        for warning in step_fields::warnings(record_type) {
+            mistakes.warn(file.mistake_in_item(&warning.place, &warning.text));
         }
     }
     types

@@ -6,6 +6,7 @@ mod hosted;
 mod manual;
 mod months;
 mod remainder;
+mod step_fields;
 
 use std::{fs, path::Path};
 

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use crate::{
     catalog::{EditMoves, TypeCatalog},
-    effects::{Entry, effects},
+    effects::{EffectKind, Entry, effects},
     host::KeyedTypes,
     private::creation,
 };
@@ -117,11 +117,17 @@ impl PaymentSums {
 
     pub fn into_payments(self) -> Vec<Payment> {
         let mut payments = Vec::new();
-        for (entry, amount) in self.0 {
+        for (entry, &amount) in &self.0 {
             let when = entry.upon.as_ref().map_or("now".into(), |state| format!("upon '{state}'"));
-            let text = format!("{} {when}", entry.text(amount));
+            let mut text = format!("{} {when}", entry.text(amount));
 
-            let Entry { upon, kind, book, account, asset } = entry;
+            // Otherwise the two lines would read as twice the amount.
+            let issue = Entry { kind: EffectKind::Issue, ..entry.clone() };
+            if entry.kind == EffectKind::Receive && self.0.contains_key(&issue) {
+                text += ", including what it is issued";
+            }
+
+            let Entry { upon, kind, book, account, asset } = entry.clone();
             payments.push(Payment { kind: kind.name(), book, account, asset, amount, upon, text });
         }
         payments

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use minidlt_core::types::Name;
 use minidlt_rules::{
     governance::Change,
-    registry::{Check, KeyRules, Policy, RecordType, SignerRole},
+    registry::{Check, ComputedField, KeyRules, Policy, RecordType, SignerRole},
 };
 
 pub fn added_parties(
@@ -51,10 +51,22 @@ pub fn absent_signers(after: &RecordType) -> Vec<String> {
 }
 
 pub fn removed_checks(before: &RecordType, after: &RecordType) -> Vec<String> {
-    expressions(before)
-        .difference(&expressions(after))
-        .map(|rule| format!("this removes the check `{rule}`"))
-        .collect()
+    let warning = |rule: &&str| {
+        changed_formula(rule, before, after)
+            .unwrap_or_else(|| format!("this removes the check `{rule}`"))
+    };
+    expressions(before).difference(&expressions(after)).map(warning).collect()
+}
+
+/// Returns `None` unless the rule has computed a field that is still computed.
+fn changed_formula(rule: &str, before: &RecordType, after: &RecordType) -> Option<String> {
+    let check = before.checks.iter().find(|check| check.expression() == rule)?;
+    let old = ComputedField::of(check)?;
+    let new = ComputedField::all(&after.checks).find(|field| field.name == old.name)?;
+    Some(format!(
+        "this changes the formula of {} from `{}` to `{}`",
+        old.name, old.formula, new.formula
+    ))
 }
 
 fn expressions(record_type: &RecordType) -> BTreeSet<&str> {

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use minidlt_application::months;
+use minidlt_application::{months, step_fields};
 use minidlt_client::{
     ClientError, api::record_types::fields, counted, submission::input, time::now,
 };
@@ -77,6 +77,9 @@ impl TypeCheck {
             .for_each(|error| say::warn(format_args!("{}: {error}", path.display())));
         for warning in months::warnings(&of, &targets) {
             say::warn(format_args!("{}: {warning}", path.display()));
+        }
+        for warning in step_fields::warnings(&of) {
+            say::warn(format_args!("{}: {}", path.display(), warning.text));
         }
         for warning in rules_5::warnings(&of, rules) {
             say::warn(format_args!("{}: {warning}", path.display()));

@@ -8,7 +8,8 @@ use std::collections::HashMap;
 use super::{
     Cell,
     conversion::Kind,
-    currency::{self, Currencies},
+    currency::{self, Variants},
+    label::Label,
     number::{self, Decimal, Digits},
     pattern::pattern,
 };
@@ -72,7 +73,8 @@ pub struct Evidence {
     listed: Option<Example>,
     /// Whether a cell is the name of the column. Then the heading may be a record.
     pub repeats_its_name: bool,
-    pub currencies: Currencies,
+    pub currencies: Variants,
+    pub sides: Variants,
     /// Whether it has a date such as `28.01.2026`.
     has_dotted_date: bool,
     /// Whether the column has a number such as `980`.
@@ -154,6 +156,14 @@ impl Evidence {
                 self.booleans += u64::from(matches!(cell, Cell::Bool(_)));
                 self.see_other(&cell.text(), line);
             }
+        }
+    }
+
+    pub fn see_label(&mut self, label: &Label, line: u64) {
+        match label {
+            Label::Currency(currency) => self.currencies.see(currency, line),
+            Label::Side(side) => self.sides.see(side, line),
+            _ => {}
         }
     }
 

@@ -4,11 +4,11 @@
 pub use minidlt_client_core::currency::places;
 use serde_json::Value;
 
-use super::TableRow;
+use super::{TableRow, label::Label};
 
 /// The signs that may stand beside an amount.
 pub const SIGNS: [char; 5] = ['$', '€', '£', '¥', '₹'];
-/// The codes that are told from units in a number format. The first are those of [`SIGNS`].
+/// Common codes. The first are those of [`SIGNS`].
 const CODES: [&str; 14] = [
     "USD", "EUR", "GBP", "JPY", "INR", "CHF", "CNY", "CAD", "AUD", "SEK", "NOK", "DKK", "PLN",
     "CZK",
@@ -19,16 +19,52 @@ const HEADINGS: [&str; 9] =
 
 const DOLLARS: &str = "USD CAD AUD NZD SGD HKD TWD MXN BRL ARS CLP COP UYU DOP CUP NIO MOP CVE TOP \
                        WST BBD BMD BND BSD BZD FJD GYD JMD KYD LRD NAD SBD SRD TTD XCD";
-/// Symbols, each with the currencies that it can stand for.
-const SYMBOLS: [(&str, &str); 8] = [
-    ("$", DOLLARS),
-    ("€", "EUR"),
-    ("£", "GBP EGP GIP FKP SHP LBP SDG SSP SYP"),
-    ("¥", "JPY CNY CNH RMB"),
+/// The spellings of each symbol, and the currencies that it can stand for.
+const SYMBOLS: [(&str, &str); 44] = [
+    ("$ ＄", DOLLARS),
+    ("€ Euro", "EUR"),
+    ("£ ￡", "GBP EGP GIP FKP SHP LBP SDG SSP SYP"),
+    ("¥ ￥", "JPY CNY CNH RMB"),
     ("₹", "INR"),
-    ("kr", "SEK NOK DKK ISK"),
+    ("US$ $US U$S", "USD"),
+    ("A$ AU$", "AUD"),
+    ("C$ CA$", "CAD NIO"),
+    ("HK$", "HKD"),
+    ("MX$", "MXN"),
+    ("NT$", "TWD"),
+    ("NZ$", "NZD"),
+    ("R$", "BRL"),
+    ("S$", "SGD"),
+    ("kr Kr", "SEK NOK DKK ISK"),
     ("zł", "PLN"),
     ("Kč", "CZK"),
+    ("Fr fr SFr", "CHF"),
+    ("Ft", "HUF"),
+    ("lei", "RON MDL"),
+    ("лв", "BGN"),
+    ("₽ руб р", "RUB BYN"),
+    ("₴ грн", "UAH"),
+    ("₺ TL", "TRY"),
+    ("₪", "ILS"),
+    ("₩ ￦ 원", "KRW KPW"),
+    ("円", "JPY"),
+    ("元", "CNY CNH RMB TWD"),
+    ("₫", "VND"),
+    ("฿", "THB"),
+    ("₱", "PHP"),
+    ("₦", "NGN"),
+    ("₸", "KZT"),
+    ("₾", "GEL"),
+    ("৳", "BDT"),
+    ("R", "ZAR"),
+    ("RM", "MYR"),
+    ("Rp", "IDR"),
+    ("Rs ₨", "INR PKR LKR NPR MUR SCR"),
+    ("S/", "PEN"),
+    ("Ksh KSh", "KES"),
+    ("د.إ", "AED"),
+    ("ر.س", "SAR"),
+    ("ج.م", "EGP"),
 ];
 
 /// What an `x-unit` means for an amount in this item of a record.
@@ -58,29 +94,49 @@ fn codes(text: &str) -> impl Iterator<Item = &str> {
     words.filter(|word| word.len() == 3 && word.bytes().all(|byte| byte.is_ascii_uppercase()))
 }
 
-/// A currency that a cell shows and its unit does not confirm. The unit may be one such as
-/// `EUR/kg`.
+/// A currency or unit that a cell shows and the unit of its field does not confirm.
 pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<String> {
     let text = row.cells[at].text();
-    let unit = unit.unwrap_or_default().to_uppercase();
-    let fits = |shown: &str| match SYMBOLS.into_iter().find(|(symbol, _)| shown.contains(*symbol)) {
-        Some((symbol, codes)) => {
-            unit.contains(&symbol.to_uppercase()) || codes.split(' ').any(|one| unit.contains(one))
-        }
-        // An unknown symbol contradicts nothing, unlike a code.
-        None => {
-            code(&unit).contains(shown)
-                || shown.len() != 3
-                || shown.contains(|it: char| !it.is_ascii_uppercase())
-        }
-    };
-    let of_format =
-        row.currencies.iter().filter(|(cell, _)| *cell == at).map(|(_, shown)| shown.as_str());
-    text.matches(SIGNS)
-        .chain(codes(&text))
-        .chain(of_format)
-        .find(|shown| !fits(shown))
-        .map(Into::into)
+    let of_text = text.matches(SIGNS).chain(codes(&text));
+    let of_format = row.labels_of(at).filter_map(Label::unit);
+
+    let unit = unit.unwrap_or_default();
+    of_text.chain(of_format).find(|shown| !confirms(unit, shown)).map(Into::into)
+}
+
+/// The unit may be one such as `EUR/kg`.
+fn confirms(unit: &str, shown: &str) -> bool {
+    // A price in `EUR` may be shown as `€/h`.
+    if shown.starts_with('/') && !unit.contains('/') {
+        return true;
+    }
+
+    let capitals = code(unit).to_uppercase();
+    let is_word = |word: &str| word.to_uppercase() == shown.trim_start_matches('/').to_uppercase();
+    let has_word = is_word(unit) || unit.split(|sign| !is_of_word(sign)).any(is_word);
+    let has_sign = shown.starts_with(SIGNS) && unit.contains(shown);
+    let has_code = codes(meanings(shown).unwrap_or(shown)).any(|code| capitals.contains(code));
+    has_word || has_sign || has_code
+}
+
+/// The codes of the currencies that a symbol can stand for.
+fn meanings(symbol: &str) -> Option<&'static str> {
+    let is_among = |spellings: &str| spellings.split(' ').any(|one| one == symbol);
+    SYMBOLS.into_iter().find(|(spellings, _)| is_among(spellings)).map(|(_, codes)| codes)
+}
+
+pub fn is_symbol(word: &str) -> bool {
+    meanings(word).is_some() || (!word.is_empty() && word.chars().all(is_sign))
+}
+
+/// Whether a character can be a part of a unit or of a currency's symbol.
+pub fn is_of_word(sign: char) -> bool {
+    sign.is_alphabetic() || sign == '%' || is_sign(sign)
+}
+
+/// Whether Unicode counts a character among the signs of currencies.
+fn is_sign(sign: char) -> bool {
+    matches!(sign, '¢'..='¥' | '\u{20a0}'..='\u{20cf}') || "$֏؋৳฿៛﷼＄￠￡￥￦".contains(sign)
 }
 
 pub fn is_code(word: &str) -> bool {
@@ -92,45 +148,36 @@ pub fn is_heading(heading: &str) -> bool {
     HEADINGS.iter().any(|word| heading.contains(word))
 }
 
-/// The currency that a number format shows: `[$€-407]0.00`, `"$"0.00`, `0.00 "CHF"`. `[$-407]` is
-/// only a language.
-pub fn of_format(format: &str) -> Option<&str> {
-    let (named, rest) = format
-        .split_once("[$")
-        .and_then(|(_, rest)| rest.split_once(['-', ']']))
-        .unwrap_or(("", format));
-    let code = || CODES.into_iter().find(|code| rest.contains(code));
-    let sign = || rest.split(';').next()?.matches(SIGNS).next();
-    Some(named).filter(|named| !named.is_empty()).or_else(code).or_else(sign)
-}
+pub const LOST_CURRENCY: &str =
+    "a number does not keep its currency; convert the amounts, or add a column \"currency\"";
+pub const LOST_SIDE: &str =
+    "only their formats tell them apart; give one kind a minus sign, and remove the formats";
 
-/// The first two currencies of a column, each with its first line.
+/// The first two currencies of a column, or words for debit and credit, each with its first line.
 #[derive(Debug, Default)]
-pub struct Currencies(Vec<(String, u64)>);
+pub struct Variants(Vec<(String, u64)>);
 
-impl Currencies {
+impl Variants {
     pub fn see(&mut self, currency: &str, line: u64) {
         if self.0.len() < 2 && self.0.iter().all(|(seen, _)| code(seen) != code(currency)) {
             self.0.push((currency.into(), line));
         }
     }
 
-    /// The line that has a second currency, and what to say about it.
-    pub fn conflict(&self, column: &str) -> Option<(u64, String)> {
+    /// The line that has a second variant, and what to say about it. `loss` ends the sentence.
+    pub fn conflict(&self, column: &str, loss: &str) -> Option<(u64, String)> {
         let [(first, above), (second, line)] = &self.0[..] else { return None };
         let what = format!(
             "column {column:?} has an amount in {second:?}, but one in {first:?} in line {above}, \
-             and a number does not keep its currency; convert the amounts, or add a column \
-             \"currency\""
+             and {loss}"
         );
         Some((*line, what))
     }
 }
 
+/// The code that a symbol usually stands for, or else the text itself.
 fn code(currency: &str) -> &str {
-    SIGNS
-        .into_iter()
-        .zip(CODES)
-        .find(|(sign, _)| currency.chars().eq([*sign]))
-        .map_or(currency, |(_, code)| code)
+    let of_sign = SIGNS.into_iter().zip(CODES).find(|(sign, _)| currency.chars().eq([*sign]));
+    let only_meaning = || meanings(currency).filter(|codes| !codes.contains(' '));
+    of_sign.map(|(_, code)| code).or_else(only_meaning).unwrap_or(currency)
 }

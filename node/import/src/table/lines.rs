@@ -217,11 +217,7 @@ mod tests {
             PendingRows { bytes: MAX_PENDING_BYTES - 2_500, ..PendingRows::default() };
         let mut add = |line| {
             pending.add(
-                TableRow {
-                    line,
-                    cells: vec![Cell::Text("x".repeat(1_000))],
-                    currencies: Vec::new(),
-                },
+                TableRow { line, cells: vec![Cell::Text("x".repeat(1_000))], labels: Vec::new() },
                 &index,
             )
         };

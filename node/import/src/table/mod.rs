@@ -15,6 +15,7 @@ mod conversion;
 mod currency;
 mod date;
 mod heading;
+mod label;
 mod lines;
 mod matching;
 mod number;
@@ -39,6 +40,7 @@ use serde_json::Number;
 
 use self::{
     conversion::Column,
+    label::Label,
     lines::{CHANGED, PendingRows, RowIndex},
     matching::Grouping,
     quotes::QuoteError,
@@ -137,8 +139,8 @@ pub struct TableRow {
     /// The line number from 1, as in editors and spreadsheets.
     pub line: u64,
     pub cells: Vec<Cell>,
-    /// The currencies that a workbook shows beside numbers, each after the index of its cell.
-    pub currencies: Vec<(usize, String)>,
+    /// What a workbook shows beside numbers, each after the index of its cell.
+    pub labels: Vec<(usize, Label)>,
 }
 
 impl TableRow {
@@ -149,6 +151,10 @@ impl TableRow {
     /// The cell of a column, unless it is empty.
     pub fn cell(&self, at: usize) -> Option<&Cell> {
         self.cells.get(at).filter(|cell| !cell.is_blank())
+    }
+
+    fn labels_of(&self, at: usize) -> impl Iterator<Item = &Label> {
+        self.labels.iter().filter(move |(cell, _)| *cell == at).map(|(_, label)| label)
     }
 
     /// The text of the first cell that is not empty.

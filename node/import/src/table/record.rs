@@ -85,7 +85,9 @@ fn object(
         let wrong = |row| Some((row, currency::contradiction(row, at, found)?));
         let Some((row, sign)) = rows.iter().find_map(wrong) else { continue };
         let why = match found {
-            Some(found) => format!("its unit is {found:?}; correct the amount or the currency"),
+            Some(found) => {
+                format!("its unit is {found:?}; correct the amount, its format or the currency")
+            }
             None => {
                 format!("the row has no {unit} to confirm that; add it, or remove the currency")
             }

@@ -151,7 +151,7 @@ impl<R: Read> Rows<R> {
                 Ok(Some(TableRow {
                     line,
                     cells: self.row.iter().map(cell).collect(),
-                    currencies: Vec::new(),
+                    labels: Vec::new(),
                 }))
             }
             Ok(false) => Ok(None),

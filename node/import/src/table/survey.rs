@@ -384,9 +384,9 @@ impl<'a> Survey<'a> {
             }
         }
 
-        for (at, currency) in &row.currencies {
+        for (at, label) in &row.labels {
             if let Some(evidence) = self.evidence.get_mut(*at) {
-                evidence.currencies.see(currency, row.line);
+                evidence.see_label(label, row.line);
             }
         }
 
@@ -485,6 +485,9 @@ impl<'a> Survey<'a> {
         let has_decimals = self.has_decimals(at);
         let column =
             Column { heading, target, kind, is_said, is_exported, has_decimals, decimal, calendar };
+        if column.has_numbers() {
+            self.check_sides(at)?;
+        }
         // If the field has a unit, each cell is checked against that unit instead.
         if column.has_numbers() && column.unit().is_none() {
             self.check_currencies(at)?;
@@ -492,9 +495,17 @@ impl<'a> Survey<'a> {
         Ok(column)
     }
 
+    /// Refuses debits and credits that would get the same sign.
+    fn check_sides(&self, at: usize) -> Result<(), RecordError> {
+        let conflict = self.evidence[at].sides.conflict(&self.names[at], currency::LOST_SIDE);
+        conflict.map_or(Ok(()), |(line, what)| Err(self.at_line(line, what)))
+    }
+
     /// Refuses amounts in several currencies, unless another column records the currency.
     fn check_currencies(&self, at: usize) -> Result<(), RecordError> {
-        let Some((line, what)) = self.evidence[at].currencies.conflict(&self.names[at]) else {
+        let currencies = &self.evidence[at].currencies;
+        let Some((line, what)) = currencies.conflict(&self.names[at], currency::LOST_CURRENCY)
+        else {
             return Ok(());
         };
 

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use calamine::{NumberFormat, Style, StyleRange};
 
 use super::{Position, time::Epoch};
-use crate::table::currency;
+use crate::table::label::{self, Label};
 
 /// The format by which exports tell `27.0` from `27`.
 pub const FLOAT_FORMAT: &str = "0.0################";
@@ -53,8 +53,8 @@ impl Formats {
         self.of(at).map_or(FormatKind::Number, |format| format.shown(number))
     }
 
-    pub fn currency(&self, at: Position) -> Option<&str> {
-        self.of(at)?.currency.as_deref()
+    pub fn labels(&self, at: Position) -> &[Label] {
+        self.of(at).map_or(&[], |format| &format.labels)
     }
 
     pub fn is_float(&self, at: Position) -> bool {
@@ -80,7 +80,7 @@ fn code(format: &NumberFormat) -> &str {
 
 struct Format {
     code: String,
-    currency: Option<String>,
+    labels: Vec<Label>,
     sections: Vec<Section>,
 }
 
@@ -115,11 +115,7 @@ impl Format {
                         if is_elapsed { Some(FormatKind::Duration) } else { shown_by(&codes) };
                     sections.push(Section { condition: condition.take(), shown });
                     if end.is_none() {
-                        return Self {
-                            code: code.into(),
-                            currency: currency::of_format(code).map(Into::into),
-                            sections,
-                        };
+                        return Self::with_sections(code, sections);
                     }
                     codes = String::new();
                     is_elapsed = false;
@@ -127,6 +123,13 @@ impl Format {
                 Some(sign) => codes.push(sign),
             }
         }
+    }
+
+    fn with_sections(code: &str, sections: Vec<Section>) -> Self {
+        // The letters of a date are no unit.
+        let is_number = sections.iter().find_map(|it| it.shown) == Some(FormatKind::Number);
+        let labels = if is_number { label::of_format(code) } else { Vec::new() };
+        Self { code: code.into(), labels, sections }
     }
 
     fn shown(&self, number: f64) -> FormatKind {

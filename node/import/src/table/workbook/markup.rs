@@ -1,11 +1,15 @@
 //! What the XML of a workbook says about a sheet, and calamine does not tell.
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use super::{
     Position, Refusal,
     archive::{Archive, Element},
 };
+use crate::table::label::Label;
 
 #[derive(Debug, Default)]
 pub struct Markup {
@@ -16,15 +20,17 @@ pub struct Markup {
     /// it.
     pub is_uncomputed: bool,
     pub is_by_libreoffice: bool,
-    /// Of OpenDocument: where a run of equal amounts begins, the column after it, and its currency.
-    currencies: BTreeMap<Position, (u32, String)>,
+    /// Of OpenDocument: where a run of equal amounts begins, the column after it, and its label.
+    labels: BTreeMap<Position, (u32, Label)>,
+    /// Of OpenDocument: the rows that do not repeat the one above.
+    written_rows: BTreeSet<u32>,
 }
 
 impl Markup {
-    /// Of rows that are repeated, only the first has any.
-    pub fn currency(&self, (row, column): Position) -> Option<&str> {
-        let (_, (end, currency)) = self.currencies.range((row, 0)..=(row, column)).next_back()?;
-        (column < *end).then_some(currency)
+    pub fn label(&self, (row, column): Position) -> Option<&Label> {
+        let row = *self.written_rows.range(..=row).next_back()?;
+        let (_, (end, label)) = self.labels.range((row, 0)..=(row, column)).next_back()?;
+        (column < *end).then_some(label)
     }
 
     /// Office Open XML is ISO/IEC 29500.
@@ -81,20 +87,23 @@ impl Markup {
                 is_within = element.text("name").as_deref() == Some(sheet);
             } else if is_within && element.is("table-row") {
                 cell = (rows, 0);
+                markup.written_rows.insert(rows);
                 pass(&mut rows, "number-rows-repeated", &mut markup.hidden_rows);
             } else if is_within && element.is("table-column") {
                 pass(&mut columns, "number-columns-repeated", &mut markup.hidden_columns);
             } else if is_within && (element.is("table-cell") || element.is("covered-table-cell")) {
                 let end =
                     cell.1.saturating_add(element.number("number-columns-repeated").unwrap_or(1));
-                markup
-                    .currencies
-                    .extend(element.text("currency").map(|currency| (cell, (end, currency))));
+                markup.labels.extend(label_of(&element).map(|label| (cell, (end, label))));
                 cell.1 = end;
             }
         })?;
         Ok(markup)
     }
+}
+
+fn label_of(cell: &Element<'_>) -> Option<Label> {
+    cell.text("currency").map(Label::Currency)
 }
 
 /// The part to which a relation of the part `from` leads. The empty name stands for the whole

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     Note, RecordError, exact,
-    table::{Cell, Layout, TableRow, number::without_binary_error},
+    table::{Cell, Layout, TableRow, label::Label, number::without_binary_error},
 };
 
 /// A format that shows only the time may hide whole days. Fewer than these, four years, are a sum
@@ -91,7 +91,7 @@ impl Sheet {
                 .map(|column| sheet.cell((row, column)))
                 .collect::<Result<_, _>>();
             let cells = cells.map_err(|what| RecordError::at_line(&sheet.file, line(row), what))?;
-            Ok(TableRow { line: line(row), cells, currencies: sheet.currencies(row) })
+            Ok(TableRow { line: line(row), cells, labels: sheet.labels(row) })
         })
     }
 
@@ -122,13 +122,13 @@ impl Sheet {
         rows.into_iter().chain(columns).chain(formula)
     }
 
-    fn currencies(&self, row: u32) -> Vec<(usize, String)> {
+    fn labels(&self, row: u32) -> Vec<(usize, Label)> {
         let cells = self.columns.clone().map(|column| (row, column)).enumerate();
         let numbers = cells.filter(|(_, at)| {
             matches!(self.data(*at), Data::Int(_) | Data::Float(_) | Data::DateTime(_))
         });
-        let currency = |at| self.formats.currency(at).or_else(|| self.markup.currency(at));
-        numbers.filter_map(|(index, at)| Some((index, currency(at)?.into()))).collect()
+        let labels = |at| self.formats.labels(at).iter().chain(self.markup.label(at)).cloned();
+        numbers.flat_map(|(index, at)| labels(at).map(move |label| (index, label))).collect()
     }
 
     fn data(&self, at: Position) -> &Data {

@@ -21,13 +21,23 @@ fn zipped(parts: &[(&str, &str)]) -> Vec<u8> {
 
 /// A workbook whose only sheet has the heading `a`, and the rows below it. Style 1 has the format.
 fn xlsx(settings: &str, format: &str, rows: &str) -> Vec<u8> {
+    xlsx_with_formats(settings, &[format], rows)
+}
+
+/// The styles from 1 on have the formats.
+fn xlsx_with_formats(settings: &str, codes: &[&str], rows: &str) -> Vec<u8> {
     let relation = |kind, target| {
         format!(
             r#"<Relationships><Relationship Id="r" Type="/relationships/{kind}" Target="{target}"/></Relationships>"#
         )
     };
-    let format = quick_xml::escape::escape(format);
-    let formats = format!(r#"<numFmts><numFmt numFmtId="164" formatCode="{format}"/></numFmts>"#);
+    let mut formats = String::new();
+    let mut styles = String::from("<xf/>");
+    for (id, code) in (164..).zip(codes) {
+        let code = quick_xml::escape::escape(*code);
+        formats += &format!(r#"<numFmt numFmtId="{id}" formatCode="{code}"/>"#);
+        styles += &format!(r#"<xf numFmtId="{id}"/>"#);
+    }
     let heading = r#"<row><c t="str"><v>a</v></c></row>"#;
     zipped(&[
         ("_rels/.rels", &relation("officeDocument", "xl/workbook.xml")),
@@ -39,7 +49,7 @@ fn xlsx(settings: &str, format: &str, rows: &str) -> Vec<u8> {
         (
             "xl/styles.xml",
             &format!(
-                r#"<styleSheet>{formats}<cellXfs><xf/><xf numFmtId="164"/></cellXfs></styleSheet>"#
+                "<styleSheet><numFmts>{formats}</numFmts><cellXfs>{styles}</cellXfs></styleSheet>"
             ),
         ),
         ("xl/s.xml", &format!("<worksheet><sheetData>{heading}{rows}</sheetData></worksheet>")),
@@ -411,4 +421,77 @@ fn formula_is_read_as_the_spreadsheet_shows_it() {
     for inexact in [100.0 / 3.0, 1e14 + 0.25] {
         assert!(read(&dollars, inexact).unwrap_err().to_string().contains("ROUND"), "{inexact}");
     }
+}
+
+/// The values of a field whose column has these numbers, all in one format.
+fn in_field(field: Value, format: &str, numbers: &[f64]) -> Result<Value, String> {
+    let row = |number| format!(r#"<row><c s="1"><v>{number}</v></c></row>"#);
+    let rows: String = numbers.iter().map(row).collect();
+    of_field(field, &xlsx("", format, &rows), Book::Xlsx)
+}
+
+fn of_field(field: Value, bytes: &[u8], book: Book) -> Result<Value, String> {
+    let options = crate::table::tests::of_type(json!({"a": field}));
+    let looked = crate::look(&mut Cursor::new(bytes), "f", Format::Workbook(book), &options);
+    let (layout, _) = looked.map_err(|error| error.to_string())?;
+    let records = layout.records(std::io::empty());
+    let values = records.map(|record| record.map(|record| record.value["a"].clone()));
+    values.collect::<Result<_, _>>().map_err(|error| error.to_string())
+}
+
+fn in_unit(unit: &str) -> Value {
+    json!({"type": "number", "x-unit": unit})
+}
+
+#[test]
+fn unit_must_confirm_what_a_format_shows() {
+    for (unit, format, shown) in [
+        ("USD", "[$₩-412]#,##0", "₩"),
+        ("USD", r"[$R$-416]\ #,##0.00", "R$"),
+        ("USD", r#"#,##0.00\ "zł""#, "zł"),
+        ("USD", r#""HK$"0"#, "HK$"),
+        ("USD", r#""$"0 "CAD""#, "CAD"),
+        ("EUR", r#""R"0"#, "R"),
+        ("kg", r#"0 "lb";-0 "lb""#, "lb"),
+        ("kg", "0 g", "g"),
+        ("EUR/kg", r#"0 "€/t""#, "/t"),
+    ] {
+        let said = in_field(in_unit(unit), format, &[5.0]).unwrap_err();
+        assert!(said.contains(&format!("in {shown:?}, but its unit is")), "{said}");
+    }
+    for (unit, format) in [
+        ("KRW", "[$₩-412]#,##0"),
+        ("BRL", r"[$R$-416]\ #,##0.00"),
+        ("PLN", r"0\ \z\ł"),
+        ("DKK", r#"0 "kr.""#),
+        ("CAD", r#""$"0 "CAD""#),
+        ("USD", r#"_("$"* #,##0.00_);_("$"* \(#,##0.00\);_("$"* "-"??_);_(@_)"#),
+        ("USD", r#""$"0.0,"K""#),
+        ("USD", r#"[Red]0 "Dr";0 "Cr";"nil""#),
+        ("EUR", r#"#,##0, "T€""#),
+        ("EUR", r#"0 "€/h""#),
+        ("EUR/kg", r#"0 "Euro / kg""#),
+        ("kg", r#"General "KG""#),
+        ("kg", "0.0E+00"),
+        ("kg", "@"),
+    ] {
+        assert_eq!(in_field(in_unit(unit), format, &[5.0]), Ok(json!([5])), "{format}");
+    }
+}
+
+#[test]
+fn formats_may_not_be_all_that_tells_amounts_apart() {
+    let two = |field, [one, other]: [&str; 2]| {
+        let rows = r#"<row><c s="1"><v>5</v></c></row><row><c s="2"><v>7</v></c></row>"#;
+        of_field(field, &xlsx_with_formats("", &[one, other], rows), Book::Xlsx)
+    };
+    let number = || json!({"type": "number"});
+    let [debit, credit] = [r#"""0.00" Dr""#, r#"""0.00" Cr""#];
+
+    for field in [number(), in_unit("INR")] {
+        assert!(two(field.clone(), [debit, credit]).unwrap_err().contains("minus sign"));
+        assert_eq!(two(field, [debit, debit]), Ok(json!([5, 7])));
+    }
+    assert!(two(number(), [r#"0 "zł""#, r#""$"0"#]).unwrap_err().contains("its currency"));
+    assert_eq!(two(number(), [r#"0 "zł""#, "0 PLN"]), Ok(json!([5, 7])));
 }

@@ -1,6 +1,14 @@
 //! What the format of a workbook's cell shows beside its number. The number does not keep it.
 
-use super::currency::{self, SIGNS};
+use serde_json::Number;
+
+use super::{
+    Cell, TableRow,
+    conversion::Column,
+    currency::{self, SIGNS},
+    number::written_out,
+};
+use crate::exact;
 
 /// What accounting programs show in place of a sign.
 const SIDES: [&str; 7] = ["CR", "DR", "DB", "CREDIT", "DEBIT", "SOLL", "HABEN"];
@@ -14,6 +22,8 @@ pub enum Label {
     Unit(String),
     /// A word for debit or credit that the sign of the number does not decide.
     Side(String),
+    /// The cell shows a hundred times its number.
+    Percent,
 }
 
 impl Label {
@@ -21,9 +31,32 @@ impl Label {
     pub fn unit(&self) -> Option<&str> {
         match self {
             Self::Currency(word) | Self::Unit(word) => Some(word),
+            Self::Percent => Some("hundredths"),
             Self::Side(_) => None,
         }
     }
+}
+
+/// A workbook stores 19% as 0.19. A field whose unit is `%` gets the number that is shown.
+pub fn with_shown_percentages(mut row: TableRow, columns: &[Column]) -> TableRow {
+    for (at, label) in &mut row.labels {
+        let unit = columns.get(*at).and_then(Column::unit);
+        if *label == Label::Percent
+            && unit.is_some_and(|unit| unit.starts_with('%'))
+            && let Cell::Number(number) = &mut row.cells[*at]
+            && let Some(shown) = hundredfold(number)
+        {
+            *number = shown;
+            *label = Label::Unit("%".into());
+        }
+    }
+    row
+}
+
+/// Moves the decimal point, because 0.07 × 100 is not 7 in binary arithmetic.
+fn hundredfold(number: &Number) -> Option<Number> {
+    let shown = format!("{}e2", written_out(number)).parse().ok()?;
+    exact::whole(shown).or_else(|| Number::from_f64(shown))
 }
 
 /// What one section of a number format shows besides digits.
@@ -35,6 +68,7 @@ struct Section {
     named: Option<String>,
     /// Whether it shows thousands or millions: `0.0,`.
     is_scaled: bool,
+    is_percentage: bool,
 }
 
 /// The labels of a format for numbers: `[$€-407]0.00`, `"$"0.00`, `0.0 kg`.
@@ -43,6 +77,9 @@ pub fn of_format(format: &str) -> Vec<Label> {
     let currency = sections.iter().find_map(Section::currency);
 
     let mut labels = Vec::from_iter(currency.map(Label::Currency));
+    if sections.iter().any(|section| section.is_percentage) {
+        labels.push(Label::Percent);
+    }
     for word in other_words(&sections) {
         let capitals = word.to_uppercase();
         let is_side = SIDES.contains(&capitals.as_str());
@@ -84,7 +121,8 @@ fn sections(format: &str) -> Vec<Section> {
             ',' => section.is_scaled |= !matches!(signs.peek(), Some('0' | '#' | '?')),
             // This begins an exponent.
             'E' | 'e' if matches!(signs.peek(), Some('+' | '-')) => {}
-            '0' | '#' | '?' | '%' => section.text.push(' '),
+            '%' => section.is_percentage = true,
+            '0' | '#' | '?' => section.text.push(' '),
             _ => section.text.push(sign),
         }
     }

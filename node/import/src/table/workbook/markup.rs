@@ -103,6 +103,9 @@ impl Markup {
 }
 
 fn label_of(cell: &Element<'_>) -> Option<Label> {
+    if cell.text("value-type").as_deref() == Some("percentage") {
+        return Some(Label::Percent);
+    }
     cell.text("currency").map(Label::Currency)
 }
 

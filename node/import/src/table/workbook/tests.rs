@@ -495,3 +495,21 @@ fn formats_may_not_be_all_that_tells_amounts_apart() {
     assert!(two(number(), [r#"0 "zł""#, r#""$"0"#]).unwrap_err().contains("its currency"));
     assert_eq!(two(number(), [r#"0 "zł""#, "0 PLN"]), Ok(json!([5, 7])));
 }
+
+#[test]
+fn percentage_is_read_as_shown_if_its_unit_is_percent() {
+    assert_eq!(in_field(in_unit("%"), "0.0%", &[0.19, 0.07, -0.055]), Ok(json!([19, 7, -5.5])));
+    assert_eq!(in_field(in_unit("%"), r#"0"%""#, &[19.0]), Ok(json!([19])));
+    assert_eq!(in_field(in_unit("%"), r"0\%", &[19.0]), Ok(json!([19])));
+    assert_eq!(in_field(json!({"type": "number"}), "0%", &[0.19]), Ok(json!([0.19])));
+    assert!(in_field(in_unit("EUR"), "0%", &[0.19]).unwrap_err().contains("its unit is"));
+
+    let content = r#"<table:table table:name="S"><table:table-row>
+        <table:table-cell office:value-type="string" office:string-value="a"/></table:table-row>
+        <table:table-row table:number-rows-repeated="2">
+        <table:table-cell office:value-type="percentage" office:value="0.19"/></table:table-row>
+        </table:table>"#;
+    let content: String = content.lines().map(str::trim).collect();
+    let book = zipped(&[("content.xml", &content)]);
+    assert_eq!(of_field(in_unit("%"), &book, Book::Ods), Ok(json!([19, 19])));
+}

@@ -75,6 +75,8 @@ pub struct Evidence {
     pub repeats_its_name: bool,
     pub currencies: Variants,
     pub sides: Variants,
+    /// The first number or amount that has two readings: `1.250`, `$1,250`.
+    pub ambiguous: Option<Example>,
     /// Whether it has a date such as `28.01.2026`.
     has_dotted_date: bool,
     /// Whether the column has a number such as `980`.
@@ -177,16 +179,13 @@ impl Evidence {
             self.reading_mut(sign).sign.get_or_insert_with(seen);
         }
 
+        self.see_grouping(text, line);
+
         let Some(digits) = Digits::of(trimmed) else {
             self.point.add_amount(trimmed, Decimal::Point, seems);
             self.comma.add_amount(trimmed, Decimal::Comma, seems);
             return self.see_other(text, line);
         };
-
-        self.has_hundreds |= digits.places() == 0 && trimmed.trim_start_matches('-').len() == 3;
-        self.has_padded_fraction |= digits.decimal() == Some(Decimal::Point)
-            && digits.may_be_grouped()
-            && trimmed.ends_with('0');
 
         let mut value = None;
         for (decimal, reading) in
@@ -214,6 +213,18 @@ impl Evidence {
             && digits.beside().is_some_and(|(value, places)| spellings.has(at, value, places))
         {
             self.listed = Some(seen());
+        }
+    }
+
+    /// Notes what a number tells about thousands separators. A currency beside it changes nothing.
+    fn see_grouping(&mut self, text: &str, line: u64) {
+        let Some((_, bare)) = number::unsigned(text) else { return };
+        let Some(digits) = Digits::of(bare) else { return };
+
+        self.has_hundreds |= digits.places() == 0 && bare.len() == 3;
+        if digits.may_be_grouped() {
+            self.has_padded_fraction |= bare.contains('.') && bare.ends_with('0');
+            self.ambiguous.get_or_insert_with(|| Example { line, text: text.into() });
         }
     }
 
@@ -279,9 +290,12 @@ impl Evidence {
 
     /// Whether all values look like numbers, and the unambiguous ones have this decimal sign.
     pub fn is_of(&self, decimal: Decimal) -> bool {
-        let with = self.reading(decimal);
-        let without = self.reading(decimal.other());
-        self.seeming == self.filled && with.sign.is_some() && without.sign.is_none()
+        self.seeming == self.filled && self.is_clear_about(decimal)
+    }
+
+    /// Whether some number can only have this decimal sign, and none only the other.
+    pub fn is_clear_about(&self, decimal: Decimal) -> bool {
+        self.reading(decimal).sign.is_some() && self.reading(decimal.other()).sign.is_none()
     }
 
     fn reading(&self, decimal: Decimal) -> &Interpretation {

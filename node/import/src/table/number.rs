@@ -193,7 +193,7 @@ fn normalised(text: &str, decimal: Option<Decimal>) -> Option<String> {
 }
 
 /// The sign of a number, and its digits without signs of currencies. `None` if it has no digits.
-fn unsigned(text: &str) -> Option<(&'static str, &str)> {
+pub fn unsigned(text: &str) -> Option<(&'static str, &str)> {
     let text = amount(text);
     let negative = text.strip_prefix('(').and_then(|text| text.strip_suffix(')'));
     let negative = negative.or_else(|| text.strip_prefix('-')).or_else(|| text.strip_suffix('-'));

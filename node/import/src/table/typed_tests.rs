@@ -324,3 +324,27 @@ fn decimal_texts_are_read_like_numbers_and_keep_their_digits() {
     let verbatim = Options { kinds: [("price".into(), Kind::Text)].into(), ..priced };
     assert_eq!(prices("1.250", "25,10", &verbatim), Ok(json!(["1.250", "25,10"])));
 }
+
+#[test]
+fn column_outside_the_type_does_not_decide_the_decimal_sign_of_a_field() {
+    let number = json!({"type": "number"});
+    let options = of_type(json!({"sum": {"type": "number", "x-unit": "EUR"}, "kg": number}));
+    for text in [
+        "position;sum\n1.1;1.250 €\n1.2;980 €\n",
+        "position;sum\n1.1;1.250\n",
+        "position,sum\n1.1,1.250 €\n1.2,980 €\n",
+        "lots\tsum\n1,2\t1,250\n",
+    ] {
+        assert!(read(text, &options).unwrap_err().contains("two ways"), "{text}");
+    }
+    for (text, sum) in [
+        ("other;sum\n1,5;1.250 €\n", json!(1250)),
+        ("other,sum\n1.5,\"€1,250\"\n", json!(1250)),
+        ("position;sum\n1.1;1.250 €\n1.2;9.80 €\n", json!(1.25)),
+    ] {
+        assert_eq!(read(text, &options).unwrap()[0]["sum"], sum, "{text}");
+    }
+
+    let (_, notes) = read_with_notes("kg;sum\n1.5;1.250 €\n", &options).unwrap();
+    assert!(notes[0].contains("--decimal comma"), "{notes:?}");
+}

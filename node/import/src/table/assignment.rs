@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 
 use super::{
     Cell, Column, Decimal, Kind,
-    conversion::{TOO_LONG, items},
+    conversion::{ExportedPoint, TOO_LONG, items},
     date::Dates,
     matching::Target,
 };
@@ -145,6 +145,7 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
         is_said: false,
         is_exported: true,
         decimal: Some(Decimal::Point),
+        exported_point: ExportedPoint::Fraction,
         calendar: dates.decide(None, None).unwrap_or_default(),
     };
 

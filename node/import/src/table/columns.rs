@@ -77,6 +77,8 @@ pub struct Evidence {
     pub sides: Variants,
     /// The first number or amount that has two readings: `1.250`, `$1,250`.
     pub ambiguous: Option<Example>,
+    /// Whether it has a text such as `2,50`. The texts of a workbook count, too.
+    pub has_decimal_comma: bool,
     /// Whether it has a date such as `28.01.2026`.
     has_dotted_date: bool,
     /// Whether the column has a number such as `980`.
@@ -130,6 +132,8 @@ impl Evidence {
         self.filled += 1;
         if let Cell::Spelled(text) | Cell::Text(text) = cell {
             text.matches(currency::SIGNS).for_each(|sign| self.currencies.see(sign, line));
+            self.has_decimal_comma = self.has_decimal_comma
+                || (text.contains(',') && number::sign_of(text) == Some(Decimal::Comma));
         }
         self.repeats_its_name |= matches!(cell, Cell::Spelled(text) if text.trim() == name);
 

@@ -12,7 +12,7 @@ use super::{
     Cell, currency,
     date::Calendar,
     matching::{REVISION, Target, own_field},
-    number::{self, Decimal},
+    number::{self, Decimal, Digits},
 };
 use crate::{
     exact,
@@ -65,6 +65,15 @@ impl Kind {
     }
 }
 
+/// What `1.250` means for a decimal text in a table with the columns of an export. An export has
+/// such a text as it is stored, but people write these columns, too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ExportedPoint {
+    Fraction,
+    Thousands,
+    Unclear,
+}
+
 /// A column with a known type.
 #[derive(Debug, Clone)]
 pub struct Column {
@@ -78,6 +87,7 @@ pub struct Column {
     /// Whether its texts are read like numbers, and stored as plain decimal text.
     pub has_decimals: bool,
     pub decimal: Option<Decimal>,
+    pub exported_point: ExportedPoint,
     pub calendar: Calendar,
 }
 
@@ -234,7 +244,7 @@ impl Column {
             _ if self.is_exported
                 && number::decimal_text(&text, Some(Decimal::Point)).as_ref() == Some(&text) =>
             {
-                return Ok(text.into());
+                return self.exported_text(&text);
             }
             // An assignment has no table that tells what `1,234` means.
             _ if self.is_exported && !self.is_said => None,
@@ -253,6 +263,16 @@ impl Column {
                 "a decimal number such as 1250.00"
             }
         })
+    }
+
+    /// Converts a decimal text that is written as an export would write it.
+    fn exported_text(&self, text: &str) -> Result<Value, &'static str> {
+        let is_ambiguous = Digits::of(text).is_some_and(|digits| digits.may_be_grouped());
+        match self.exported_point {
+            ExportedPoint::Thousands if is_ambiguous => Ok(text.replace('.', "").into()),
+            ExportedPoint::Unclear if is_ambiguous => Err(FRACTION_OR_THOUSANDS),
+            _ => Ok(text.into()),
+        }
     }
 
     /// Converts a cell to a list. The cell has a JSON array, or items with separators between them.
@@ -305,6 +325,9 @@ fn has_exponent(text: &str) -> bool {
     text.trim().replace(',', ".").parse::<f64>().is_ok() && text.contains(['e', 'E'])
 }
 
+const FRACTION_OR_THOUSANDS: &str = "clearly an export's fraction or a whole number; remove the \
+                                     points between thousands, or keep the column as it is \
+                                     written with --text";
 const OTHER_UNIT: &str =
     "an amount in the unit of its field; convert it, and write only the number";
 const WITHOUT_UNIT: &str = "a number; remove the currency or unit, or move it to its own column, \
@@ -365,6 +388,7 @@ impl CellWriter {
             is_exported: true,
             has_decimals,
             decimal,
+            exported_point: ExportedPoint::Fraction,
             calendar,
         };
         Self { field, column }

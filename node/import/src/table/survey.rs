@@ -477,8 +477,18 @@ impl<'a> Survey<'a> {
         let kind = said.unwrap_or(found);
         let is_said = said.is_some();
         let has_decimals = self.has_decimals(at);
-        let column =
-            Column { heading, target, kind, is_said, is_exported, has_decimals, decimal, calendar };
+        let exported_point = self.exported_point(at, decimal);
+        let column = Column {
+            heading,
+            target,
+            kind,
+            is_said,
+            is_exported,
+            has_decimals,
+            decimal,
+            exported_point,
+            calendar,
+        };
         if column.has_numbers() {
             self.check_sides(at)?;
         }

@@ -348,3 +348,33 @@ fn column_outside_the_type_does_not_decide_the_decimal_sign_of_a_field() {
     let (_, notes) = read_with_notes("kg;sum\n1.5;1.250 €\n", &options).unwrap();
     assert!(notes[0].contains("--decimal comma"), "{notes:?}");
 }
+
+#[test]
+fn owner_column_does_not_make_a_fraction_of_thousands() {
+    let price = json!({"type": "string", "format": "decimal"});
+    let priced = of_type(json!({"price": price, "kg": {"type": "number"}}));
+    let first = |rows: &str, decimal| {
+        let separator = if rows.contains(';') { ";" } else { "," };
+        let heading = ["price", "kg", "_owner"].join(separator);
+        let options = Options { decimal, ..priced.clone() };
+        read(&format!("{heading}\n{rows}\n"), &options).map(|rows| rows[0]["price"].clone())
+    };
+    let comma = Some(Decimal::Comma);
+
+    assert_eq!(first("1.250;1;A\n2,50;2;A", comma), Ok(json!("1250")));
+    for (rows, decimal) in [
+        ("1.250;1;A\n2,50;2;A", None),
+        ("1.250;1;A\n980;2;A", None),
+        ("1.250;1;A\n980;2;A", comma),
+        ("1.250,1,A\n\"2,50\",2,A", None),
+    ] {
+        assert!(first(rows, decimal).unwrap_err().contains("--text"), "{rows}");
+    }
+    for (rows, decimal) in [
+        ("1.250,1,A\n980,2,A", None),
+        ("1.250;1,5;A\n2.50;2;A", comma),
+        ("1.250;1;A", Some(Decimal::Point)),
+    ] {
+        assert_eq!(first(rows, decimal), Ok(json!("1.250")), "{rows}");
+    }
+}

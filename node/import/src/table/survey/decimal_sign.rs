@@ -6,7 +6,7 @@ use crate::{
     names::typed,
     table::{
         columns::{Evidence, Example},
-        conversion::Kind,
+        conversion::{ExportedPoint, Kind},
         number::Decimal,
     },
 };
@@ -76,6 +76,25 @@ impl Survey<'_> {
             let seen = evidence.ambiguous.as_ref().filter(|_| holds_numbers)?;
             Some(Fraction { column, seen, is_clear: false })
         })
+    }
+
+    /// A spreadsheet may have saved an export with decimal commas, and left its texts as they were.
+    /// So the sign of the other columns does not suffice to read `1.250` as 1250.
+    pub(super) fn exported_point(&self, at: usize, decimal: Option<Decimal>) -> ExportedPoint {
+        let evidence = &self.evidence[at];
+        let said = self.options.decimal;
+        if said == Some(Decimal::Point) || evidence.is_clear_about(Decimal::Point) {
+            return ExportedPoint::Fraction;
+        }
+        if said == Some(Decimal::Comma) && evidence.is_clear_about(Decimal::Comma) {
+            return ExportedPoint::Thousands;
+        }
+
+        let has_commas = decimal == Some(Decimal::Comma) || evidence.has_decimal_comma;
+        if has_commas || self.may_have_commas() {
+            return ExportedPoint::Unclear;
+        }
+        ExportedPoint::Fraction
     }
 
     /// Whether the table may come from a program that writes decimal commas. Such programs rarely

@@ -21,6 +21,7 @@ documents:
       partial: >-
         StmtPgntn[not(PgNb=1)] | StmtPgntn[LastPgInd='false'] | StmtPgntn[LastPgInd=0]
         | ../GrpHdr/MsgPgntn[not(PgNb=1)] | ../GrpHdr/MsgPgntn[LastPgInd='false'] | ../GrpHdr/MsgPgntn[LastPgInd=0]
+      page: StmtPgntn/PgNb | RptPgntn/PgNb | .[not(StmtPgntn)][not(RptPgntn)]/../GrpHdr/MsgPgntn/PgNb
       account: Acct/Id/IBAN | Acct/Id/Othr/Id
       opening:
         - path: Bal[Tp/CdOrPrtry/Cd='OPBD'][1]

@@ -58,6 +58,8 @@ pub struct Statement {
     pub interim: Option<String>,
     /// Finds something if the statement is only a page of one.
     pub partial: Option<String>,
+    /// Finds the number of its page.
+    pub page: Option<String>,
     pub account: Option<Alternatives>,
     /// These are objects with `amount`, `currency` and `day`.
     pub opening: Option<Alternatives>,

@@ -165,15 +165,15 @@ fn book(
     reading: &mut Reading<'_>,
     booked: &mut Vec<Entry>,
 ) -> Result<Option<Period>, DocumentError> {
-    let balances = rules.balances(reading);
-    bookings.begin(balances.as_ref());
+    let heading = rules.heading(reading)?;
+    bookings.begin(heading.clone());
     let mut of_statement = Vec::new();
     for Entry { node, value } in entries {
         let (booking, values) = bookings.add(value, reading.tree)?;
         of_statement.push(booking);
         booked.extend(values.into_iter().map(|value| Entry { node, value }));
     }
-    rules.check(balances, of_statement, reading)
+    rules.check(heading.balances, of_statement, reading)
 }
 
 /// Where exports overlap, the earlier entries are on the ledger already, and would get no file.

@@ -8,7 +8,8 @@ use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::{
-    period::{Balances, Booking},
+    numbering::{Heading, Numbering},
+    period::Booking,
     text,
 };
 use crate::{error::DocumentError, tree::Tree};
@@ -40,22 +41,17 @@ type Record = Map<String, Value>;
 /// The bookings of one file.
 #[derive(Default)]
 pub struct Bookings {
-    /// How many entries had each digest so far. Equal entries are numbered.
-    counts: BTreeMap<Hash, u32>,
-    /// The closing balance of each account's last statement.
-    closings: BTreeMap<String, Decimal>,
+    /// Each account and currency has its own.
+    numberings: BTreeMap<[String; 2], Numbering>,
+    current: Heading,
+    /// How many statements have begun.
+    statements: usize,
 }
 
 impl Bookings {
-    /// Begins a statement. Unless it continues its account's last one, the two may overlap, and its
-    /// equal entries are numbered anew.
-    pub fn begin(&mut self, balances: Option<&Balances>) {
-        let Some(Balances { account, opening, closing }) = balances else { return };
-        let account = format!("{account} {}", closing.currency);
-        let last_closing = self.closings.insert(account, closing.amount);
-        if last_closing.is_some_and(|amount| amount != opening.amount) {
-            self.counts.clear();
-        }
+    pub fn begin(&mut self, heading: Heading) {
+        self.current = heading;
+        self.statements += 1;
     }
 
     /// Returns an entry's booking, and its records. The first has the amount.
@@ -73,11 +69,13 @@ impl Bookings {
         let amount = entry.get("amount").and_then(|amount| Decimal::try_from(amount).ok());
         let amount = amount.unwrap_or(Decimal::ZERO);
         let digest = digest(&entry, amount, &payments);
-        let count = self.counts.entry(digest).or_default();
-        *count += 1;
+        let account = ["account", "currency"].map(|field| text(&entry, field).into());
+        let numbering = self.numberings.entry(account).or_default();
+        numbering.enter(self.statements, &self.current);
+        let count = numbering.next(digest);
 
         let mut name = format!("B{:.DIGEST_DIGITS$}", digest.to_string());
-        if *count > 1 {
+        if count > 1 {
             name += &format!("-{count}");
         }
 

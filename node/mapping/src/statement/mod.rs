@@ -9,6 +9,7 @@
 
 mod gaps;
 mod identity;
+mod numbering;
 mod overlap;
 mod period;
 #[cfg(test)]
@@ -20,6 +21,7 @@ use serde_json::{Map, Value, json};
 pub use self::{
     gaps::gaps,
     identity::{BOOKING, Bookings},
+    numbering::Heading,
     overlap::BookingSet,
     period::{Balances, Booking, Period},
 };
@@ -43,6 +45,7 @@ pub struct StatementRules {
     pending: Option<Path>,
     interim: Option<Path>,
     partial: Option<Path>,
+    page: Option<Path>,
     has_balances: bool,
     /// What is read into [`Balances`].
     members: Members,
@@ -59,7 +62,7 @@ pub struct Reading<'a> {
 
 impl StatementRules {
     pub fn new(statement: Statement, compiler: &Compiler<'_>) -> Result<Self, String> {
-        let Statement { pending, interim, partial, account, opening, closing } = statement;
+        let Statement { pending, interim, partial, page, account, opening, closing } = statement;
         let path = |text: String| Path::parse(&text, compiler.namespaces);
 
         let mut sources = FieldSources::new();
@@ -74,6 +77,7 @@ impl StatementRules {
             interim: interim.map(path).transpose()?,
             has_balances: sources.contains_key("closing"),
             partial: partial.map(path).transpose()?,
+            page: page.map(path).transpose()?,
             members: compiler.record(&sources, &Fields::of(&schema))?,
         })
     }
@@ -98,8 +102,15 @@ impl StatementRules {
         Ok(())
     }
 
+    pub fn heading(&self, reading: &mut Reading<'_>) -> Result<Heading, DocumentError> {
+        let pages = reading.find(self.page.as_ref())?;
+        let page = pages.first().map(|node| reading.tree.text(*node)).transpose()?;
+        let page = page.and_then(|number| number.parse().ok());
+        Ok(Heading { balances: self.balances(reading), page })
+    }
+
     /// `None` unless the statement has both balances.
-    pub fn balances(&self, reading: &mut Reading<'_>) -> Option<Balances> {
+    fn balances(&self, reading: &mut Reading<'_>) -> Option<Balances> {
         let parties = Parties::default();
         let stated = Extraction::new(reading.tree, &parties).object(&self.members, reading.root);
         let cause = match stated.map(Balances::of) {

@@ -256,3 +256,31 @@ fn file_goes_with_its_latest_booking() {
     let file = export(0, &[entry(2, 1, ""), entry(4, 2, ""), entry(3, 3, "")]);
     assert_eq!(read(&file).unwrap().attached_to, 1);
 }
+
+#[test]
+fn equal_entries_in_one_file_are_numbered_on_only_if_a_statement_continues() {
+    let count = |parts: &[&str]| {
+        let records = values(&format!("<All>{}</All>", parts.concat()));
+        let key = |record: &Value| format!("{}{}", record["account"], record["booking"]);
+        records.iter().map(key).collect::<BTreeSet<_>>().len()
+    };
+    let rent = [entry(2, 50, "<AcctSvcrRef>RENT</AcctSvcrRef>")];
+    let statement = export(0, &rent);
+    let unbalanced = statement.replace("CLBD", "ITBD");
+    assert_eq!(count(&[&unbalanced, &statement]), 1);
+    assert_eq!(count(&[&unbalanced, &unbalanced]), 1);
+
+    let returned = export(0, &[rent[0].clone(), entry(2, -50, "")]);
+    assert_eq!(count(&[&returned, &returned]), 2);
+
+    let page = |number: u8| {
+        let mark = format!("<StmtPgntn><PgNb>{number}</PgNb><LastPgInd>0</LastPgInd></StmtPgntn>");
+        statement.replace("<Acct>", &format!("{mark}<Acct>"))
+    };
+    assert_eq!(count(&[&page(1), &page(2)]), 2);
+    assert_eq!(count(&[&page(2), &page(1)]), 2);
+    assert_eq!(count(&[&page(1), &page(2), &page(1), &page(2)]), 2);
+
+    let other = statement.replace("NL00BANK0000000002", "DE00000000000000000001");
+    assert_eq!(count(&[&statement, &other, &other, &export(50, &rent)]), 3);
+}

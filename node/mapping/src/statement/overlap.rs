@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use minidlt_core::decimal::Decimal;
 use serde_json::{Value, json};
 
 use super::identity::BOOKING;
@@ -41,9 +42,10 @@ impl BookingSet {
 
 fn is_part_of(part: &Value, whole: &Value) -> bool {
     match (part, whole) {
-        (Value::Object(fields), _) => {
-            fields.iter().all(|(field, value)| is_part_of(value, &whole[field]))
-        }
+        (Value::Object(fields), _) => fields.iter().all(|(field, value)| {
+            let other = &whole[field];
+            is_part_of(value, other) || (field == "amount" && is_same_amount(value, other))
+        }),
         (Value::Array(items), Value::Array(others)) => {
             items.len() == others.len()
                 && items.iter().zip(others).all(|(item, other)| is_part_of(item, other))
@@ -53,4 +55,10 @@ fn is_part_of(part: &Value, whole: &Value) -> bool {
         }
         _ => part == whole,
     }
+}
+
+/// One export may write `500`, and another `500.00`.
+fn is_same_amount(one: &Value, other: &Value) -> bool {
+    let amount = |value| Decimal::try_from(value).ok();
+    amount(one).is_some() && amount(one) == amount(other)
 }

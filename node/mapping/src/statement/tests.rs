@@ -284,3 +284,13 @@ fn equal_entries_in_one_file_are_numbered_on_only_if_a_statement_continues() {
     let other = statement.replace("NL00BANK0000000002", "DE00000000000000000001");
     assert_eq!(count(&[&statement, &other, &other, &export(50, &rent)]), 3);
 }
+
+#[test]
+fn exports_may_write_an_amount_with_other_decimals() {
+    let details = "<NtryDtls><TxDtls><Amt Ccy='EUR'>500.00</Amt></TxDtls></NtryDtls>";
+    let file = export(0, &[entry(2, 500, details)]);
+
+    let mut set = BookingSet::default();
+    set.add(0, &values(&file)[0]);
+    assert_eq!(set.add(1, &values(&file.replace("500.00", "500"))[0]), Some(1));
+}

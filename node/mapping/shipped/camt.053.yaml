@@ -13,7 +13,8 @@ documents:
     records: Ntry
     original: first
     if_changed: >-
-      if a report had other texts for this booking, add --amend; if it is another payment with the same reference, day and
+      load the day's statement and reports in one command, so that the fuller texts count, and only then use --amend; a
+      file that is amended alone erases the texts that it lacks; if it is another payment with the same reference, day and
       amount, export the whole day as one file
     statement:
       pending: Ntry[Sts='PDNG'] | Ntry[Sts/*='PDNG'] | Ntry[Sts='INFO'] | Ntry[Sts/*='INFO'] | Ntry[Sts/*='FUTR']

@@ -294,3 +294,18 @@ fn exports_may_write_an_amount_with_other_decimals() {
     set.add(0, &values(&file)[0]);
     assert_eq!(set.add(1, &values(&file.replace("500.00", "500"))[0]), Some(1));
 }
+
+#[test]
+fn advice_for_a_changed_booking_keeps_its_texts() {
+    let file = |text: &str| {
+        let payment = format!("<TxDtls><Refs><EndToEndId>E</EndToEndId></Refs>{text}</TxDtls>");
+        let more = format!("<AcctSvcrRef>BK-1</AcctSvcrRef><NtryDtls>{payment}</NtryDtls>");
+        export(0, &[entry(2, 100, &more)])
+    };
+    let advice = read(&file("")).unwrap().if_changed.unwrap();
+    assert!(advice.starts_with("load the day's statement and reports in one command"), "{advice}");
+
+    let mut set = BookingSet::default();
+    set.add(0, &values(&file("<RmtInf><Ustrd>INV-1</Ustrd></RmtInf>"))[0]);
+    assert_eq!(set.add(1, &values(&file(""))[0]), Some(1));
+}

@@ -44,8 +44,11 @@ documents:
         path: cac:AccountingSupplierParty/cac:Party
         identifiers: &ubl-identifiers
           - cac:PartyTaxScheme[cac:TaxScheme/cbc:ID='VAT']/cbc:CompanyID
-          - cac:PartyLegalEntity/cbc:CompanyID | cac:PartyIdentification/cbc:ID[@schemeID] | cbc:EndpointID
+          - cac:PartyLegalEntity/cbc:CompanyID
+          - cac:PartyIdentification/cbc:ID[@schemeID]
           - cac:PartyLegalEntity/cbc:RegistrationName
+          # The companies of a group often share their address for e-invoices.
+          - cbc:EndpointID
       seller_name: cac:AccountingSupplierParty/cac:Party/cac:PartyLegalEntity/cbc:RegistrationName
       buyer: {path: cac:AccountingCustomerParty/cac:Party, identifiers: *ubl-identifiers}
       buyer_name: cac:AccountingCustomerParty/cac:Party/cac:PartyLegalEntity/cbc:RegistrationName
@@ -111,8 +114,10 @@ documents:
         path: ApplicableHeaderTradeAgreement/SellerTradeParty
         identifiers: &cii-identifiers
           - SpecifiedTaxRegistration/ID[@schemeID='VA']
-          - SpecifiedLegalOrganization/ID | GlobalID | URIUniversalCommunication/URIID
+          - SpecifiedLegalOrganization/ID
+          - GlobalID
           - Name
+          - URIUniversalCommunication/URIID
       seller_name: ApplicableHeaderTradeAgreement/SellerTradeParty/Name
       buyer: {path: ApplicableHeaderTradeAgreement/BuyerTradeParty, identifiers: *cii-identifiers}
       buyer_name: ApplicableHeaderTradeAgreement/BuyerTradeParty/Name

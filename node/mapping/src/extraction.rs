@@ -195,9 +195,19 @@ impl<'a> Extraction<'a> {
         }
 
         let all: Vec<_> = kinds.iter().flat_map(|kind| kind.texts.iter().copied()).collect();
-        let member = self.parties.member_with(&all).map_err(|what| refusal(&all, &what))?;
+        let member = self
+            .parties
+            .member_with(&all, self.deciding(&kinds))
+            .map_err(|what| refusal(&all, &what))?;
         self.members.insert((field, member));
         Ok(Some(member.into()))
+    }
+
+    /// The most reliable identifiers that are not a group's. Only they tell its companies apart.
+    fn deciding<'k>(&self, kinds: &'k [Identifiers<'a>]) -> &'k [&'a str] {
+        let is_of_group = |texts: &[&str]| texts.iter().all(|text| self.parties.is_shared(text));
+        let mut kinds = kinds.iter().map(|kind| kind.texts.as_slice());
+        kinds.find(|texts| !is_of_group(texts)).unwrap_or_default()
     }
 }
 

@@ -148,3 +148,30 @@ fn other_forms_are_refused_by_their_names() {
         assert_refused(read(&mapper(TYPE), text), name);
     }
 }
+
+#[test]
+fn shared_address_does_not_stand_for_a_sister_company() {
+    let mut parties = Parties::default();
+    let table = "organisation,vat,vat_group,register,address\nSupplier,DE000000001,,,\n\
+                 Buyer,,NL000000002B01,00000002,in@group.example";
+    parties.add_table(table).unwrap();
+    let schema = &yaml_serde::from_str::<Value>(TYPE).unwrap()["schema"];
+    let mapper = Mapper::new(None, schema, parties).unwrap();
+
+    let ubl = "Buyer B.V.</cbc:RegistrationName><cbc:CompanyID>REGISTER</cbc:CompanyID>\
+               </cac:PartyLegalEntity><cbc:EndpointID>in@group.example</cbc:EndpointID>";
+    let ubl = UBL.replace("Buyer B.V.</cbc:RegistrationName></cac:PartyLegalEntity>", ubl);
+    let cii = "<SpecifiedLegalOrganization><ID>REGISTER</ID></SpecifiedLegalOrganization>\
+               <URIUniversalCommunication><URIID>in@group.example</URIID>\
+               </URIUniversalCommunication>";
+    let cii = with(CII, cii, "</BuyerTradeParty>");
+
+    for text in [ubl, cii] {
+        for text in [text.replace("NL000000002B01", ""), text] {
+            let to = |register| read(&mapper, &text.replace("REGISTER", register));
+            assert_refused(to("00000003"), "the table of parties");
+            assert_refused(to(""), "the table of parties");
+            assert_eq!(to("00000002").unwrap()["buyer"], "Buyer");
+        }
+    }
+}

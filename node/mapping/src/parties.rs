@@ -78,9 +78,17 @@ impl Parties {
         !self.members(identifier).is_empty()
     }
 
-    /// The one member that each known identifier stands for. The error completes a sentence about
-    /// the party.
-    pub(crate) fn member_with(&self, identifiers: &[&str]) -> Result<&str, String> {
+    pub(crate) fn is_shared(&self, identifier: &str) -> bool {
+        self.0.get(&normalised(identifier)).is_some_and(|members| members.contains(','))
+    }
+
+    /// The one member that each known identifier stands for. One of the `deciding` must be its own.
+    /// The error completes a sentence about the party.
+    pub(crate) fn member_with(
+        &self,
+        identifiers: &[&str],
+        deciding: &[&str],
+    ) -> Result<&str, String> {
         let named = identifiers.iter().map(|identifier| self.members(identifier));
         let named: Vec<_> = named.filter(|members| !members.is_empty()).collect();
         let all: BTreeSet<_> = named.iter().flatten().copied().collect();
@@ -88,15 +96,19 @@ impl Parties {
         let common: Vec<_> = all.iter().copied().filter(is_common).collect();
 
         // A group may have companies that the table lacks.
-        let is_own = |identifier: &&str| {
-            self.0.get(&normalised(identifier)).is_some_and(|members| !members.contains(','))
+        let is_own = |identifier: &&str| self.knows(identifier) && !self.is_shared(identifier);
+        let advice = || match deciding.iter().find(|identifier| !self.knows(identifier)) {
+            Some(unknown) => format!("add {} to the table of parties", quoted(unknown)),
+            None => "add its register number or its name to the table of parties, and use a type \
+                     of release 0.6.0 or later"
+                .into(),
         };
-        let advice = "add its register number or its name to the table of parties, and use a type \
-                      of release 0.6.0 or later";
         match common[..] {
-            [member] if identifiers.iter().any(is_own) => Ok(member),
-            [member] => Err(format!("may be {member} or another company of its group; {advice}")),
-            [one, other, ..] => Err(format!("may be {one} or {other}; {advice}")),
+            [member] if deciding.iter().any(is_own) => Ok(member),
+            [member] => {
+                Err(format!("may be {member} or another company of its group; {}", advice()))
+            }
+            [one, other, ..] => Err(format!("may be {one} or {other}; {}", advice())),
             [] => Err(format!(
                 "is both {}; check the file and the table of parties, where the number of a VAT \
                  group belongs in a column vat_group",

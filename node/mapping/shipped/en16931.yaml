@@ -91,6 +91,11 @@ documents:
     root: >-
       /rsm:CrossIndustryInvoice/rsm:SupplyChainTradeTransaction
       | /sbdh:StandardBusinessDocument/rsm:CrossIndustryInvoice/rsm:SupplyChainTradeTransaction
+    refused:
+      - path: >-
+          ../rsm:ExchangedDocumentContext/TestIndicator[udt:Indicator='true']
+          | ../rsm:ExchangedDocumentContext/TestIndicator[udt:Indicator=1]
+        message: the invoice is marked as a test, so nobody owes it; leave it out, or ask its sender for the real one
     fields:
       kind: {path: ../rsm:ExchangedDocument/TypeCode, codes: *kinds}
       type_code: ../rsm:ExchangedDocument/TypeCode

@@ -44,8 +44,20 @@ pub struct Document {
     pub warning: Option<String>,
     /// What to do if a record differs from the ledger, unless that is to amend it.
     pub if_changed: Option<String>,
+    #[serde(default)]
+    pub refused: Vec<Refusal>,
     pub statement: Option<Statement>,
     pub fields: FieldSources,
+}
+
+/// A mark with which a document must not become records.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Refusal {
+    /// From the root.
+    pub path: String,
+    /// The cause, and what to do.
+    pub message: String,
 }
 
 /// Makes the records bookings of an account. Its paths begin at the root.

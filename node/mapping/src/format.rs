@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use crate::{
     MappedDocument, MappedRecord, Period,
-    definition::{Document, Original},
+    definition::{Document, Original, Refusal},
     error::DocumentError,
     extraction::Extraction,
     omissions::omissions,
@@ -27,12 +27,18 @@ pub struct Format {
     original: Original,
     warning: Option<String>,
     if_changed: Option<String>,
+    refused: Vec<RefusedMark>,
     statement: Option<StatementRules>,
     members: Members,
     /// The fields that it gives.
     fields: Vec<String>,
     /// Those of them that the type does not allow.
     foreign: Vec<String>,
+}
+
+struct RefusedMark {
+    path: Path,
+    message: String,
 }
 
 /// A record, and where the document has it.
@@ -56,7 +62,13 @@ impl Format {
         }
         let is_foreign = |name: &&String| of_type.is_closed() && !known.contains(name);
 
+        let mut refused = Vec::new();
+        for Refusal { path: text, message } in document.refused {
+            refused.push(RefusedMark { path: path(&text)?, message });
+        }
+
         Ok(Self {
+            refused,
             root: path(&document.root)?,
             records: path(document.records.as_deref().unwrap_or("."))?,
             lacking: document.for_types_with.filter(|field| !known.contains(field)),
@@ -90,6 +102,7 @@ impl Format {
                 self.foreign.join(", ")
             )));
         }
+        self.check_marks(tree, roots)?;
 
         let mut document = MappedDocument {
             fields: self.fields.clone(),
@@ -154,6 +167,15 @@ impl Format {
         document.records = placed(entries, file, tree);
         document.left_out = omissions(tree);
         Ok(document)
+    }
+
+    fn check_marks(&self, tree: &Tree, roots: &[usize]) -> Result<(), DocumentError> {
+        for RefusedMark { path, message } in &self.refused {
+            if let Some(&node) = path.select(tree, roots)?.first() {
+                return Err(tree.error(node, message));
+            }
+        }
+        Ok(())
     }
 }
 

@@ -175,3 +175,14 @@ fn shared_address_does_not_stand_for_a_sister_company() {
         }
     }
 }
+
+#[test]
+fn test_invoice_is_refused() {
+    let marked = |is: &str| {
+        let mark = format!("<TestIndicator><udt:Indicator>{is}</udt:Indicator></TestIndicator>");
+        read(&mapper(TYPE), &with(CII, &mark, "<GuidelineSpecified"))
+    };
+    assert_refused(marked("true"), "marked as a test");
+    assert_refused(marked("1"), "marked as a test");
+    assert_eq!(marked("false"), Ok(invoice(CII)));
+}

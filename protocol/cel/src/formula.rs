@@ -1,5 +1,5 @@
-//! The formula of a computed field: what it reads, and its result as JSON. This is no rule of
-//! blocks.
+//! The formula of a computed field: what it reads, and its result as JSON. Only what it reads
+//! is a rule of blocks.
 
 use std::collections::BTreeSet;
 
@@ -30,6 +30,16 @@ pub struct FormulaInputs {
     pub refs: BTreeSet<String>,
     /// The members of `fields` and `refs` that the formula tests with `has`.
     pub optional: BTreeSet<String>,
+    /// What it reads of the records in `refs`.
+    pub target_fields: BTreeSet<TargetField>,
+}
+
+/// A top-level field of a referenced record, as in `refs.order.price`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TargetField {
+    pub reference: String,
+    /// `None` if the formula takes the record as a whole, and so may read any field.
+    pub field: Option<String>,
 }
 
 /// It holds content, so it must not be logged.
@@ -55,7 +65,26 @@ impl FormulaInputs {
         let root = parse_without_patterns(formula)?;
         let mut inputs = Self::default();
         inputs.add(formula, &root, &root)?;
+        inputs.add_target_fields(&root);
         Ok(inputs)
+    }
+
+    fn add_target_fields(&mut self, node: &Node) {
+        if let Some(reference) = reference_in(node) {
+            self.target_fields.insert(TargetField { reference: reference.into(), field: None });
+            return;
+        }
+        if let Some(field) = member_name(node)
+            && let Some(reference) = reference_in(&node.arguments[0])
+        {
+            let field = Some(field.into());
+            self.target_fields.insert(TargetField { reference: reference.into(), field });
+            return;
+        }
+
+        for argument in &node.arguments {
+            self.add_target_fields(argument);
+        }
     }
 
     fn add(&mut self, source: &str, node: &Node, parent: &Node) -> Compiled<()> {
@@ -93,6 +122,20 @@ impl FormulaInputs {
         self.optional.extend(name.filter(|_| matches!(parent.op, Op::Call(Has))).map(String::from));
         Ok(())
     }
+}
+
+/// Returns `b` for `a.b` and `has(a.b)`.
+fn member_name(node: &Node) -> Option<&str> {
+    if !matches!(node.op, Op::Call(Index | Has)) {
+        return None;
+    }
+    node.arguments.get(1)?.text()
+}
+
+/// Returns `order` for `refs.order`.
+fn reference_in(node: &Node) -> Option<&str> {
+    let name = member_name(node)?;
+    matches!(node.arguments[0].op, Op::Refs).then_some(name)
 }
 
 pub fn solve(

@@ -31,7 +31,7 @@ pub use self::{
     cost::size,
     evaluator::{Input, Record, Referenced},
     failure::{CompileError, Failure, FailureKind, Operand},
-    formula::{FormulaError, FormulaInputs},
+    formula::{FormulaError, FormulaInputs, TargetField},
     parser::{MAX_RULE_BYTES, PatternCompiler},
     shape::{PYDANTIC_DECIMAL, Shape},
     syntax::Pattern,

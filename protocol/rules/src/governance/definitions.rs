@@ -69,6 +69,14 @@ pub fn type_entry(
         *privacy = before
             .map_or_else(|| privacy.as_written(), |before| privacy.replacing(before.privacy()));
     }
+    #[cfg(feature = "unstable-types")]
+    if let Some(before) = before {
+        let checked = crate::registry::filled_fields::check(before, &after, registry);
+        checked.map_err(|error| ChangeRefused::BadType {
+            name: set.name.clone(),
+            reason: error.into(),
+        })?;
+    }
     let is_new_version = before.is_some_and(|before| {
         registry.is_versioned(&set.name) && !after.has_terms_under(before, registry.rules)
     });

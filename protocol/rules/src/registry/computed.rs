@@ -1,5 +1,6 @@
 //! On the ledger, a computed field is an ordinary check with a comment:
-//! `self.total == (FORMULA) // computed`. The rules of blocks know nothing else of it.
+//! `self.total == (FORMULA) // computed`. Only one [rule of blocks](super::filled_fields)
+//! tells it from other checks, so [`ComputedField::of`] must never change its answer.
 
 use minidlt_cel::{CompileError, FormulaInputs};
 use serde_json::Value;

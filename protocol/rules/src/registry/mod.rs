@@ -14,6 +14,8 @@ mod contract;
 mod control;
 mod entries;
 mod explanation;
+#[cfg(feature = "unstable-types")]
+pub(crate) mod filled_fields;
 mod key_rules;
 mod members;
 mod move_rules;

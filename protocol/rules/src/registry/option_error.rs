@@ -27,6 +27,8 @@ pub enum OptionError {
     SixthRules(RulesVersion),
     Unit(usize),
     OtherUnit(String),
+    FilledField(String),
+    PrivateRead { formula: String, reference: String },
 }
 
 coded! { OptionError:
@@ -74,4 +76,10 @@ coded! { OptionError:
          such as t, kWh or €";
     OtherUnit(unit) => "unit-changed",
         "its 'unit' is {unit:?}, and never changes; make a book with another name";
+    FilledField(field) => "filled-field",
+        "{field:?} decides who gets a record, or which private one it reads, so a change cannot \
+         give it another formula or state; write a check, so that users give the value themselves";
+    PrivateRead { formula, reference } => "private-read",
+        "the formula of {formula:?} would copy more of the private record in {reference:?} than \
+         before; write a check instead, so that users give the value themselves";
 }

@@ -76,11 +76,14 @@ impl Target {
         field: &str,
         reader: TypeVersion<'_>,
         registry: &Registry,
+        fuel: &mut u64,
     ) -> Option<ErrorDetail> {
         let name = &self.id.record_type;
+        let is_unchecked =
+            reader.record_type.checked_references().all(|(checked, _)| checked != field);
         let mut pinned = registry.pinned_version(reader.name, reader.number(), name)?;
         if let Some(adopted) = registry.adopted_pin(reader.name, reader.number(), name)
-            && reader.record_type.checked_references().all(|(checked, _)| checked != field)
+            && is_unchecked
         {
             pinned = adopted;
         }
@@ -89,6 +92,8 @@ impl Target {
         let target = || self.id.to_string();
         if self.is_cancelled {
             Some(EditRefusal::CancelledTarget { field: field.into(), target: target() }.detail())
+        } else if is_unchecked && self.has_had_only_terms_of(pinned, first, registry, fuel) {
+            None
         } else if self.terms > pinned {
             Some(
                 VersionRefusal::NewerTarget { field: field.into(), target: target(), pinned }
@@ -106,6 +111,37 @@ impl Target {
         } else {
             None
         }
+    }
+
+    /// Whether the versions from its `first` to its current one differ from the `pinned` one only in
+    /// optional fields. A link that no check reads needs no more: the same people sign such a record.
+    fn has_had_only_terms_of(
+        &self,
+        pinned: u64,
+        first: u64,
+        registry: &Registry,
+        fuel: &mut u64,
+    ) -> bool {
+        let name = &self.id.record_type;
+        for number in first.min(pinned)..self.terms.max(pinned) {
+            let Some(earlier) = registry.type_version(name, number) else { return false };
+            let Some(later) = registry.type_version(name, number + 1) else { return false };
+
+            pay_for_reading(later.schema.content().as_bytes().len(), fuel);
+            if *fuel == 0 || !later.only_adds_fields_to(earlier) {
+                return false;
+            }
+
+            // A type also gets a new version when one that it reads has changed.
+            let pins_another = |(_, target): (&String, &Name)| {
+                registry.pinned_version(name, number, target)
+                    != registry.pinned_version(name, number + 1, target)
+            };
+            if later.pinned_references(registry.rules).any(pins_another) {
+                return false;
+            }
+        }
+        true
     }
 }
 
@@ -141,8 +177,8 @@ impl Targets {
             {
                 pay_for_reading(target.bytes, fuel);
                 let key = ((*field).clone(), name.clone());
-                let objection =
-                    versions.and_then(|versions| target.objection(field, versions.after, registry));
+                let objection = versions
+                    .and_then(|versions| target.objection(field, versions.after, registry, fuel));
                 // Otherwise whoever cancels or upgrades the target would keep the amount reserved.
                 if objection.is_some()
                     && versions.is_some_and(|versions| cancels_unposted(edit, versions.after.rules))

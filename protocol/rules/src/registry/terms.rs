@@ -75,6 +75,20 @@ impl RecordType {
         self.has_rules_of(other) && self.schema_of_steps() == other.schema_of_steps()
     }
 
+    /// Whether it has the terms of `earlier`, apart from further fields that are optional.
+    pub(crate) fn only_adds_fields_to(&self, earlier: &Self) -> bool {
+        if !self.has_rules_of(earlier) {
+            return false;
+        }
+
+        let earlier = earlier.binding_schema(FREE_ORDER_SINCE);
+        let mut schema = self.binding_schema(FREE_ORDER_SINCE);
+        if let Some(Value::Object(fields)) = schema.get_mut("properties") {
+            fields.retain(|name, _| earlier["properties"].get(name).is_some());
+        }
+        schema == earlier
+    }
+
     /// Returns the part of the schema that can allow or refuse a step.
     fn schema_of_steps(&self) -> Value {
         let mut schema = self.binding_schema(FREE_ORDER_SINCE);

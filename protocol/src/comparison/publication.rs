@@ -82,9 +82,7 @@ impl<'a, R: StateReader + ?Sized> PublicationGuard<'a, R> {
 
         // A private type gets no new public record. Only its older ones can be amended.
         if rules.private.is_some() {
-            if !request.asked.insist {
-                guard.scopes.push(Scope { record_type: record_type.clone(), holders: Vec::new() });
-            }
+            guard.scopes.push(Scope { record_type: record_type.clone(), holders: Vec::new() });
             return Ok(guard);
         }
 

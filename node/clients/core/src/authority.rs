@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Who has powers in a book.
-#[derive(Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 pub(crate) struct BookSigners {
     pub name: Name,
     pub authority: Option<Policy>,

@@ -11,13 +11,14 @@ use minidlt_rules::{
     api::rows::TypeVersions,
     books::Moves,
     keyed::{Edit, EditRefusal, RecordConsent, RecordId, terms_of},
-    registry::KeyRules,
+    registry::{KeyRules, Move},
     transaction::Operation,
 };
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{
+    authority::BookSigners,
     error::{Error, Result},
     host::{Host, KeyedTypes},
 };
@@ -31,6 +32,8 @@ pub struct TypeCatalog {
     with_computed_fields: BTreeSet<Name>,
     checked_fields: BTreeMap<Name, BTreeSet<String>>,
     with_private_records: BTreeSet<Name>,
+    /// Empty unless a type can hold an issue or an act of an authority that is not posted yet.
+    book_signers: Vec<BookSigners>,
 }
 
 /// What an edit moves.
@@ -38,6 +41,8 @@ pub(crate) struct EditMoves<'a> {
     pub id: RecordId,
     /// The key rules of the revision that the edit makes.
     pub rules: &'a KeyRules,
+    /// Those of the revision that it replaces.
+    pub earlier_rules: &'a KeyRules,
     pub before: Moves,
     pub after: Moves,
 }
@@ -80,7 +85,19 @@ impl TypeCatalog {
             catalog.versions.extend(versions.map(|versions| (name.clone(), versions)));
             catalog.current.extend(keyed.map(|rules| (name, rules)));
         }
+
+        let may_wait = |rules: &KeyRules| {
+            let needs_power = |stated: &Move| stated.from.is_none() || stated.is_forced();
+            rules.states.is_some() && rules.moves.iter().any(needs_power)
+        };
+        if catalog.keys().any(|name| catalog.all_rules(name).any(may_wait)) {
+            catalog.book_signers = BookSigners::fetch_all(host).await?;
+        }
         Ok(catalog)
+    }
+
+    pub(crate) fn book_signers(&self) -> &[BookSigners] {
+        &self.book_signers
     }
 
     /// `None` if a change of the type applies to all its records.
@@ -136,9 +153,10 @@ impl TypeCatalog {
         let moves = |rules, content: Option<&Content>| {
             content.map_or(Ok(Moves::default()), |content| Moves::of(rules, &id, content))
         };
-        let before = moves(earlier.unwrap_or(rules), edit.before.as_ref())?;
+        let earlier_rules = earlier.unwrap_or(rules);
+        let before = moves(earlier_rules, edit.before.as_ref())?;
         let after = moves(rules, edit.content.as_ref())?;
-        Ok(EditMoves { id, rules, before, after })
+        Ok(EditMoves { id, rules, earlier_rules, before, after })
     }
 
     /// The other types that have records of earlier versions which may refer to this one.

@@ -4,20 +4,21 @@
 //! | command | may do without `consent` |
 //! |---|---|
 //! | a run of steps | pay or issue what was agreed before. Any member can write a record that a filter selects |
-//! | a run of upgrades | the same, under the new version. It changes no posted amount, except by an issue to the user's organisation |
+//! | a run of upgrades | the same, under the new version, unless that reads more of another's record. It changes no posted amount, except by an issue to the user's organisation |
 //! | either run, for a record that the user has named | also return or change a posted amount |
-//! | a row or a single edit | anything, except agree to pay by a mere remark |
+//! | a row or a single edit | anything, except agree to pay or issue by a mere remark |
 //! | any command with `no_consent` | pay what was agreed before |
 //!
 //! Agreeing only to receive loses nothing, and needs no statement.
 
 use std::collections::BTreeSet;
 
-use minidlt_core::types::Name;
+use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
+    advice::is_blank,
     api::rows::Record,
     keyed::{Edit, EditRefusal, step_of},
-    registry::{Phase, Policy, organisation_of},
+    registry::{KeyRules, Phase, Policy, organisation_of},
 };
 use serde_json::Value;
 
@@ -27,6 +28,7 @@ use crate::{
     effects::{Effect, EffectKind, Entry, effects},
     error::{Reason, Result},
     host::Host,
+    sheet::Change,
 };
 
 /// The kind of the error for a record that is skipped because its user has not agreed to it.
@@ -87,20 +89,25 @@ impl ConsentGuard {
         organisation: &Name,
         has_endorsers: bool,
     ) -> Result<Self, H::Error> {
-        let mut guard =
+        let guard =
             Self { command: Command::Step, has_endorsers, ..Self::for_edits(organisation, false) };
+        Ok(guard.with_powers(&BookSigners::fetch_all(host).await?))
+    }
 
-        let may_meet =
-            |policy: &Policy| has_endorsers || may_ask(policy, &Value::Null, organisation);
-        for book in BookSigners::fetch_all(host).await? {
+    /// Notes in which of these books the signers may be the issuer or the authority.
+    pub(crate) fn with_powers(mut self, books: &[BookSigners]) -> Self {
+        let may_meet = |policy: &Policy| {
+            self.has_endorsers || may_ask(policy, &Value::Null, &self.organisation)
+        };
+        for book in books {
             if book.issuer().is_some_and(may_meet) {
-                guard.issued_books.insert(book.name.clone());
+                self.issued_books.insert(book.name.clone());
             }
             if book.authority.as_ref().is_some_and(may_meet) {
-                guard.governed_books.insert(book.name);
+                self.governed_books.insert(book.name.clone());
             }
         }
-        Ok(guard)
+        self
     }
 
     pub(crate) fn for_upgrades(self) -> Self {
@@ -120,7 +127,10 @@ impl ConsentGuard {
 
         let Some(before) = &consent.before else { return false };
         let own = &self.organisation;
-        consent.after.parties.contains(own) && !before.parties.contains(own)
+
+        // A later run takes any edit by an issuer or an authority for its agreement.
+        let has_powers = !self.issued_books.is_empty() || !self.governed_books.is_empty();
+        has_powers || (consent.after.parties.contains(own) && !before.parties.contains(own))
     }
 
     /// Returns whether a row that states all terms needs no other statement.
@@ -140,9 +150,14 @@ impl ConsentGuard {
         self.judge(&Case { edit, moves, last_author, is_named })
     }
 
-    /// Returns the [objection](Self::objection) to an edit whose record is new, or was not read.
-    pub(crate) fn objection_to_edit(&self, edit: &Edit, moves: &EditMoves<'_>) -> Option<Reason> {
-        self.judge(&Case { edit, moves, last_author: None, is_named: true })
+    /// Returns the [objection](Self::objection) to a single edit, or to a new record.
+    pub(crate) fn objection_to_change(
+        &self,
+        change: &Change,
+        moves: &EditMoves<'_>,
+    ) -> Option<Reason> {
+        let last_author = change.last_author.as_ref();
+        self.judge(&Case { edit: &change.edit, moves, last_author, is_named: true })
     }
 
     fn judge(&self, case: &Case<'_>) -> Option<Reason> {
@@ -225,7 +240,11 @@ impl ConsentGuard {
         let as_issuer = matches!(kind, EffectKind::Issue | EffectKind::RaiseLimit)
             && self.issued_books.contains(book);
         if effect.is_reversal {
-            return (kind == EffectKind::Pay || as_issuer) && !case.is_named;
+            // Taking back a forced move without a receiver creates its amount again.
+            let as_authority = kind == EffectKind::ForcedRefund
+                && effect.counterparty.is_none()
+                && self.governed_books.contains(book);
+            return (kind == EffectKind::Pay || as_issuer || as_authority) && !case.is_named;
         }
 
         match kind {
@@ -267,9 +286,14 @@ impl ConsentGuard {
     }
 
     /// Returns whether an earlier agreement covers the edit. Whoever asks for an upgrade asks to
-    /// renew its agreements under the new terms.
+    /// renew its agreements under the new terms, but not to pay what another has hidden in a record.
     fn keeps_terms(&self, case: &Case<'_>) -> bool {
-        self.command == Command::Upgrade || (case.keeps_moves() && case.keeps_version())
+        if self.command != Command::Upgrade {
+            return case.keeps_moves() && case.keeps_version();
+        }
+
+        let is_own = case.edit.owner.as_ref() == Some(&self.organisation);
+        case.keeps_moves() || (!self.declines && (is_own || !case.gives_field_a_meaning()))
     }
 }
 
@@ -283,6 +307,20 @@ impl Case<'_> {
         self.edit.before.is_some()
             && self.keeps_moves()
             && step_of(rules, self.edit).is_none_or(is_dispute)
+    }
+
+    /// Returns whether a value that was in the record, and that no move has read, is now read by one.
+    fn gives_field_a_meaning(&self) -> bool {
+        let json = |content: Option<&Content>| content.and_then(|content| content.to_json().ok());
+        let Some(Value::Object(before)) = json(self.edit.before.as_ref()) else { return false };
+        let after = json(self.edit.content.as_ref()).unwrap_or_default();
+        let reads =
+            |rules: &KeyRules, field: &str| rules.moves.iter().any(|stated| stated.reads(field));
+
+        before.iter().any(|(field, value)| {
+            let is_kept = !is_blank(value) && after[field] == *value;
+            is_kept && reads(self.moves.rules, field) && !reads(self.moves.earlier_rules, field)
+        })
     }
 
     fn keeps_moves(&self) -> bool {

@@ -50,6 +50,7 @@ impl<'a> DerivedChange<'a> {
             edit.content.map(|content| ComputedValue::apply_all(verdict.computed(), content));
         let private = sheet.fields_of::<E>(verdict)?;
         let change = Change {
+            last_author: verdict.current.as_ref().map(|record| record.author.organisation.clone()),
             row: row.number,
             edit: Edit {
                 documents: sheet.files_of(row.number, &private),

@@ -166,9 +166,16 @@ impl HeldEdit {
 
     /// Returns whether this edit publishes something, and may be meant for a private record.
     fn may_disclose(&self, types: &TypeCatalog) -> bool {
-        self.holders.is_empty()
-            && self.edit.content.is_some()
-            && types.is_mixed(&self.edit.record_type)
+        if !self.holders.is_empty() || self.edit.content.is_none() {
+            return false;
+        }
+
+        // A type that has become private still has its public records.
+        let privacy = types.get(&self.edit.record_type).and_then(|rules| rules.private.as_ref());
+        match privacy {
+            Some(privacy) => privacy.converted && self.edit.replaces.is_some(),
+            None => types.is_mixed(&self.edit.record_type),
+        }
     }
 
     fn has_private_type(&self, types: &KeyedTypes) -> bool {
@@ -402,13 +409,15 @@ fn check_consent<E>(
     }
 
     let guard = ConsentGuard::for_edits(organisation, choice == Some(false));
-    for Change { row, edit, name, .. } in changes {
+    let guard = guard.with_powers(types.book_signers());
+    for change in changes {
+        let Change { row, edit, name, .. } = change;
         if edits[*row].edit.consent.is_some() || !guard.concerns(edit) {
             continue;
         }
 
         let moves = types.edit_moves(edit, organisation).map_err(Error::<E>::unfit)?;
-        if let Some(reason) = guard.objection_to_edit(edit, &moves) {
+        if let Some(reason) = guard.objection_to_change(change, &moves) {
             let error = RowError { row: *row, name: name.clone(), changes: Vec::new(), reason };
             return Err(named_refusal(error));
         }

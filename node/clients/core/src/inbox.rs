@@ -19,9 +19,10 @@ use minidlt_core::{
 use minidlt_rules::{
     advice::{Matching, matching_of, matching_row, values::Formats},
     api::{draft::Draft, rows::PrivateFields},
+    books::Transfer,
     keyed::{Edit, FieldChange, changes},
     private::{PrivateEdit, PrivateRecord},
-    registry::KeyRules,
+    registry::{KeyRules, organisation_of},
     transaction::{Body, Operation},
     withdrawal::Withdrawal,
 };
@@ -179,8 +180,10 @@ impl<'a> Inbox<'a> {
         let record =
             (!private.holders.is_empty()).then(|| private.record(&edit.record_type, Hash::ZERO));
         let files = attachments(private, &edit.documents);
-        let mut forms =
-            vec![agreed(edit, json!(edit.content), (record.as_ref(), &files), &self.known)];
+        let mut forms = Vec::new();
+        if !self.withholds_consent(edit) {
+            forms.push(agreed(edit, json!(edit.content), (record.as_ref(), &files), &self.known));
+        }
         if !only_matches {
             forms.extend(upgrade(edit, (record.as_ref(), &files), self.own, &self.known));
         }
@@ -193,6 +196,19 @@ impl<'a> Inbox<'a> {
 
         forms.iter().filter_map(|form| self.rows.get_mut(form).map(|rows| rows.push(*row))).count()
             > 0
+    }
+
+    /// Whether the user's organisation would pay by the record, and this edit does not agree to
+    /// that. A match with the same terms would.
+    fn withholds_consent(&self, edit: &Edit) -> bool {
+        let Some(consent) = &edit.consent else { return false };
+        if consent.after.parties.contains(self.own) {
+            return false;
+        }
+
+        let Ok(moves) = self.known.types.edit_moves(edit, self.own) else { return true };
+        let payers = moves.after.transfers.iter().filter_map(Transfer::consenting_payer);
+        payers.filter_map(organisation_of).any(|payer| payer == *self.own)
     }
 
     /// Whether any proposal may have this edit. This quick test comes first because fingerprints

@@ -4,6 +4,7 @@
 use minidlt_rules::{
     advice::Matching,
     api::rows::{ComparedRow, RowStatus},
+    keyed::Edit,
 };
 
 use crate::{
@@ -67,6 +68,15 @@ fn objection_to_change(
         return Some(reason);
     }
 
+    // Whoever states one amount of a record takes it for all that it pays.
+    if !options.consent
+        && adds_consent(sheet, edit)
+        && row.given.revision.is_none()
+        && let Some(reason) = UnstatedTerms::of_amounts(sheet, row, verdict, derived).objection()
+    {
+        return Some(reason);
+    }
+
     if options.is_alone && !verdict.waits_for.is_empty() {
         let who = &verdict.waits_for;
         let detail = format!(
@@ -77,6 +87,14 @@ fn objection_to_change(
     }
 
     objection_of_guard(sheet, row, verdict, derived)
+}
+
+/// Returns whether the user's organisation newly consents to a record that exists.
+fn adds_consent(sheet: &Sheet, edit: &Edit) -> bool {
+    let Some(own) = &sheet.options.organisation else { return false };
+    let Some(consent) = &edit.consent else { return false };
+    let Some(before) = &consent.before else { return false };
+    consent.after.parties.contains(own) && !before.parties.contains(own)
 }
 
 fn objection_of_guard(
@@ -98,7 +116,7 @@ fn objection_of_guard(
     let is_named = row.target.as_ref().is_none_or(|target| target.is_named);
     let reason = match &verdict.current {
         Some(record) => guard.objection(edit, moves, record, is_named),
-        None => guard.objection_to_edit(edit, moves),
+        None => guard.objection_to_change(&derived.change, moves),
     }?;
 
     if guard.accepts_stated_terms() && UnstatedTerms::of(sheet, row, verdict, derived).is_empty() {

@@ -4,7 +4,7 @@
 //! | the user gives | the run takes |
 //! |---|---|
 //! | conditions | every record that is due |
-//! | a key | the one record with that key that is due. Several are an error; with `consent`, in any state |
+//! | a key | the one record with that key that is due. Several are an error; with `consent`, or if values may be private, in any state |
 //! | conditions that name a whole key | the same with `consent`, or if it may be private; otherwise every one that is due |
 //! | a review | the revisions in it. Those that have changed are errors |
 
@@ -67,6 +67,8 @@ pub(crate) trait Criteria {
     fn missed_consent(&self, _record: &Record) -> Option<Reason> {
         None
     }
+    /// Returns whether the user has given values that the run writes into each record.
+    fn sets_fields(&self) -> bool;
     /// Returns the content of the row for a record that is due.
     fn content(&self, record: &Record) -> Content;
 }
@@ -279,10 +281,25 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
             gaps.merge(self.for_each(filter, &reading.conditions, listing, add).await?);
         }
 
+        // Anybody can write a key that looks like `KEY@OWNER`. It then needs its owner, too.
+        let has_text_as_key = |record: &Record| record.key == query.text;
+        if let Some(owner) = query.owner()
+            && namesakes.values().any(has_text_as_key)
+            && self.is_organisation(owner).await?
+        {
+            namesakes.retain(|_, record| !has_text_as_key(record));
+        }
+
         let open = namesakes.values().filter(|record| !record.cancelled);
         let owners_of_open: BTreeSet<_> = open.map(|record| record.owner.clone()).collect();
         namesakes.retain(|_, record| !record.cancelled || !owners_of_open.contains(&record.owner));
         Ok((namesakes.into_values().collect(), gaps))
+    }
+
+    async fn is_organisation(&self, name: &Name) -> Result<bool, H::Error> {
+        let listed = self.host.get("/v1/organisations").await?;
+        let mut organisations = listed["organisations"].as_array().into_iter().flatten();
+        Ok(organisations.any(|organisation| organisation["name"] == name.as_str()))
     }
 
     /// Decides which of the records with a key the run takes.
@@ -322,7 +339,9 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
 
         // A step that is meant for a private record must not publish its fields in a namesake.
         let means_one = query.is_argument || self.sheet.may_mean_private();
-        let must_be_certain = self.sheet.options.consent || (means_one && gaps.hidden);
+        let has_private = candidates.iter().any(|record| record.private_id.is_some());
+        let may_disclose = gaps.hidden || (has_private && self.criteria.sets_fields());
+        let must_be_certain = self.sheet.options.consent || (means_one && may_disclose);
 
         let due_count = candidates.iter().filter(|record| is_due(record)).count();
         let is_ambiguous = if must_be_certain {
@@ -424,7 +443,7 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         for_each_page(self.host, &path, |page| {
             for record in page.records.ok_or(Error::Node("no list"))? {
                 let has_holders = holders.is_none_or(|holders| record.holders == *holders);
-                if has_holders && filter.owners.iter().all(|owner| record.owner == *owner) {
+                if has_holders && filter.admits(&record) {
                     each(record)?;
                 }
             }

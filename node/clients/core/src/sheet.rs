@@ -56,7 +56,7 @@ impl Sheet {
         };
 
         let options = Options {
-            consent_guard,
+            consent_guard: consent_guard.map(|guard| guard.with_powers(types.book_signers())),
             checked_fields: types.checked_fields(record_type),
             is_mixed: types.is_mixed(record_type),
             rules: types.get(record_type).cloned().unwrap_or_default(),

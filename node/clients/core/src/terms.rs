@@ -70,6 +70,25 @@ impl UnstatedTerms {
         Self { terms }
     }
 
+    /// Returns the amounts that a row leaves out, if it states another one.
+    pub fn of_amounts(
+        sheet: &Sheet,
+        row: &InputRow,
+        verdict: &ComparedRow,
+        derived: &DerivedChange<'_>,
+    ) -> Self {
+        let rules = sheet.rules_for(verdict.current.as_ref());
+        let given = row.given.content.to_json().unwrap_or_default();
+        let mut fields = given.as_object().into_iter().flatten();
+        if !fields.any(|(field, value)| !is_blank(value) && has_amount(rules, field)) {
+            return Self::default();
+        }
+
+        let mut unstated = Self::of(sheet, row, verdict, derived);
+        unstated.terms.retain(|term| has_amount(rules, &term.field));
+        unstated
+    }
+
     pub fn is_empty(&self) -> bool {
         self.terms.is_empty()
     }
@@ -125,6 +144,20 @@ fn states_everything(
     Some(true)
 }
 
+/// Returns whether a move takes its amount, or its list of amounts, from this top-level field.
+fn has_amount(rules: &KeyRules, field: &str) -> bool {
+    rules.moves.iter().any(|definition| {
+        let pointer = definition.each.as_ref().unwrap_or(&definition.amount);
+        leads_into(pointer, field)
+    })
+}
+
+/// Returns whether a JSON pointer names this top-level field, or a part of it.
+fn leads_into(pointer: &str, field: &str) -> bool {
+    let root = format!("/{}/", field.replace('~', "~0").replace('/', "~1"));
+    format!("{pointer}/").starts_with(&root)
+}
+
 fn is_state(rules: &KeyRules, field: &str) -> bool {
     rules.states.as_ref().is_some_and(|states| states.field == field)
 }
@@ -140,13 +173,11 @@ fn has_same_moves(row: &InputRow, verdict: &ComparedRow, derived: &DerivedChange
 
 /// Returns whether a field of the record names a signer or a holder that the row does not.
 fn names_other_party(rules: &KeyRules, field: &str, given: &Value, record: &Value) -> bool {
-    let root = format!("/{}/", field.replace('~', "~0").replace('/', "~1"));
     let signers = rules.policies().flat_map(Policy::pointers);
     let holders = rules.private.iter().flat_map(Privacy::pointers);
 
     signers.chain(holders).any(|pointer| {
-        format!("{pointer}/").starts_with(&root)
-            && given.pointer(pointer) != record.pointer(pointer)
+        leads_into(pointer, field) && given.pointer(pointer) != record.pointer(pointer)
     })
 }
 

@@ -128,7 +128,8 @@ impl UpgradeRun {
         sheet.options.consent_guard = None;
         if !sheet.options.consent && types.has_moves(&sheet.record_type) {
             let guard = ConsentGuard::read(host, own, false).await?;
-            sheet.options.consent_guard = Some(guard.for_upgrades());
+            sheet.options.consent_guard =
+                Some(guard.for_upgrades().declining(sheet.options.no_consent));
         }
 
         let conditions = BTreeSet::new();
@@ -300,6 +301,10 @@ impl Criteria for Selector<'_> {
         } else {
             Standing::Done
         }
+    }
+
+    fn sets_fields(&self) -> bool {
+        !self.run.set.is_empty()
     }
 
     fn is_for_others(&self, record: &Record) -> bool {

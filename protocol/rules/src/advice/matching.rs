@@ -14,7 +14,9 @@ use super::{
 };
 use crate::{
     books::Moves,
-    keyed::{Edit, RecordId, Revision, json, keeps_terms, state_value, step_of},
+    keyed::{
+        Edit, EditRefusal, RecordId, Revision, json, keeps_terms, references, state_value, step_of,
+    },
     registry::{KeyRules, States, Step},
 };
 use minidlt_core::content::Content;
@@ -140,6 +142,12 @@ impl<T: Revisions> ComparisonContext<'_, T> {
             inherited,
         };
         let mut outcome = self.compare_existing(&pair)?;
+        if takes_step
+            && matches!(outcome.comparison.verdict, Verdict::Changed(_))
+            && let Some(refusal) = self.ambiguous_reference(&row.content, &current)?
+        {
+            outcome.comparison.verdict = Verdict::Refused(refusal);
+        }
         outcome.comparison.current = Some(current);
 
         let Some(step) = match_step(rules, current_json) else { return Ok(outcome) };
@@ -153,6 +161,36 @@ impl<T: Revisions> ComparisonContext<'_, T> {
             _ => None,
         };
         Ok(outcome)
+    }
+
+    /// Finds a bare key that means another's record in the `current` revision, although the author
+    /// has one with that key. The two reports are then equal only as text.
+    fn ambiguous_reference(
+        &self,
+        row: &Content,
+        current: &Revision,
+    ) -> Result<Option<EditRefusal>, T::Error> {
+        for (field, record_type, key) in references(self.rules(), row).unwrap_or_default() {
+            let own = RecordId {
+                record_type: record_type.clone(),
+                key: key.clone(),
+                owner: Some(self.author.clone()),
+            };
+            let is_namesake = |link: &&RecordId| {
+                link.record_type == *record_type && link.key == key && link.owner.is_some()
+            };
+            let Some(link) = current.links.iter().find(is_namesake) else { continue };
+            if current.links.contains(&own) || self.table.current(&own)?.is_none() {
+                continue;
+            }
+
+            return Ok(Some(EditRefusal::AmbiguousTarget {
+                field: field.clone(),
+                target: format!("{record_type} {key}"),
+                names: format!("{}, {}", own.name(), link.name()),
+            }));
+        }
+        Ok(None)
     }
 
     /// Returns whether the author may take a record's match step. It must be a party, and either

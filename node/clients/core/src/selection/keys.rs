@@ -87,16 +87,27 @@ impl Filter {
         let text = values.join("/");
 
         let owner = self.owners.first().cloned();
-        let mut readings =
-            vec![Reading { conditions: self.key_conditions.clone(), key: None, owner }];
-        if rules.key.len() == 1 {
-            readings.extend(Reading::with_owner(&text, rules));
-        }
+        let readings = vec![Reading { conditions: self.key_conditions.clone(), key: None, owner }];
         Some(KeyQuery { text, is_argument: false, readings })
+    }
+
+    /// Applies what a node does not to a record that it has listed.
+    pub fn admits(&self, record: &Record) -> bool {
+        let mut conditions = self.conditions.iter().chain(&self.key_conditions);
+        self.owners.iter().all(|owner| record.owner == *owner)
+            && !conditions.any(|condition| has_two_readings(condition, record))
     }
 }
 
 impl KeyQuery {
+    /// Returns the owner that an argument names, if it has the form `KEY@OWNER`.
+    pub fn owner(&self) -> Option<&Name> {
+        if !self.is_argument {
+            return None;
+        }
+        self.readings.iter().find_map(|reading| reading.owner.as_ref())
+    }
+
     /// Returns whether the user has said whose records these are.
     pub fn names_owner(&self, records: &[Record]) -> bool {
         let is_named = |record: &Record| {
@@ -130,6 +141,15 @@ impl Reading {
         self.key.as_ref().is_none_or(|key| *key == record.key)
             && self.owner.as_ref().is_none_or(|owner| *owner == record.owner)
     }
+}
+
+/// Returns whether a record has both a field named `a.b`, which a condition reads, and a field `a`,
+/// in which its moves would look.
+fn has_two_readings(condition: &str, record: &Record) -> bool {
+    let Some((field, _)) = condition.split_once(':') else { return false };
+    let Some((outer, _)) = field.split_once('.') else { return false };
+    let Ok(content) = record.content.in_place() else { return false };
+    content.member(field).is_some() && content.member(outer).is_some()
 }
 
 /// Returns the value of a condition `FIELD:eq:VALUE` for this field.

@@ -1,6 +1,9 @@
 //! The edit that a row makes, with all that a load needs to order, batch and sign it.
 
-use minidlt_core::{content::Content, types::Hash};
+use minidlt_core::{
+    content::Content,
+    types::{Hash, Name},
+};
 use minidlt_rules::{
     advice::Matching,
     api::rows::{ComparedRow, NeededSigner, PrivateFields, Record},
@@ -32,6 +35,8 @@ pub struct Change {
     /// Whether the change may share a transaction even if it is private.
     pub is_batched: bool,
     pub matching: Option<Matching>,
+    /// The organisation that made the revision which the edit replaces, if a node has said so.
+    pub(crate) last_author: Option<Name>,
     /// The seed of the private content, if the core must know it.
     pub(crate) seed: Option<Hash>,
 
@@ -62,6 +67,7 @@ impl Change {
             private: verdict.private.unwrap_or_default(),
             is_batched: false,
             matching: verdict.matching,
+            last_author: verdict.current.map(|record| record.author.organisation),
             seed: None,
 
             funds: verdict.funds,

@@ -153,6 +153,10 @@ impl Criteria for Selector<'_> {
         Some(Reason::refused(CONSENT_REQUIRED, detail))
     }
 
+    fn sets_fields(&self) -> bool {
+        !self.run.set.is_empty()
+    }
+
     /// The row has the step's fields, the key and the new state.
     fn content(&self, record: &Record) -> Content {
         let rules = self.sheet.rules_for(Some(record));

@@ -11,10 +11,10 @@ def mixed_types(listed: Any) -> set[str]:
 
 
 def private_rules(listed: Any) -> dict[str, Any]:
-    """Return the key and the holders of each active private type."""
+    """Return the key and the holders of each private type."""
     rules = {}
     for record_type in listed["record_types"]:
-        if _is_private(record_type) and record_type.get("standing", "active") == "active":
+        if _is_private(record_type):
             keyed = record_type["keyed"]
             rules[record_type["name"]] = {"key": keyed.get("key"), "private": keyed["private"]}
     return rules

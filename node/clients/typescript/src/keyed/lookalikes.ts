@@ -12,11 +12,11 @@ const LIST_LIFETIME_MS = 60_000;
 /** A node that hangs must not hold up a submission for long. */
 const LOOKUP_TIMEOUT_MS = 5_000;
 
-type ListedType = Pick<api.ListedRecordType, "name" | "keyed"> & Partial<Pick<api.ListedRecordType, "standing">>;
+type ListedType = Pick<api.ListedRecordType, "name" | "keyed">;
 /** Takes a record as JSON, and returns the name of a type. */
 type Finder = (record: string) => string | undefined;
 
-/** Returns the name of an active private type among `types` that one of these records looks like, if there is one. */
+/** Returns the name of a private type among `types` that one of these records looks like, if there is one. */
 export async function privateLookalike(
   records: Iterable<unknown>,
   types: readonly ListedType[],
@@ -33,7 +33,7 @@ export async function privateLookalike(
 
 /** Returns nothing if no type is private. */
 async function finderFor(types: readonly ListedType[]): Promise<Finder | undefined> {
-  const privateTypes = types.filter(({ keyed, standing = "active" }) => keyed?.private && standing === "active");
+  const privateTypes = types.filter(({ keyed }) => keyed?.private);
   if (privateTypes.length === 0) return undefined;
 
   const rules = writeJson(Object.fromEntries(privateTypes.map(({ name, keyed }) => [name, keyed])));

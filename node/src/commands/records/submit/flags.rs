@@ -233,7 +233,8 @@ impl Submit {
 
     /// Whether the input may be an export of private records.
     pub fn allows_private(&self) -> bool {
-        self.is_forced() || !self.private_to.is_empty()
+        let may_publish = self.is_forced() && (self.public_only || self.record_type.is_none());
+        may_publish || !self.private_to.is_empty()
     }
 
     /// Whether other people may sign the records, too.

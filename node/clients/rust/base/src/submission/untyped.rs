@@ -34,7 +34,7 @@ impl PrivateTypes {
         let mut types = Vec::new();
         for listed_type in listed {
             let Some(rules) = listed_type.keyed else { continue };
-            if rules.private.is_none() || !listed_type.standing.is_active() {
+            if rules.private.is_none() {
                 continue;
             }
 

@@ -63,8 +63,8 @@ static MEMORY: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// `http://USER:PASSWORD@HOST:PORT`. The proxy is bypassed for this machine and for the
 /// comma-separated entries in NO_PROXY: hosts, domains, addresses or ranges such as 10.0.0.0/8,
 /// each with an optional port, or `*`. The lowercase `https_proxy` and `no_proxy` take precedence.
-/// Webhooks and a node's requests to its sign-in provider also use the proxy; connections between
-/// nodes do not.
+/// Webhooks and a node's requests to its sign-in provider also use the proxy. A node uses it for
+/// another node that it cannot reach directly.
 ///
 /// `minidlt manual DIR` writes man pages and completions for bash, zsh and fish. The Debian package
 /// includes them.

@@ -46,10 +46,12 @@ struct Set {
     /// The book's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Read `decimals`, `issue`, `spend`, `assets`, `keeper`, `authority` and `dated` from this
-    /// YAML file
+    /// Read `decimals`, `issue`, `spend`, `assets`, `keeper`, `authority`, `dated` and `unit` from
+    /// this YAML file
     ///
     /// Only `issue` and `authority` can be changed later, and only a new book can get an authority.
+    /// A `unit`, which is shown beside amounts, can be added once. Programs of release 0.5.0 then
+    /// cannot verify the book's proofs.
     #[arg(long, value_name = "FILE")]
     from: PathBuf,
 }

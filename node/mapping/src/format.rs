@@ -62,6 +62,15 @@ impl Format {
         }
         let is_foreign = |name: &&String| of_type.is_closed() && !known.contains(name);
 
+        let foreign: Vec<_> = fields.iter().filter(is_foreign).cloned().collect();
+
+        // An earlier type may have that one field by chance, but not all others.
+        let lacking = match document.for_types_with {
+            Some(field) if !known.contains(&field) => Some(field),
+            Some(_) => foreign.first().cloned(),
+            None => None,
+        };
+
         let mut refused = Vec::new();
         for Refusal { path: text, message } in document.refused {
             refused.push(RefusedMark { path: path(&text)?, message });
@@ -71,13 +80,13 @@ impl Format {
             refused,
             root: path(&document.root)?,
             records: path(document.records.as_deref().unwrap_or("."))?,
-            lacking: document.for_types_with.filter(|field| !known.contains(field)),
+            lacking,
             members: compiler.record(&document.fields, of_type)?,
             statement: document
                 .statement
                 .map(|rules| StatementRules::new(rules, compiler))
                 .transpose()?,
-            foreign: fields.iter().filter(is_foreign).cloned().collect(),
+            foreign,
             fields,
             title: document.title,
             original: document.original,

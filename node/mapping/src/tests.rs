@@ -183,6 +183,19 @@ fn value_that_every_record_repeats_cannot_fill_the_memory() {
     );
 }
 
+#[test]
+fn earlier_type_with_a_field_of_its_own_keeps_its_records() {
+    let released = include_str!("../shipped/0.5.0/types/bank-entry.yaml");
+    let extended =
+        released.replace("    reference:", "    booking: {type: string}\n    reference:");
+    assert_ne!(extended, released);
+
+    let first = |type_file| {
+        mapper(type_file).read("a.xml", STATEMENT.as_bytes()).unwrap().records.remove(0).value
+    };
+    assert_eq!(first(&extended), first(released));
+}
+
 fn own(fields: &str, schema: Value) -> Result<Mapper, String> {
     let text = format!("documents: [{{title: orders, root: /orders, fields: {{{fields}}}}}]");
     Mapper::new(Some(&text), &schema, Parties::default())

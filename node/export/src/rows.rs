@@ -44,6 +44,17 @@ pub enum Format {
 }
 
 impl Format {
+    /// A warning for a file with private records, unless `submit` can recognise them in it.
+    pub fn hides_privacy(self, out: &Path) -> Option<String> {
+        (self != Self::Jsonl).then(|| {
+            format!(
+                "{} does not say which of its records are private, so loading it would publish \
+                 them; to load them, export with --format jsonl",
+                out.display()
+            )
+        })
+    }
+
     /// A warning if the file's ending promises something else. The ending does not decide: scripts
     /// rely on the default.
     pub fn misfit(self, out: &Path) -> Option<String> {

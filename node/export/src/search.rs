@@ -30,7 +30,10 @@ struct Found {
 }
 
 /// A file that gets its name when it is complete.
-pub struct SearchExport(TableFile);
+pub struct SearchExport {
+    file: TableFile,
+    has_private: bool,
+}
 
 impl SearchExport {
     /// If `fields` names no columns, they are those of the `schema`, which all records must have.
@@ -40,7 +43,8 @@ impl SearchExport {
         fields: Vec<String>,
         schema: Option<&Fields>,
     ) -> Result<Self, ExportError> {
-        TableFile::of(out, Table::new(What::Records, format, fields, schema)).map(Self)
+        let file = TableFile::of(out, Table::new(What::Records, format, fields, schema))?;
+        Ok(Self { file, has_private: false })
     }
 
     /// Adds the records of a transaction, as `GET /v1/transactions` has it: those that were
@@ -51,17 +55,22 @@ impl SearchExport {
         transaction.id = id;
         transaction.result = result;
         if transaction.shows_private() {
-            self.0.only_for_owner();
+            self.has_private = true;
+            self.file.only_for_owner();
         }
         let records = transaction.records(Place { height, position, created });
         let found: Vec<_> = records
             .filter(|record| matches.is_empty() || matches.contains(&record.index))
             .collect();
-        self.0.add_all(&found)
+        self.file.add_all(&found)
+    }
+
+    pub fn has_private(&self) -> bool {
+        self.has_private
     }
 
     pub fn finish(self) -> Result<u64, ExportError> {
-        self.0.finish()
+        self.file.finish()
     }
 }
 

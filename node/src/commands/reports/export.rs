@@ -180,6 +180,7 @@ impl ExportCommand {
             say::note(format_args!(
                 "{count} of them {are} private: only the holders may have the file"
             ));
+            self.format.hides_privacy(&self.out).iter().for_each(say::warn);
         }
         if !empty.is_empty() {
             let fields = empty.join(", ");

@@ -259,6 +259,9 @@ impl Transactions {
 
         report.finish();
         if let (Some(file), Some(out)) = (file, &self.out) {
+            if file.has_private() {
+                self.format.hides_privacy(out).iter().for_each(say::warn);
+            }
             writeln!(say::out(), "{} in {}", counted(file.finish()?, "record"), out.display())?;
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! A command pays, agrees to pay or publishes only what its user's input states. The simulator has
 //! the variety.
 
+mod agreements;
 mod payments;
 mod publication;
 
@@ -29,6 +30,13 @@ impl Office {
     fn run(&self, user: &str, line: &str, code: i32, parts: &[&str]) -> String {
         self.0.wait_agreed();
         expect(&self.0, user, line, code, parts)
+    }
+
+    /// Creates a record.
+    #[track_caller]
+    fn put(&self, user: &str, record_type: &str, record: Value) {
+        self.write("record.json", record);
+        self.run(user, &format!("submit record.json --type {record_type}"), 0, &["1 new"]);
     }
 
     fn path(&self, file: &str) -> PathBuf {

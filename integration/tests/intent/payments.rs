@@ -4,12 +4,12 @@ use serde_json::{Value, json};
 
 use super::Office;
 
-const BANK: &str = "admin";
-const ALDER: &str = "alder";
-const BIRCH: &str = "birch";
+pub const BANK: &str = "admin";
+pub const ALDER: &str = "alder";
+pub const BIRCH: &str = "birch";
 const CEDAR: &str = "cedar";
 
-const NETWORK: &str = "
+pub const NETWORK: &str = "
 organisations: [Bank, Alder, Birch, Cedar]
 nodes: [{organisation: Bank}]
 users:
@@ -95,7 +95,7 @@ impl Office {
     }
 
     #[track_caller]
-    fn assert_alder_has(&self, amount: u64) {
+    pub(super) fn assert_alder_has(&self, amount: u64) {
         let balance = format!(r#""balance":"{amount}""#);
         self.run(BANK, "balance list cash --account Alder --json", 0, &[&balance]);
     }

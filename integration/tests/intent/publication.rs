@@ -1,3 +1,5 @@
+use std::fs;
+
 use minidlt_client::{Client, ClientError, block_on, keyed::Request};
 use serde_json::json;
 
@@ -62,6 +64,8 @@ fn rows_are_published_only_if_they_are_known_or_said_to_be_public() {
     step_does_not_go_to_a_public_namesake(&office);
     forgotten_type_is_noticed_by_any_heading(&office);
     library_has_the_same_guards(&office);
+    export_is_not_published_by_force(&office);
+    type_that_became_private_keeps_its_guards(&office);
     another_members_node_cannot_tell(&mut office);
 
     let everything = office.run(OUTSIDER, "transactions", 0, &["D-2", "D-3", "D-4"]);
@@ -73,6 +77,39 @@ fn force_keeps_a_private_row_private(office: &Office) {
     let load = "submit more.csv --type deal --force";
     office.run(OFFICER, &format!("{load} --public-only --check"), 0, &["2 records public"]);
     office.run(OFFICER, load, 0, &["1 new, 1 unchanged"]);
+}
+
+fn export_is_not_published_by_force(office: &Office) {
+    let warning = "does not say which of its records are private";
+    office.run(OFFICER, "transactions --type deal --format csv --out deals-1.csv", 0, &[warning]);
+    office.run(OFFICER, "export records --type deal --format csv --out deals-2.csv", 0, &[warning]);
+
+    office.run(OFFICER, "export records --type deal --out deals.jsonl", 0, &[]);
+    office.run(OFFICER, "submit deals.jsonl --type request --force", 2, &["export of a private"]);
+}
+
+fn type_that_became_private_keeps_its_guards(office: &Office) {
+    let set_type = |rest: &str| {
+        let schema = "schema: {properties: {code: {}, client: {}, price: {}}}";
+        office.write("offer.yaml", format!("{schema}\nkey: [code]\n{rest}"));
+        office.run(OUTSIDER, "record-type set offer --from offer.yaml --out offer.json", 0, &[]);
+        office.run(OFFICER, "endorse offer.json", 0, &[]);
+        office.run(OUTSIDER, "send offer.json", 0, &[]);
+        fs::remove_file(office.path("offer.json")).expect("the file");
+    };
+    set_type("");
+    office.put(OFFICER, "offer", json!({"code": "O-1", "client": "Seller"}));
+    office.run(OFFICER, "submit record.json --type offer --private-to Seller", 0, &["1 new"]);
+    set_type("private: {holders: [/client]}");
+
+    office.write("row.json", json!({"code": "O-1", "client": "Seller", "price": SECRET}));
+    office.run(OFFICER, &format!("record set offer O-1 price={SECRET}"), 2, &["held privately"]);
+    office.run(OFFICER, "submit row.json --type offer --amend --force", 2, &["private to Seller"]);
+
+    office.run(OUTSIDER, "record-type suspend offer --out offer.json", 0, &[]);
+    office.run(OFFICER, "endorse offer.json", 0, &[]);
+    office.run(OUTSIDER, "send offer.json", 0, &[]);
+    office.run(OFFICER, "submit row.json", 2, &["private type offer"]);
 }
 
 fn damaged_key_is_not_published(office: &Office) {
@@ -103,6 +140,7 @@ fn step_does_not_go_to_a_public_namesake(office: &Office) {
         office.run(OFFICER, &format!("{quote} {choice}"), 1, &both);
     }
     office.run(OFFICER, &format!("{quote} R-1 --private-to Seller"), 0, &["1 record quoted"]);
+    office.run(OFFICER, &format!("{quote} R-1"), 1, &["2 records have this key"]);
 
     let amend = "record set request R-1@Outsider note=late --check";
     office.run(OFFICER, amend, 0, &["1 record public", "submitter of Outsider"]);

@@ -1,6 +1,7 @@
 //! Rehearsing a change of an application, on networks in memory.
 
 mod acceptance;
+mod changes;
 mod export;
 mod hosted;
 mod manual;

@@ -60,6 +60,17 @@ mod tests {
     use super::*;
 
     #[test]
+    fn claims_may_have_times_and_booleans_as_text() {
+        for (verified, name) in [("true", "a@x"), ("false", "a@x (not verified)")] {
+            let claims = serde_json::json!({
+                "iss": "https://x", "aud": "c", "sub": "4711", "iat": 0, "exp": 1,
+                "auth_time": "2026-01-04T10:00:00.123Z", "email": "a@x", "email_verified": verified,
+            });
+            assert_eq!(account_name(&serde_json::from_str(&claims.to_string()).unwrap()), name);
+        }
+    }
+
+    #[test]
     fn account_name_passes_for_an_address_only_if_that_is_verified() {
         for (more, name) in [
             (r#""email": "a@x", "email_verified": true, "upn": "u@x""#, "a@x"),

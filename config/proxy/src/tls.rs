@@ -55,12 +55,12 @@ impl TlsConnector {
         self.session(host)?.connect(stream)
     }
 
-    /// Prepares one connection to this host.
+    /// Prepares one connection to this host. An IPv6 address may be in brackets, as in a URL.
     pub(crate) fn session(&self, host: &str) -> Result<Ssl, ErrorStack> {
         let mut session = Ssl::new(&self.0)?;
         session.param_mut().set_hostflags(X509CheckFlags::NO_PARTIAL_WILDCARDS);
 
-        if let Ok(address) = host.parse::<IpAddr>() {
+        if let Ok(address) = host.trim_matches(['[', ']']).parse::<IpAddr>() {
             // An address is not sent as the server's name (RFC 6066, 3).
             session.param_mut().set_ip(address)?;
         } else {
@@ -88,5 +88,24 @@ impl Deref for TlsConnectorBuilder {
 impl DerefMut for TlsConnectorBuilder {
     fn deref_mut(&mut self) -> &mut SslContextBuilder {
         &mut self.0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use openssl::ssl::NameType;
+
+    use super::*;
+
+    #[test]
+    fn tls_takes_no_address_for_a_server_name() {
+        let connector = TlsConnector::builder().unwrap().build();
+        for host in ["[::1]", "::1", "127.0.0.1"] {
+            let session = connector.session(host).unwrap();
+            assert_eq!(session.servername(NameType::HOST_NAME), None, "{host}");
+        }
+
+        let session = connector.session("localhost").unwrap();
+        assert_eq!(session.servername(NameType::HOST_NAME), Some("localhost"));
     }
 }

@@ -1,8 +1,18 @@
 //! Receivers that fail, and senders that are killed.
 
-use std::{collections::BTreeSet, fs, process::Command, slice, time::Instant};
+use std::{
+    collections::BTreeSet,
+    fs,
+    io::{Read as _, Write as _},
+    net::{TcpListener, TcpStream},
+    process::Command,
+    slice,
+    sync::mpsc,
+    thread,
+    time::Instant,
+};
 
-use minidlt_integration::{Cluster, Mode, Random, figures, free_base_port, run, until};
+use minidlt_integration::{Cluster, Mode, PATIENCE, Random, figures, free_base_port, run, until};
 use serde_json::{Value, json};
 
 use super::{Receiver, SECRETS, commit, configure, deliver, says};
@@ -226,6 +236,53 @@ fn batch_is_halved_down_to_the_event_that_is_refused() {
             .collect::<Vec<_>>(),
         [0, 5]
     );
+}
+
+/// Accepts a request with at most `limit` bytes, and returns its events. Breaks off a larger one.
+fn take_small(mut stream: TcpStream, limit: usize) -> Vec<Value> {
+    let mut head = Vec::new();
+    while !head.ends_with(b"\r\n\r\n") {
+        let mut byte = [0];
+        stream.read_exact(&mut byte).unwrap();
+        head.extend(byte);
+    }
+    let head = String::from_utf8(head).unwrap();
+    let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
+    let length: usize = length.unwrap().parse().unwrap();
+
+    if length > limit {
+        // Closing with unread bytes resets the connection.
+        stream.peek(&mut [0]).unwrap();
+        return Vec::new();
+    }
+
+    let mut body = vec![0; length];
+    stream.read_exact(&mut body).unwrap();
+    stream.write_all(b"HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n").unwrap();
+    serde_json::from_slice(&body).unwrap()
+}
+
+#[test]
+#[ignore = "full"]
+fn batch_is_halved_if_the_receiver_breaks_off_the_connection() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    let port = free_base_port(1);
+    let listener = TcpListener::bind(("127.0.0.1", port)).unwrap();
+    let (to_test, numbers) = mpsc::channel();
+    thread::spawn(move || {
+        for stream in listener.incoming() {
+            for event in take_small(stream.unwrap(), 2_000) {
+                to_test.send(number(&event)).unwrap();
+            }
+        }
+    });
+
+    commit_numbers(&cluster, 0..20);
+    configure(&cluster, &[("small", port, &format!("{RECORDS}, batch: 20"))]);
+    let _sender = deliver(&cluster, "trader", &[]);
+    for expected in 0..20 {
+        assert_eq!(numbers.recv_timeout(PATIENCE), Ok(expected));
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::{cell::RefCell, path::Path, time::Duration};
 
 use awc::{
     Client, ClientRequest,
+    error::SendRequestError,
     http::{
         StatusCode, Uri,
         header::{CONTENT_TYPE, RETRY_AFTER, USER_AGENT},
@@ -50,7 +51,7 @@ pub struct Endpoint {
 pub enum Answer {
     /// With whether it ended within its limits.
     Success { is_whole: bool },
-    /// The receiver objects to the body.
+    /// The receiver objects to the body, or breaks off the connection.
     Refusal(TransientError),
 }
 
@@ -100,15 +101,15 @@ impl Endpoint {
         let answer = timeout(self.timeout, request.send_body(body.to_owned())).await;
         let answer = answer
             .map_err(|_| TransientError::of(format_args!("no answer within {:?}", self.timeout)))?;
-        let mut answer = answer.map_err(|error| match error.to_string() {
-            said if said.contains("disconnected") => TransientError::of(
-                "it closes the connection without an answer; check that it has the same secret",
-            ),
-            said if said.contains("wrong version number") => {
-                TransientError::of("it does not speak TLS; does its url begin with http://?")
+        let mut answer = match answer {
+            Ok(answer) => answer,
+            // A receiver may refuse a large body without reading it. Its answer is then lost.
+            Err(error @ (SendRequestError::Send(_) | SendRequestError::Response(_))) => {
+                return Ok(Answer::Refusal(explain(&error)));
             }
-            said => TransientError::of(said),
-        })?;
+            Err(error) => return Err(explain(&error)),
+        };
+
         // Only then can the connection be used again.
         let is_whole =
             matches!(timeout(BODY_TIME, answer.body().limit(MAX_ANSWER_BYTES)).await, Ok(Ok(_)));
@@ -142,6 +143,18 @@ impl Endpoint {
             _ => ("", asked.unwrap_or_default()),
         };
         Err(setback(answer.status(), advice, wait))
+    }
+}
+
+fn explain(error: &SendRequestError) -> TransientError {
+    match error.to_string() {
+        said if said.contains("disconnected") => TransientError::of(
+            "it closes the connection without an answer; check that it has the same secret",
+        ),
+        said if said.contains("wrong version number") => {
+            TransientError::of("it does not speak TLS; does its url begin with http://?")
+        }
+        said => TransientError::of(said),
     }
 }
 

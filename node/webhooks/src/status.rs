@@ -14,17 +14,35 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 pub struct Status {
     /// The receiver has all its events up to this block.
     pub height: Height,
-    /// It has all that happened before this time.
+    /// It has all that blocks told before this time.
     pub reached: Timestamp,
     pub(super) head: Height,
     pub(super) has_caught_up: bool,
-    troubles: BTreeMap<Work, String>,
+    troubles: BTreeMap<Work, Trouble>,
+}
+
+#[derive(Debug, Clone)]
+struct Trouble {
+    why: String,
+    /// The first of the failures in a row.
+    since: Timestamp,
 }
 
 impl Status {
     /// Why it gets no events now.
     pub fn trouble(&self) -> Option<&str> {
-        self.troubles.values().next().map(String::as_str)
+        self.troubles.values().next().map(|trouble| trouble.why.as_str())
+    }
+
+    /// It has all events before this time, also those of proposals and steps, which are not in
+    /// blocks.
+    pub fn complete_until(&self) -> Timestamp {
+        self.troubles.values().map(|trouble| trouble.since).fold(self.reached, Timestamp::min)
+    }
+
+    fn fail(&mut self, work: Work, why: String, time: Timestamp) {
+        let since = self.troubles.get(&work).map_or(time, |trouble| trouble.since);
+        self.troubles.insert(work, Trouble { why, since });
     }
 }
 
@@ -93,7 +111,7 @@ impl Reporter {
     }
 
     pub fn fail(&self, work: Work, why: String) {
-        self.status.send_modify(|status| drop(status.troubles.insert(work, why.clone())));
+        self.status.send_modify(|status| status.fail(work, why.clone(), now()));
         self.warn(why);
     }
 
@@ -113,5 +131,22 @@ impl Reporter {
 
     pub fn note(&self, text: impl Display) {
         self.notices.note(format_args!("receiver {}: {text}", self.name));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn webhook_lag_counts_from_the_first_failure_while_blocks_go_on() {
+        let at = Timestamp::from_millis;
+        let mut status = Status { reached: at(30), ..Status::default() };
+        assert_eq!(status.complete_until(), at(30));
+
+        status.fail(Work::Sending, "it answers 500".into(), at(10));
+        status.fail(Work::Sending, "it answers 503".into(), at(20));
+        assert_eq!(status.complete_until(), at(10));
+        assert_eq!(status.trouble(), Some("it answers 503"));
     }
 }

@@ -67,7 +67,8 @@ fn report(statuses: &[(Name, watch::Receiver<Status>)]) -> Report {
         });
         gauges(name, help, values)
     };
-    let lag = |status: &Status| now().millis().saturating_sub(status.reached.millis()) / 1_000;
+    let lag =
+        |status: &Status| now().millis().saturating_sub(status.complete_until().millis()) / 1_000;
     let metrics =
         gauge("deliver_height", "The receiver has all its events up to this block.", |status| {
             status.height.get()

@@ -271,10 +271,31 @@ impl Subscription {
 }
 
 fn changes(Edit { before, content, .. }: &Edit, field: &str, formats: &Formats) -> bool {
+    // One who joins a private record lacks the old content, and so knows of no change.
+    if before.is_none() {
+        return false;
+    }
+
     let values = |content: &Option<Content>| {
         let found =
             content.iter().flat_map(Content::in_place).flat_map(|content| content.at(field));
         json!(found.collect::<Vec<_>>())
     };
     !formats.are_equal(field, &values(before), &values(content))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn webhook_field_has_not_changed_if_the_old_content_is_unknown() {
+        let content = |status| Content::from_json(&json!({ "status": status }));
+        let mut edit = Edit::create("invoice".parse().unwrap(), content("approved"));
+        edit.replaces = Some(1);
+        assert!(!changes(&edit, "status", &Formats::default()));
+
+        edit.before = Some(content("open"));
+        assert!(changes(&edit, "status", &Formats::default()));
+    }
 }

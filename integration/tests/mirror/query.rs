@@ -153,3 +153,19 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
         );
     }
 }
+
+#[test]
+#[ignore = "full"]
+fn time_at_the_end_of_a_year_stays_in_it_in_each_database() {
+    let fields = json!({"sold": {"type": "string", "format": "date-time"}});
+    let site = Site::start(json!({"sale": {"schema": {"properties": fields}}}));
+    site.record("sale", json!([{"sold": "2026-12-31T23:59:59.9999999Z"}]));
+    site.mirror_both();
+    site.both_give("select count(*) from sale where sold < '2027-01-01 00:00:00'", "1");
+
+    let since = |time: &str| format!("select count(*) as n from sale where sold >= '{time}'");
+    for time in ["2027-01-01T00:30:00+0100", "2026-12-31T23:59:59.9999999Z"] {
+        site.expect(&["sql", &since(time)], 0, "n\n1\n");
+    }
+    site.expect(&["sql", &since("2026-12-31T12:00:00 CET")], 0, "was compared as text");
+}

@@ -4,11 +4,18 @@
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
+    sync::{
+        Arc, LazyLock,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use rusqlite::{Connection, Error};
 
-use crate::{database::identifier, views::is_long_text};
+use crate::{
+    database::identifier,
+    views::{self, is_long_text},
+};
 
 /// Each table and view that can be hidden, with its definition if it is temporary.
 const SOURCES: &str = "
@@ -37,17 +44,29 @@ const BOOK_VIEWS: &str = "
 /// The amounts that a table of postings has in its layout.
 const AMOUNTS: &str = "
     select name, null from pragma_table_info(?) where name in ('amount', 'reserved', 'control_change') or name glob '*_after'";
-/// A time in the stored form. An offset may lack its minutes.
-const STORED_TIME: &str = "
-    select coalesce(strftime('%Y-%m-%d %H:%M:%f', upper(?1)), strftime('%Y-%m-%d %H:%M:%f', upper(?1) || ':00'))
-    where date(substr(?1, 1, 10), '+0 days') = substr(?1, 1, 10)";
+/// A time in the stored form. An offset may lack its minutes, or its colon.
+static STORED_TIME: LazyLock<String> = LazyLock::new(|| {
+    let as_written = views::stored_time("?1");
+    let with_minutes = views::stored_time("(?1 || ':00')");
+    let with_colon = views::stored_time("(substr(?1, 1, length(?1) - 2) || ':' || substr(?1, -2))");
+    format!(
+        "select coalesce({as_written}, {with_minutes},
+            case when ?1 glob '*[+-][0-9][0-9][0-9][0-9]' then {with_colon} end)
+         where date(substr(?1, 1, 10), '+0 days') = substr(?1, 1, 10)"
+    )
+});
 
 /// Creates the temporary views for a query. They change only the columns that `query` names,
 /// because there may be thousands. Returns whether a column of amounts became text.
-pub fn add_to(connection: &Connection, query: &str) -> Result<bool, Error> {
+/// `has_unread_time` is set once a time is compared as text.
+pub fn add_to(
+    connection: &Connection,
+    query: &str,
+    has_unread_time: Arc<AtomicBool>,
+) -> Result<bool, Error> {
     let parser = Connection::open_in_memory()?;
     connection.create_collation("instant", move |a, b| {
-        stored_time(&parser, a).cmp(&stored_time(&parser, b))
+        stored_time(&parser, a, &has_unread_time).cmp(&stored_time(&parser, b, &has_unread_time))
     })?;
 
     let query = query.to_ascii_lowercase();
@@ -178,7 +197,7 @@ fn pairs(
 
 /// Converts a time to its stored form. SQLite parses it, as it does in the views. Other text is
 /// returned unchanged.
-fn stored_time<'a>(parser: &Connection, text: &'a str) -> Cow<'a, str> {
+fn stored_time<'a>(parser: &Connection, text: &'a str, is_unread: &AtomicBool) -> Cow<'a, str> {
     if matches!(
         text.as_bytes().get(10..),
         Some([b' ', _, _, b':', _, _, b':', _, _, b'.', _, _, b'0'..=b'9'])
@@ -186,7 +205,12 @@ fn stored_time<'a>(parser: &Connection, text: &'a str) -> Cow<'a, str> {
         return text.into();
     }
     let time = parser
-        .prepare_cached(STORED_TIME)
+        .prepare_cached(&STORED_TIME)
         .and_then(|mut select| select.query_row([text], |row| row.get::<_, String>(0)));
+
+    // The beginning of a stored time, such as `2026-03`, compares correctly as text.
+    if time.is_err() && text.contains(':') {
+        is_unread.store(true, Ordering::Relaxed);
+    }
     time.map_or(Cow::Borrowed(text), Cow::Owned)
 }

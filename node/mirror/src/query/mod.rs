@@ -6,6 +6,7 @@ mod omissions;
 mod sum;
 
 use std::{
+    collections::BTreeSet,
     path::Path,
     sync::{
         Arc, OnceLock,
@@ -14,6 +15,7 @@ use std::{
     thread,
 };
 
+use minidlt_protocol::types::Name;
 use rusqlite::{
     Connection, Error, ErrorCode,
     hooks::{AuthAction, AuthContext, Authorization},
@@ -43,9 +45,17 @@ pub struct Answer {
     pub columns: Vec<String>,
     pub omissions: Omissions,
     rows: mpsc::Receiver<Result<Vec<Value>, MirrorError>>,
+    findings: Findings,
+}
+
+/// What the query's thread finds out about its answer.
+#[derive(Clone, Default)]
+struct Findings {
     is_rounded: Arc<AtomicBool>,
     has_text: Arc<AtomicBool>,
+    has_unread_time: Arc<AtomicBool>,
     private_view: Arc<OnceLock<(String, bool)>>,
+    mixed_views: Arc<OnceLock<Vec<String>>>,
 }
 
 impl LocalCopy {
@@ -62,12 +72,19 @@ impl LocalCopy {
     /// Starts one query on its own thread. If the answer is dropped, the thread ends at the next
     /// row.
     pub async fn query(self, select: String) -> Result<Answer, MirrorError> {
+        self.start(select, None).await
+    }
+
+    /// The same, for a member of `own`. The answer also has [`Answer::mixed_views`].
+    pub async fn query_as(self, select: String, own: Name) -> Result<Answer, MirrorError> {
+        self.start(select, Some(own)).await
+    }
+
+    async fn start(self, select: String, own: Option<Name>) -> Result<Answer, MirrorError> {
         let (to_begin, begun) = oneshot::channel();
         let (to_reader, rows) = mpsc::channel(WAITING_ROWS);
-        let [is_rounded, has_text]: [Arc<AtomicBool>; 2] = Default::default();
-        let private_view = Arc::new(OnceLock::new());
-        let flags = [is_rounded.clone(), has_text.clone()];
-        let found = private_view.clone();
+        let findings = Findings::default();
+        let found = findings.clone();
 
         thread::spawn(move || {
             let Self(mut connection) = self;
@@ -77,14 +94,15 @@ impl LocalCopy {
                     drop(sender.send((columns, omissions)));
                 }
             };
-            let ended = prepare(&mut connection, &select, flags, found).and_then(|omissions| {
-                run(
-                    &connection,
-                    &select,
-                    |columns| begin(columns, omissions),
-                    |row| to_reader.blocking_send(Ok(row)).is_ok(),
-                )
-            });
+            let ended =
+                prepare(&mut connection, &select, own.as_ref(), found).and_then(|omissions| {
+                    run(
+                        &connection,
+                        &select,
+                        |columns| begin(columns, omissions),
+                        |row| to_reader.blocking_send(Ok(row)).is_ok(),
+                    )
+                });
 
             let failure = ended.err().map(|error| explain(&connection, &error));
             // Close the connection first, so that SQLite cleans up its log before the program can
@@ -96,7 +114,7 @@ impl LocalCopy {
         });
 
         let (columns, omissions) = begun.await.unwrap_or_default();
-        let mut answer = Answer { columns, omissions, rows, is_rounded, has_text, private_view };
+        let mut answer = Answer { columns, omissions, rows, findings };
         if answer.columns.is_empty() {
             // The query has not started, and the channel of rows has the error.
             answer.next().await?;
@@ -113,17 +131,28 @@ impl Answer {
     /// If the query reads only the public records of a private type, returns the name of that view,
     /// and whether the type can have any public records.
     pub fn private_view(&self) -> Option<&(String, bool)> {
-        self.private_view.get()
+        self.findings.private_view.get()
+    }
+
+    /// The views of other types of which the query reads only the public records, although the
+    /// organisation has private ones, too.
+    pub fn mixed_views(&self) -> &[String] {
+        self.findings.mixed_views.get().map_or(&[], Vec::as_slice)
+    }
+
+    /// Whether a column of times was compared with a time in an unknown form, and so as text.
+    pub fn has_unread_time(&self) -> bool {
+        self.findings.has_unread_time.load(Ordering::Relaxed)
     }
 
     /// Whether a `sum` had more digits than a number of SQLite holds.
     pub fn is_rounded(&self) -> bool {
-        self.is_rounded.load(Ordering::Relaxed)
+        self.findings.is_rounded.load(Ordering::Relaxed)
     }
 
     /// Whether an amount was kept as text, because a number would round it.
     pub fn has_text_amounts(&self) -> bool {
-        self.has_text.load(Ordering::Relaxed)
+        self.findings.has_text.load(Ordering::Relaxed)
     }
 }
 
@@ -132,9 +161,10 @@ impl Answer {
 fn prepare(
     connection: &mut Connection,
     select: &str,
-    [is_rounded, has_text]: [Arc<AtomicBool>; 2],
-    private_view: Arc<OnceLock<(String, bool)>>,
+    own: Option<&Name>,
+    findings: Findings,
 ) -> Result<Omissions, Error> {
+    let Findings { is_rounded, has_text, has_unread_time, private_view, mixed_views } = findings;
     let private = "select v.name, (e.entry ->> '$.keyed.private.converted') is 1
                    from ledger_views v join ledger_entries e on e.kind = 'record-type' and e.name = v.type
                    where e.entry -> '$.keyed.private' is not null and not instr(lower(?), v.name || '_private')";
@@ -145,7 +175,7 @@ fn prepare(
 
     sum::add_to(connection, is_rounded)?;
     arithmetic::add_to(connection, &has_text)?;
-    has_text.store(comparison::add_to(connection, select)?, Ordering::Relaxed);
+    has_text.store(comparison::add_to(connection, select, has_unread_time)?, Ordering::Relaxed);
 
     connection.execute_batch(&format!(
         "pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"
@@ -182,7 +212,12 @@ fn prepare(
     // Preparing the statement runs the authorizer, which reports the tables and views that it
     // reads.
     connection.prepare(select)?;
-    Omissions::of(connection, select, &sources.try_iter().collect())
+    let sources: BTreeSet<String> = sources.try_iter().collect();
+    if let Some(own) = own {
+        let views = omissions::mixed_views(connection, &sources, own)?;
+        mixed_views.get_or_init(|| views);
+    }
+    Omissions::of(connection, select, &sources)
 }
 
 /// Runs a query. `begin` receives the column names. `give` receives each row, and returns whether

@@ -2,10 +2,28 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_protocol::inventory::{Gap, Gaps};
+use minidlt_client_base::time::now;
+use minidlt_protocol::{
+    inventory::{Gap, Gaps},
+    types::Name,
+};
 use rusqlite::{Connection, Error};
 
-use crate::layout::GAPS;
+use crate::{layout::GAPS, row::time_text};
+
+/// The types that are not private, each with its view.
+const OPEN_TYPES: &str = "
+    select v.type, v.name from ledger_views v
+    join ledger_entries e on e.kind = 'record-type' and e.name = v.type
+    where e.entry -> '$.keyed.private' is null order by v.name";
+/// The private records of a type that an organisation has at a time.
+const HELD: &str = "
+    select 1 from main.ledger_holders h cross join main.ledger_commitments c
+    where c.id = h.record and c.type = ?1 and h.organisation = ?2
+    and (c.until is null or c.until > ?3)
+    and not exists (select 1 from main.ledger_purges p where p.record = c.id)
+    and not exists (select 1 from main.ledger_purges p
+        where p.tag = c.tag and p.type = c.type and p.holders = c.holders)";
 
 #[derive(Debug, Default)]
 pub struct Omissions {
@@ -45,6 +63,31 @@ impl Omissions {
         }
         Ok(omissions)
     }
+}
+
+/// Returns the views among `sources` whose type is not private, but has private records of `own`
+/// that the query does not read.
+pub(super) fn mixed_views(
+    connection: &Connection,
+    sources: &BTreeSet<String>,
+    own: &Name,
+) -> Result<Vec<String>, Error> {
+    let reads = |view: &str| sources.contains(view) || sources.contains(&format!("{view}_history"));
+    let time = time_text(now());
+    let mut held = connection.prepare(HELD)?;
+    let mut types = connection.prepare(OPEN_TYPES)?;
+
+    let mut mixed = Vec::new();
+    let mut rows = types.query([])?;
+    while let Some(row) = rows.next()? {
+        let record_type: String = row.get(0)?;
+        let view: String = row.get(1)?;
+        let reads_only_public = reads(&view) && !reads(&format!("{view}_private"));
+        if reads_only_public && held.exists([record_type.as_str(), own.as_str(), time.as_str()])? {
+            mixed.push(view);
+        }
+    }
+    Ok(mixed)
 }
 
 /// Returns the missing private records of the types whose views the query reads, or else of all

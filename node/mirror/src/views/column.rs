@@ -99,7 +99,13 @@ impl Column {
             Kind::Date => format!("{text} ~ '^{DAY}$'"),
             Kind::Time => format!("{text} ~ '^{DAY}{TIME}$'"),
         };
-        format!("case when {fits} then {text}::{} end", self.kind.name())
+
+        // The cast would round to microseconds, and so could move a time into the next day.
+        let value = match self.kind {
+            Kind::Time => format!(r"regexp_replace({text}, '([.][0-9]{{6}})[0-9]+', '\1')"),
+            _ => text,
+        };
+        format!("case when {fits} then {value}::{} end", self.kind.name())
     }
 
     /// Only with what SQLite 3.26 has, so that other programs can read the file.
@@ -115,7 +121,8 @@ impl Column {
             Kind::Date => format!("case when {is_day} and length({value}) = 10 then {value} end"),
             Kind::Time => format!(
                 "case when {is_day} and upper({value}) glob '??????????T[0-2]?:??:??*[Z+-]*' then \
-                 strftime('%Y-%m-%d %H:%M:%f', upper({value})) end"
+                 {} end",
+                stored_time(&value)
             ),
             Kind::Number => {
                 // An integer from 2^63 on would be rounded, so it stays text. With two paths, it
@@ -179,6 +186,16 @@ impl Column {
             literal(&self.field)
         )
     }
+}
+
+/// The SQL that gives a time in the form that SQLite stores. Digits after the milliseconds are cut
+/// off, because rounding could move the time into the next day.
+pub fn stored_time(text: &str) -> String {
+    format!(
+        "strftime('%Y-%m-%d %H:%M:%f', upper(case when substr({text}, 20) glob \
+         '.[0-9][0-9][0-9][0-9]*' then substr({text}, 1, 23) || ltrim(substr({text}, 24), \
+         '0123456789') else {text} end))"
+    )
 }
 
 /// Whether a value is text with more digits than the 15 that a float of SQLite is sure to keep.

@@ -20,7 +20,10 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use self::column::{Column, Kind};
-pub use self::{column::is_long_text, names::is_keyword};
+pub use self::{
+    column::{is_long_text, stored_time},
+    names::is_keyword,
+};
 use crate::{
     database::{Database, Dialect, identifier, literal},
     error::MirrorError,

@@ -1,5 +1,7 @@
 //! `minidlt sql`: brings a local copy up to date, and queries it.
 
+mod book_filter;
+
 use std::{
     fs::DirBuilder,
     io,
@@ -93,9 +95,11 @@ impl SqlCommand {
             } else {
                 self.update(session, &path, &mut partial).await?
             };
-            partial
-                .retain(|book| !query.contains("book = '") || query.contains(&format!("'{book}'")));
-            let mut answer = copy.query(query).await?;
+            if let Some(selected) = book_filter::only_book(&query) {
+                partial.retain(|book| book.as_str() == selected);
+            }
+
+            let mut answer = copy.query_as(query, own.clone()).await?;
             if let Some((view, has_public)) = answer.private_view() {
                 let what = format!(
                     "{view} has only public records, but its type is private; query {view}_private \
@@ -106,6 +110,13 @@ impl SqlCommand {
                 }
                 self.warn_or_fail(what)?;
             }
+            for view in answer.mixed_views() {
+                self.warn_or_fail(format!(
+                    "{view} has only public records, but {own} has private ones of its type; query \
+                     {view}_private too, with --private"
+                ))?;
+            }
+
             let Omissions { gaps, books, named_book, reads_books } =
                 std::mem::take(&mut answer.omissions);
             if let Some(book) = named_book {
@@ -132,6 +143,12 @@ impl SqlCommand {
                 })
                 .await?;
             report.finish();
+            if answer.has_unread_time() {
+                say::warn(
+                    "a time in an unknown form was compared as text, so rows may be missing; write \
+                     it as '2026-01-31T08:00:00+01:00'",
+                );
+            }
             if answer.is_rounded() {
                 say::warn(
                     "a sum has more than 15 digits, and was rounded; decimal_sum(x) gives all of \

@@ -8,6 +8,8 @@ mod connections;
 mod faults;
 mod gaps;
 mod kills;
+mod migration;
+mod namesakes;
 mod private;
 mod publication;
 mod query;

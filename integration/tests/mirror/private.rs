@@ -215,3 +215,53 @@ fn private_batches_are_copied_with_keys_holders_and_links() {
         site.mirror(to, "--verify --private", 0, "are what the ledger says");
     }
 }
+
+/// A site with one public and one private record of the type `memo`.
+fn with_memos() -> Site {
+    let site = Site::start(json!({"memo": {"schema": {}}, "fee": {"schema": {}}}));
+    site.record("memo", json!([{"text": "public"}]));
+    fs::write(site.cluster.directory.path().join("in.json"), r#"{"text": "private"}"#).unwrap();
+    site.expect(&["submit", "in.json", "--type", "memo", "--private-to", "Org01", "--wait"], 0, "");
+    site
+}
+
+#[test]
+#[ignore = "full"]
+fn mirror_check_tells_a_deleted_private_record_from_one_that_is_not_fetched_yet() {
+    let site = with_memos();
+    for to in [POSTGRES, SQLITE] {
+        site.mirror(to, "--once --private", 0, "has all blocks");
+        site.query(to, "delete from ledger_private");
+        site.mirror(to, "--verify --private", 1, "is missing");
+
+        site.mirror(to, "--once", 0, "has all blocks");
+        site.mirror(to, "--verify --private", 0, "not compared: 1 private record");
+    }
+}
+
+#[test]
+#[ignore = "full"]
+fn mirror_hides_a_restored_file_with_private_records() {
+    let site = with_memos();
+    let file = site.cluster.directory.path().join(SQLITE);
+    site.mirror(SQLITE, "--once --private", 0, "has all blocks");
+
+    for (before, after) in [(0o640, 0o640), (0o644, 0o600)] {
+        fs::set_permissions(&file, fs::Permissions::from_mode(before)).unwrap();
+        site.mirror(SQLITE, "--once", 0, "has all blocks");
+        assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, after);
+    }
+}
+
+#[test]
+#[ignore = "full"]
+fn query_of_public_records_tells_of_the_private_ones_of_their_type() {
+    let site = with_memos();
+    let omission = "query memo_private too";
+    site.expect(&["sql", "select count(*) from memo"], 0, omission);
+    site.expect(&["sql", "--complete", "select count(*) from memo"], 1, omission);
+
+    let both = "select _content from memo union all select _content from memo_private";
+    site.expect(&["sql", "--complete", "--private", both], 0, "private");
+    site.expect(&["sql", "--complete", "select count(*) from fee"], 0, "0");
+}

@@ -52,23 +52,53 @@ pub async fn update(
     is_wanted: &str,
     after: u64,
 ) -> Result<u64, MirrorError> {
-    let records = format!(
-        "from ledger_holders h cross join ledger_commitments c where c.id = h.record and {}
-         and not exists (select 1 from ledger_private v where v.id = c.id)",
-        is_held(database, own, now()).await?
-    );
+    let records = missing_records(database, own).await?;
     let extracts = format!("from ledger_extracts e where {is_wanted} and not {IS_COPIED}");
     let is_restatement = is_restatement();
     let script = format!(
         "delete from {GAPS} where not exists (select 1 {records} and h.height = {GAPS}.height and h.record = {GAPS}.id)
             and not exists (select 1 {extracts} and e.id = {GAPS}.id) and not {is_restatement};
-         insert into {GAPS} select c.id, h.height, c.type, null, false {records} and h.height > {after}
-            on conflict do nothing;
-         {}",
+         {} {}",
+        insert_record_gaps(&records, after + 1),
         insert_extract_gaps(&format!("{is_wanted} and not {IS_COPIED} and e.height > {after}"))
     );
     database.execute_atomically(&script).await?;
     Ok(database.value("select max(height) from ledger_blocks").await?.unwrap_or_default())
+}
+
+/// The clauses `from` and `where` for the commitments `c` that the organisation holds by `h`, and
+/// whose contents the copy lacks.
+async fn missing_records(database: &Database, own: &Name) -> Result<String, MirrorError> {
+    Ok(format!(
+        "from ledger_holders h cross join ledger_commitments c where c.id = h.record and {}
+         and not exists (select 1 from ledger_private v where v.id = c.id)",
+        is_held(database, own, now()).await?
+    ))
+}
+
+fn insert_record_gaps(records: &str, from: u64) -> String {
+    format!(
+        "insert into {GAPS} select c.id, h.height, c.type, null, false {records}
+         and h.height >= {from} on conflict do nothing;"
+    )
+}
+
+/// Adds the missing records from this block on, within the caller's transaction.
+pub async fn add_records(database: &Database, own: &Name, from: u64) -> Result<(), MirrorError> {
+    let records = missing_records(database, own).await?;
+    database.execute(&insert_record_gaps(&records, from)).await
+}
+
+/// The SQL condition that the copy admits to lacking the commitment `c`. It is always true where
+/// the gaps cannot be read, as at some subscribers and standbys.
+pub async fn is_listed(database: &Database) -> Result<String, MirrorError> {
+    let may_be_unlogged = source(database).await? != GAPS;
+    let is_hidden =
+        may_be_unlogged && !database.query("select 1 where pg_is_in_recovery()").await?.is_empty();
+    if is_hidden || !database.has(GAPS).await? {
+        return Ok("true".into());
+    }
+    Ok(format!("exists (select 1 from {GAPS} g where g.id = c.id)"))
 }
 
 /// The SQL condition that a gap stands for a restatement, whose row has a root of zeros.

@@ -127,6 +127,24 @@ impl Mirror {
         layout::migrate(&database).await?;
         book_layout::migrate(&database, is_new).await?;
         layout::check_network(&database, &lineage).await?;
+        if let Some(height) = layout::fourth::migrate(&database).await? {
+            self.session.notices.note(format_args!(
+                "the blocks from {height} on are copied again, once: an earlier release wrote them \
+                 without knowing their rules"
+            ));
+        }
+
+        // A restored file may have lost its mode. Access for a group is taken as intended.
+        if database.has(layout::PRIVATE.name).await?
+            && database.is_world_readable()
+            && let Err(error) = database.hide_files()
+        {
+            self.session.notices.warn(format_args!(
+                "all users can read the private records in {}; have its owner run chmod 600 on it \
+                 ({error})",
+                self.target
+            ));
+        }
 
         if let Some(height) = self.redo_from {
             layout::delete_from(&database, height).await?;

@@ -31,7 +31,7 @@ use crate::{
     holding::{Holding, PAGE, PrivateStorage},
     layout::{
         EXTRACTS, GAPS, HOLDERS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP,
-        PRIVATE_POSTINGS, PRIVATE_STEP, PURGES,
+        PRIVATE_LINKS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES,
     },
     private_keys::{KeyedType, RecordVersions, TYPE_COLUMNS, backfill},
     purges::{self, is_held},
@@ -180,7 +180,9 @@ impl Contents {
 
         if !database.has("ledger_private_by_key").await? {
             database.begin().await?;
-            database.execute(&keeping.of(&database.dialect().of(PRIVATE_KEYS_STEP))).await?;
+            for step in [PRIVATE_KEYS_STEP, PRIVATE_LINKS_STEP] {
+                database.execute(&keeping.of(&database.dialect().of(step))).await?;
+            }
             backfill(database, lineage).await?;
             database.execute("commit").await?;
         }
@@ -190,6 +192,10 @@ impl Contents {
 
         let extracts = Extracts::of(database, own).await?;
         gaps::add_extracts(database, &extracts.is_wanted(), 0).await?;
+        if keeping == PrivateStorage::Database {
+            gaps::add_records(database, own, 0).await?;
+        }
+
         let fetches = wanted.is_some();
         // `has_remains` starts as true, because a killed run may have left deleted rows in the
         // files.
@@ -271,7 +277,10 @@ impl Contents {
                  corrects it: {difference}"
             ));
         }
-        self.lacking = gaps::count(database).await?;
+        // Until then, the gaps include records that have not been requested yet.
+        if self.are_gaps_current {
+            self.lacking = gaps::count(database).await?;
+        }
 
         // A query reports only the books that concern it.
         if self.keeping == PrivateStorage::Database {
@@ -299,6 +308,13 @@ impl Contents {
         self.are_gaps_current &= ![HOLDERS, EXTRACTS, PURGES].contains(&table);
         if table == HOLDERS && self.fetches {
             self.records.due.get_or_insert_with(Instant::now);
+        }
+        // A record is a gap until it is stored, so that a check can tell it from a deleted one.
+        if table == HOLDERS
+            && self.keeping == PrivateStorage::Database
+            && let Some(first) = rows.first()
+        {
+            gaps::add_records(database, &self.own, database.cell(first, 0)?).await?;
         }
         if table == EXTRACTS {
             self.heed_extracts(database, rows).await?;
@@ -390,6 +406,7 @@ impl Contents {
 
         database.begin().await?;
         database.insert(PRIVATE, &rows.values().cloned().collect::<Vec<_>>()).await?;
+        gaps::close(database, &rows.keys().copied().collect::<Vec<_>>()).await?;
         database.execute("commit").await?;
         failure.map_or(Ok(()), |error| Err(self.records.fail(error)))?;
 

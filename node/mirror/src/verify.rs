@@ -14,6 +14,7 @@ use crate::{
     error::{Fault, MirrorError},
     extracts::{self, Extracts},
     feed::{Delivery, Feed, FeedEvent},
+    gaps,
     layout::{self, BLOCKS, CHAIN, IS_COPIED, PRIVATE, PRIVATE_POSTINGS},
     posting_columns,
     private::{holdings, rows},
@@ -66,15 +67,16 @@ pub async fn verify(
 
     if database.has(PRIVATE.name).await? && check.verdict.differences.is_empty() {
         let is_filtered = "select 1 where row_security_active('ledger_private')";
-        if database.dialect() == Dialect::Postgres && !database.query(is_filtered).await?.is_empty()
-        {
+        let may_hide_rows = database.dialect() == Dialect::Postgres
+            && !database.query(is_filtered).await?.is_empty();
+        if may_hide_rows {
             let warning = "row security may hide private records from this role; to check all, \
                            verify as the tables' owner";
             session.notices.warn(format_args!("{warning}"));
         }
 
         if private {
-            check.contents(session).await?;
+            check.contents(session, may_hide_rows).await?;
         } else {
             check.verdict.unchecked =
                 database.value("select count(*) from ledger_private").await?.unwrap_or(0)
@@ -153,8 +155,12 @@ impl Check<'_> {
     }
 
     /// Compares the stored private records with the nodes' contents, and reports records that the
-    /// copy should not have.
-    async fn contents(&mut self, session: &Session) -> Result<(), MirrorError> {
+    /// copy should not have, or has lost.
+    async fn contents(
+        &mut self,
+        session: &Session,
+        may_hide_rows: bool,
+    ) -> Result<(), MirrorError> {
         let database = self.database;
         let own = &session.user.identity.organisation;
         let mut after = Place::default();
@@ -179,15 +185,19 @@ impl Check<'_> {
         )
         .await?;
 
-        // A missing record is not a difference, because a mirror fetches it by itself.
-        let is_there = "exists (select 1 from ledger_private p where p.id = c.id)";
+        // A mirror lists each record as a gap until it has fetched it. Any other must be there.
+        let is_excused =
+            if may_hide_rows { "true".into() } else { gaps::is_listed(database).await? };
+        let is_expected = format!(
+            "(exists (select 1 from ledger_private p where p.id = c.id) or not {is_excused})"
+        );
         self.verdict.unchecked = database
-            .value(&format!("select count(*) from ({held} and not {is_there}) m"))
+            .value(&format!("select count(*) from ({held} and not {is_expected}) m"))
             .await?
             .unwrap_or(0);
 
         while self.verdict.differences.len() < MOST_NAMED {
-            let page = holdings(database, session, after, is_there).await?;
+            let page = holdings(database, session, after, &is_expected).await?;
             let Some(last) = page.last() else { break };
             after = last.place;
 

@@ -75,7 +75,7 @@ pub enum Dialect {
 
 /// What SQLite has instead. With the last one, version 3.40 would read all revisions of a record to
 /// find the next.
-const SQLITE: [(&str, &str); 16] = [
+const SQLITE: [(&str, &str); 17] = [
     ("jsonb_array_elements", "json_each"),
     (
         "create or replace view ledger_private_revisions",
@@ -84,6 +84,10 @@ const SQLITE: [(&str, &str); 16] = [
     (
         "create or replace view ledger_private_current",
         "drop view ledger_private_current; create view ledger_private_current",
+    ),
+    (
+        "create or replace view ledger_private_links",
+        "drop view ledger_private_links; create view ledger_private_links",
     ),
     ("create or replace view", "create view"),
     ("grant select on ledger_private_gaps to public;", ""),
@@ -206,6 +210,11 @@ impl Database {
     /// Lets only their owner read the files of SQLite.
     pub fn hide_files(&self) -> Result<(), MirrorError> {
         self.sqlite().map_or(Ok(()), Sqlite::hide_files).map_err(|fault| self.fault(fault))
+    }
+
+    /// Whether all users of the machine may read a file of SQLite.
+    pub fn is_world_readable(&self) -> bool {
+        self.sqlite().is_some_and(Sqlite::is_world_readable)
     }
 
     /// Writes the cells as the database would give them back.

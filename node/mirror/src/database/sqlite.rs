@@ -105,13 +105,20 @@ impl Sqlite {
     }
 
     pub(super) fn hide_files(&self) -> Result<(), Fault> {
-        let mut files = ["", "-wal"]
-            .into_iter()
-            .map(|ending| beside(&self.path, ending))
-            .filter(|file| file.exists());
-        files
+        self.files()
             .try_for_each(|file| fs::set_permissions(file, Permissions::from_mode(0o600)))
             .map_err(of_file)
+    }
+
+    pub(super) fn is_world_readable(&self) -> bool {
+        let mut found = self.files().filter_map(|file| fs::metadata(file).ok());
+        found.any(|file| file.permissions().mode() & 0o004 != 0)
+    }
+
+    /// The files that have rows.
+    fn files(&self) -> impl Iterator<Item = PathBuf> {
+        let files = ["", "-wal"].map(|ending| beside(&self.path, ending));
+        files.into_iter().filter(|file| file.exists())
     }
 }
 

@@ -1,6 +1,8 @@
 //! The tables of a mirror, and how far they reach. They are stored data: a released step is never
 //! changed, only followed by another one.
 
+pub mod fourth;
+
 use minidlt_client_base::follower::Position;
 use minidlt_protocol::{genesis::Lineage, types::Height};
 
@@ -15,8 +17,8 @@ pub const GAPS: &str = "ledger_private_gaps";
 /// Whether the copy has the extract `e`.
 pub const IS_COPIED: &str = "exists (select 1 from ledger_private_extracts x where x.id = e.id)";
 
-/// Today's layout. The module `book_layout` takes the last step to it.
-const LATEST: usize = 3;
+/// Today's layout. The modules `book_layout` and [`fourth`] take the last two steps to it.
+const LATEST: usize = 4;
 /// Each step makes the next layout, and writes its number to `ledger_mirror`: for PostgreSQL, and
 /// for SQLite.
 const STEPS: [[&str; 2]; 2] = [
@@ -41,6 +43,7 @@ const ADDED_TO_REBUILT: &str = "select coalesce(group_concat(sql || char(10) || 
                                 name != 'ledger_commitments_by_tag'";
 pub const PRIVATE_STEP: &str = include_str!("private.sql");
 pub const PRIVATE_KEYS_STEP: &str = include_str!("private-2.sql");
+pub const PRIVATE_LINKS_STEP: &str = include_str!("private-links.sql");
 
 pub const BLOCKS: Table =
     Table::new("ledger_blocks", 1, "height, network, hash, created, proposer, transactions");
@@ -198,8 +201,19 @@ pub fn insert_extract_gaps(condition: &str) -> String {
     )
 }
 
-/// Deletes the rows of this block and all later ones. Views and their columns stay.
+/// Deletes the rows of this block and all later ones, and all private contents. Views and their
+/// columns stay.
 pub async fn delete_from(database: &Database, height: Height) -> Result<(), MirrorError> {
+    let mut script = deletion_from(database, height).await?;
+    if database.has(PRIVATE.name).await? {
+        script += "delete from ledger_private;";
+    }
+    database.execute_atomically(&script).await
+}
+
+/// The script that deletes the public rows from this block on, and all private rows except the
+/// contents of records.
+async fn deletion_from(database: &Database, height: Height) -> Result<String, MirrorError> {
     let later = match height {
         Height::GENESIS => "true".into(),
         _ => format!("height >= {height}"),
@@ -209,12 +223,12 @@ pub async fn delete_from(database: &Database, height: Height) -> Result<(), Mirr
     if database.has(GAPS).await? {
         script += &insert_extract_gaps(IS_COPIED);
     }
-    for Table { name, .. } in [PRIVATE, PRIVATE_EXTRACTS, PRIVATE_POSTINGS, KEPT] {
+    for Table { name, .. } in [PRIVATE_EXTRACTS, PRIVATE_POSTINGS, KEPT] {
         if database.has(name).await? {
             script += &format!("delete from {name};");
         }
     }
-    database.execute_atomically(&script).await
+    Ok(script)
 }
 
 #[cfg(test)]

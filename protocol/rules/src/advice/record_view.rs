@@ -10,7 +10,7 @@ use crate::{
     edits::Targets,
     keyed::{
         Document, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Revision,
-        TypeVersion, keyed_type, references,
+        TypeVersion, keyed_type, references, split_name,
     },
     private::PrivateRefused,
     private_keyed::{
@@ -326,7 +326,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             if !kept.is_empty() {
                 kept = &kept & &references(rules, &content.record).unwrap_or_default();
             }
-            since.extend(kept.iter().map(|reference| (reference.clone(), entry.moment())));
+            since.extend(kept.iter().map(|reference| (reference.clone(), entry.clone())));
 
             for Attachment { name, bytes, sha256 } in content.attachments.into_iter().rev() {
                 // A file can occur twice, because it is repeated for a joining holder.
@@ -343,18 +343,37 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
 
         // Each reference is resolved as of the revision since which the record has had it.
         let mut links = BTreeSet::new();
-        for (reference, moment) in since {
-            links.extend(holdings.link(
-                &reference,
-                &found.revision.owner,
-                (&[], moment),
-                |_| true,
-            )?);
+        let owner = &found.revision.owner;
+        for (reference, origin) in since {
+            let mut writers = vec![&origin.author.organisation];
+            // The reference may be older than the revisions that could be read.
+            if origin.revision > 1 && kept.contains(&reference) {
+                writers.push(owner);
+            }
+
+            // A namesake that the writer could not name is an unrelated record.
+            let is_exact = self.names_exactly(&reference);
+            let counts = |target: &HeldRecord| {
+                is_exact || writers.iter().any(|writer| may_name(writer, target, holdings.own))
+            };
+            links.extend(holdings.link(&reference, owner, (&[], origin.moment()), counts)?);
         }
 
         found.revision.links = links.into_iter().collect::<Vec<_>>();
         found.revision.documents = documents;
         Ok(found)
+    }
+
+    /// Whether a reference identifies its target even if the writer does not have it: by its owner,
+    /// or as an asset with a common key, which the writer may have bought.
+    fn names_exactly(&self, (_, target, name): &Reference<'_>) -> bool {
+        let Ok((_, rules)) = keyed_type(target, self.registry) else { return false };
+        if rules.common {
+            return self.registry.books.values().any(|book| book.assets.as_ref() == Some(*target));
+        }
+
+        let (_, owner) = split_name(name, rules, self.registry);
+        owner.is_some()
     }
 
     /// Calls `look` to examine the references of a private edit. `None` if the edit is public.
@@ -388,6 +407,11 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         };
         is_private.then(|| look(holdings, &from)).transpose()
     }
+}
+
+/// Whether `writer` has a record that `own` has. The state does not show shares to others.
+fn may_name(writer: &Name, target: &HeldRecord, own: &Name) -> bool {
+    writer == own || target.holders().contains(writer) || target.last.readers.contains(writer)
 }
 
 fn ids_of<T>(lookup: Lookup<T>) -> Vec<RecordId> {

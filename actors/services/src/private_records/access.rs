@@ -56,7 +56,8 @@ pub enum Absence {
     NotSearched,
     #[error(
         "this node has lost the private record of transaction {id}, and only another node of {own} \
-         can have it; if none has, purge it"
+         or an archive can have it; restore an archive or, if none has it, accept the loss with \
+         minidlt private write-off"
     )]
     Lost { id: Hash, own: Name },
     #[error(
@@ -197,5 +198,18 @@ impl Access {
                 format_args!("{who} reads the private record of transaction {id}"),
             );
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A purge would destroy the record's other revisions, too.
+    #[test]
+    fn advice_for_a_lost_record_destroys_nothing() {
+        let advice = Absence::Lost { id: Hash::ZERO, own: "Org01".parse().unwrap() }.to_string();
+        assert!(advice.contains("archive") && advice.contains("write-off"), "{advice}");
+        assert!(!advice.contains("purge"), "{advice}");
     }
 }

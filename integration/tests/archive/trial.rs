@@ -13,13 +13,13 @@ use crate::{
     monitoring::prometheus::Prometheus,
 };
 
-const KEY: &str = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc \
+pub const KEY: &str = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc \
                    -subj /CN=archive -keyout archive.key -out archive.crt";
-const ARCHIVE: &str = "minidlt archive backup --private archive.crt --as network/users/trader";
+pub const ARCHIVE: &str = "minidlt archive backup --private archive.crt --as network/users/trader";
 const CHECK: &str = "minidlt check-archive backup --private-key archive.key --max-age 0s \
                      --metrics-file backup/.check.prom --as network/users/trader 2>&1 || echo exit $?";
 
-fn network(nodes: usize) -> Cluster {
+pub fn network(nodes: usize) -> Cluster {
     let mut cluster = Cluster::init(nodes, Mode::Bft);
     type_in(&cluster, KEY);
     cluster.configure(0, "private: {archive_to: ../../archive.crt}\n");
@@ -28,7 +28,7 @@ fn network(nodes: usize) -> Cluster {
 }
 
 /// Only Org01 has it.
-fn submit_private(cluster: &Cluster, number: u64, flags: &str) {
+pub fn submit_private(cluster: &Cluster, number: u64, flags: &str) {
     let submit = "minidlt submit memo.json --private-to Org01 --wait --as network/users/trader";
     type_in(cluster, &format!("echo '{{\"memo\": {number}}}' > memo.json; {submit} {flags}"));
 }
@@ -60,7 +60,10 @@ fn damaged_truncated_or_stale_archive_fails_its_check_and_raises_the_alert() {
     let public = "export MINIDLT_AS=network/users/trader; minidlt archive public; \
                   minidlt check-archive public 2>&1 || echo exit $?";
     let said = type_in(&cluster, public);
-    assert!(said.contains("none of your private records") && said.contains("exit 1"), "{said}");
+    assert!(
+        said.contains("none of the private records of Org01") && said.contains("exit 1"),
+        "{said}"
+    );
 
     type_in(&cluster, ARCHIVE);
     submit_private(&cluster, 2, "");
@@ -107,6 +110,78 @@ fn damaged_truncated_or_stale_archive_fails_its_check_and_raises_the_alert() {
     let prometheus = Prometheus::start(cluster.directory.path(), &settings);
     let alert = r#"ALERTS{alertname="MinidltArchiveCheckFailed", alertstate="firing"}"#;
     until("the alert fires", || prometheus.has_data(alert));
+}
+
+#[test]
+#[ignore = "full"]
+fn documents_are_missed_and_fetched_again_if_their_folder_is_gone() {
+    let cluster = network(1);
+    type_in(&cluster, "echo '{}' > note.json; echo terms > terms.txt");
+    type_in(
+        &cluster,
+        "minidlt submit note.json --attach terms.txt --wait --as network/users/trader",
+    );
+
+    // First it is named by a recent block, then by a segment, and then by that segment's list.
+    for round in 0..3 {
+        if round == 1 {
+            super::fill_a_segment(&cluster);
+        }
+        type_in(&cluster, &format!("{ARCHIVE}; rm -r backup/documents"));
+        assert_check_fails(&cluster, "this document is missing");
+        let said = type_in(&cluster, &format!("{ARCHIVE}; minidlt verify backup"));
+        assert!(said.contains("ok: 1 document"), "{said}");
+    }
+}
+
+#[test]
+#[ignore = "full"]
+fn check_covers_each_organisation_of_the_key_and_needs_a_connected_node() {
+    let mut cluster = network(2);
+    let as_second = |command: &str| {
+        type_in(&cluster, &format!("minidlt {command} --as network/users/admin-Org02"))
+    };
+    type_in(&cluster, "echo '{\"n\": 1}' > 1.json; echo '{\"n\": 2}' > 2.json");
+    as_second("submit 1.json --private-to Org02 --wait");
+    as_second("archive backup --private archive.crt");
+    as_second("submit 2.json --private-to Org02 --wait");
+    cluster.wait_agreed();
+    type_in(&cluster, ARCHIVE);
+    assert_check_fails(&cluster, "as a user of Org02");
+
+    as_second("archive backup --private archive.crt");
+    let said = type_in(&cluster, CHECK);
+    assert!(said.contains("for Org01, Org02") && !said.contains("exit"), "{said}");
+
+    cluster.kill_node(1);
+    until("the node is alone", || cluster.get(0, "/v1/status")["peers"][0]["state"] != "connected");
+    assert_check_fails(&cluster, "no node confirms");
+}
+
+#[test]
+#[ignore = "full"]
+fn check_fails_for_an_archive_of_another_chain() {
+    let mut cluster = network(1);
+    submit_private(&cluster, 1, "");
+    submit_private(&cluster, 2, "");
+    type_in(&cluster, ARCHIVE);
+
+    cluster.kill_node(0);
+    type_in(&cluster, "rm -r network/node0/data");
+    cluster.start_node_with(0, &["--vote-from", "1"]);
+    cluster.wait_ready(0);
+    submit_private(&cluster, 3, "");
+    assert_check_fails(&cluster, "no node confirms");
+}
+
+#[test]
+#[ignore = "tools: needs faketime"]
+fn record_that_has_expired_only_by_the_archives_clock_is_saved() {
+    let cluster = network(1);
+    submit_private(&cluster, 1, "--keep-for 1d");
+    type_in(&cluster, &format!("faketime -f +2d {ARCHIVE}; {ARCHIVE}"));
+    let said = type_in(&cluster, "minidlt verify backup --private-key archive.key");
+    assert!(said.contains("ok: 1 private record"), "{said}");
 }
 
 #[test]

@@ -15,7 +15,7 @@ use minidlt_client_base::{
 use minidlt_protocol::{
     private::{Attachment, PrivateContent},
     transaction::{DOCUMENTS_SINCE, id_of, open},
-    types::Hash,
+    types::{Hash, Height},
 };
 use minidlt_wire::ProblemKind;
 use openssl::sha::Sha256;
@@ -23,27 +23,38 @@ use openssl::sha::Sha256;
 use super::{
     Archive, ArchiveError,
     file::{self, NewFile},
-    part::Entry,
+    part::{Entry, Part},
 };
 
 const DOCUMENTS: &str = "documents";
 const LIST: &str = ".json";
 const LOST: &str = "lost";
 
+/// The documents of each transaction that has any.
+type Lists = BTreeMap<Hash, Vec<Attachment>>;
+
 fn path_of(archive: &Path, document: &Attachment) -> PathBuf {
     archive.join(DOCUMENTS).join(document.sha256.to_string())
 }
 
 impl Archive {
-    /// Whether a run has met a document.
+    /// Whether a run has met a document, or a block names one. A copy may lack the whole folder.
     pub fn has_documents(&self) -> bool {
         self.directory.join(DOCUMENTS).is_dir()
+            || self.documents().flatten().any(|of_block| !of_block.is_empty())
     }
 
     /// For each block, the transactions that took effect and have documents, with what a vault
     /// keeps for them.
     pub fn documents(
         &self,
+    ) -> impl Iterator<Item = Result<Vec<(Hash, PrivateContent)>, ArchiveError>> {
+        self.documents_from(Height::GENESIS)
+    }
+
+    fn documents_from(
+        &self,
+        first: Height,
     ) -> impl Iterator<Item = Result<Vec<(Hash, PrivateContent)>, ArchiveError>> {
         let of_transaction = |bytes: &[u8]| {
             let (signed, body) = open(bytes).ok()?;
@@ -57,7 +68,29 @@ impl Archive {
                 done.filter(|(_, result)| block.header.rules >= DOCUMENTS_SINCE && result.is_ok());
             done.filter_map(|(bytes, _)| of_transaction(bytes.as_slice())).collect()
         };
-        self.blocks(Default::default()).map(move |entry| entry.map(of_block))
+        self.blocks(first).map(move |entry| entry.map(of_block))
+    }
+
+    /// The documents that these blocks name.
+    fn search(&self, first: Height, last: Height) -> Result<Lists, ArchiveError> {
+        let mut lists = Lists::new();
+        for (_, of_block) in (first.get()..=last.get()).zip(self.documents_from(first)) {
+            lists.extend(of_block?.into_iter().map(|(id, content)| (id, content.attachments)));
+        }
+        Ok(lists)
+    }
+
+    /// The documents that a segment names. The result is kept beside it, so it is searched once.
+    fn search_segment(&self, segment: &Part) -> Result<Lists, ArchiveError> {
+        let path = segment.path(&self.directory).with_extension(DOCUMENTS);
+        let kept = file::read(&path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+        if let Some(lists) = kept {
+            return Ok(lists);
+        }
+
+        let lists = self.search(segment.first, segment.last)?;
+        file::write_once(&path, serde_json::json!(lists).to_string().as_bytes())?;
+        Ok(lists)
     }
 
     /// Gives a document to `take`, in pieces, and then checks it. Returns whether the archive has
@@ -104,16 +137,31 @@ pub(super) struct DocumentWriter {
 
 impl DocumentWriter {
     /// Finds what earlier runs have not fetched, or what was removed since.
-    pub fn open(archive: &Path, session: Session) -> Result<Self, ArchiveError> {
-        let folder = archive.join(DOCUMENTS);
+    pub fn open(archive: &Archive, session: Session) -> Result<Self, ArchiveError> {
+        let folder = archive.directory.join(DOCUMENTS);
         file::tidy(&folder, |_| false);
-        let mut writer =
-            Self { archive: archive.into(), session, wanted: BTreeMap::new(), without_lost: false };
+        let mut writer = Self {
+            archive: archive.directory.clone(),
+            session,
+            wanted: BTreeMap::new(),
+            without_lost: false,
+        };
         for name in file::names(&folder)? {
             let Some(id) = name.strip_suffix(LIST).and_then(|id| id.parse().ok()) else { continue };
             let path = folder.join(name);
             let list = serde_json::from_slice(&file::read(&path)?);
             writer.want(id, list.map_err(|error| ArchiveError::damaged(&path, error))?);
+        }
+
+        // The lists may be gone with their documents, so the blocks have the last word.
+        let segments = archive.segments().map(|segment| archive.search_segment(segment));
+        let recent = archive.search(archive.segments_end().next(), archive.height());
+        for searched in segments.chain([recent]) {
+            match searched {
+                Ok(lists) => lists.into_iter().for_each(|(id, list)| writer.want(id, list)),
+                // Damage in old blocks must not keep new ones from being saved.
+                Err(error) => writer.session.notices.warn(format_args!("{error}")),
+            }
         }
         Ok(writer)
     }
@@ -126,8 +174,8 @@ impl DocumentWriter {
         }
     }
 
-    /// Lists the documents of a block. This comes before the block is written, so no run has to
-    /// search the blocks.
+    /// Lists the documents of a block. This comes before the block is written, because earlier
+    /// releases rely on these lists alone.
     pub fn list(&mut self, block: &CheckedBlock) -> Result<(), ArchiveError> {
         for ((id, body), result) in block.transactions.iter().zip(&block.results) {
             let documents = body.operation.documents();

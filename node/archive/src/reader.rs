@@ -78,6 +78,10 @@ impl Archive {
         self.parts.iter().rfind(|part| part.is_segment).map_or(Height::GENESIS, |part| part.last)
     }
 
+    pub(super) fn segments(&self) -> impl Iterator<Item = &Part> {
+        self.parts.iter().filter(|part| part.is_segment)
+    }
+
     fn part_with(&self, height: Height) -> Option<Part> {
         self.parts.get(self.parts.partition_point(|part| part.last < height)).copied()
     }

@@ -43,7 +43,7 @@ impl Run {
     /// Opens an archive of the user's network, or begins one. Must be called within a runtime.
     pub fn open(directory: &Path, session: Session, every: Duration) -> Result<Self, ArchiveError> {
         let writer = Writer::open(directory, &session.user.genesis)?;
-        let documents = DocumentWriter::open(directory, session.clone())?;
+        let documents = DocumentWriter::open(&writer.archive, session.clone())?;
         let began = writer.saved();
         let follower = Follower::new(session, Some(writer.position()))?;
         Ok(Self {

@@ -11,7 +11,7 @@ use std::{
     path::PathBuf,
 };
 
-use minidlt_client_base::Progress;
+use minidlt_client_base::{Progress, time::now};
 use minidlt_protocol::{
     inventory::ContentKind,
     private::{Attachment, ContentId, PrivateContent},
@@ -161,7 +161,7 @@ impl Inventory {
                 comparer
                     .missing_of(&object)
                     .into_iter()
-                    .filter(|_| !self.is_erased(&object))
+                    .filter(|_| !self.is_erased(&object, now()))
                     .for_each(&mut report);
             }
 

@@ -2,13 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use minidlt_client_base::time::now;
 use minidlt_protocol::{
     governance::Change,
     inventory::{Holding, InventoryChange, Purges},
     private::PrivateRecord,
     transaction::{Body, Operation, id_of, open},
-    types::{Hash, Height, Name},
+    types::{Hash, Height, Name, Timestamp},
 };
 
 use crate::{Archive, ArchiveError, part::Entry};
@@ -50,13 +49,9 @@ impl Object {
         self.holding.id.record
     }
 
-    pub fn has_expired(&self) -> bool {
-        self.revision.as_ref().is_some_and(has_expired)
+    pub fn has_expired(&self, time: Timestamp) -> bool {
+        self.revision.as_ref().is_some_and(|revision| revision.has_expired(time))
     }
-}
-
-fn has_expired(revision: &PrivateRecord) -> bool {
-    revision.until.is_some_and(|until| until < now())
 }
 
 struct CommittedTransaction {
@@ -183,6 +178,12 @@ impl Inventory {
         hosted.map(|(organisation, _)| organisation).chain([host]).cloned().collect()
     }
 
+    /// An organisation, and all that it has ever hosted.
+    pub fn all_tenants(&self, host: &Name) -> BTreeSet<Name> {
+        let hosted = self.hosts.iter().filter(|(_, hosts)| hosts.contains(host));
+        hosted.map(|(organisation, _)| organisation).chain([host]).cloned().collect()
+    }
+
     /// Whether `host` is one of these organisations, or has ever hosted one.
     pub fn has_served(&self, host: &Name, organisations: &BTreeSet<Name>) -> bool {
         let mut hosts =
@@ -190,14 +191,14 @@ impl Inventory {
         organisations.contains(host) || hosts.any(|hosts| hosts.contains(host))
     }
 
-    /// Whether none of its recipients must have it any more.
-    pub(super) fn is_erased(&self, object: &Object) -> bool {
+    /// Whether none of its recipients must have it at this time.
+    pub(super) fn is_erased(&self, object: &Object, time: Timestamp) -> bool {
         let Some(revision) = object.revision.as_ref().or(self.revisions.get(&object.id())) else {
             return false;
         };
         let binds_all =
             |purges: &Purges| object.recipients.iter().all(|name| purges.erases(revision, name));
-        has_expired(revision)
+        revision.has_expired(time)
             || self.purges.get(&Purges::subject(&object.id(), revision)).is_some_and(binds_all)
     }
 }

@@ -52,6 +52,11 @@ impl<'a> PrivateReader<'a> {
         Ok(file::names(&archive.join("private"))?.iter().any(is_its))
     }
 
+    /// Whether it has saved them to the key with this fingerprint.
+    pub fn exists_for(archive: &Path, organisation: &Name, fingerprint: &Hash) -> bool {
+        Folder::of(archive, organisation, fingerprint).0.is_dir()
+    }
+
     /// The organisations of which the archive has something for this key.
     pub fn organisations(archive: &Path, key: &RecipientKey) -> Result<Vec<Name>, ArchiveError> {
         let is_ours = |name: &String| {

@@ -8,9 +8,9 @@ use std::{
     time::Duration,
 };
 
-use minidlt_client_base::{ClientError, Progress, Session, counted};
+use minidlt_client_base::{ClientError, Progress, Session, counted, time::now};
 use minidlt_config::Recipient;
-use minidlt_protocol::types::{Hash, Height};
+use minidlt_protocol::types::{Hash, Height, Timestamp};
 use tokio::{task::yield_now, time::Instant};
 
 use super::{
@@ -190,15 +190,24 @@ impl PrivateWriter {
         mut objects: Vec<Object>,
     ) -> Result<(), ArchiveError> {
         let has_objects = !objects.is_empty();
-        objects.retain(|object| !object.has_expired());
+        // No run returns to a complete index, so this machine's clock alone must not shorten one.
+        let certain_time = pass.ledger_time()?.min(now());
+        objects.retain(|object| !object.has_expired(certain_time));
         let mut saved = SavedObjects::read(&self.fetcher.folder, &self.indexes, span);
         let denials = self.fetcher.fetch(&mut pass.nodes, &objects, &mut saved).await?;
         if !denials.not_held.is_empty() && pass.inventory.is_none() {
             pass.inventory = Some(Inventory::read(pass.archive)?);
         }
         if let Some(inventory) = &pass.inventory {
-            objects.retain(|object| !inventory.is_erased(object));
+            objects.retain(|object| !inventory.is_erased(object, certain_time));
         }
+
+        // What has expired only by this machine's clock is asked for again, but is no failure.
+        let mut index = Index::new(pass.nodes.arrivals);
+        for expired in objects.extract_if(.., |object| pass.is_over_by_clock(object)) {
+            saved.enter(&expired, &mut index);
+        }
+
         // A node that has failed may have what the others lack.
         if self.skips_missing && pass.nodes.failure.is_none() {
             for object in objects.iter().filter(|object| !denials.refused.contains(&object.id())) {
@@ -209,7 +218,6 @@ impl PrivateWriter {
                 }
             }
         }
-        let mut index = Index::new(pass.nodes.arrivals);
         objects.iter().for_each(|object| saved.enter(object, &mut index));
 
         let is_new = span.last > self.indexed_end();
@@ -292,6 +300,19 @@ impl PrivateWriter {
 }
 
 impl Pass<'_> {
+    /// The time of the archive's last block.
+    fn ledger_time(&self) -> Result<Timestamp, ArchiveError> {
+        let last = self.archive.blocks(self.archive.height()).next().transpose()?;
+        Ok(last.map(|(certified, _)| certified.block.header.created).unwrap_or_default())
+    }
+
+    fn is_over_by_clock(&self, object: &Object) -> bool {
+        match &self.inventory {
+            Some(inventory) => inventory.is_erased(object, now()),
+            None => object.has_expired(now()),
+        }
+    }
+
     /// The objects in the first blocks of a span, as many as belong into one index.
     async fn search(
         &mut self,

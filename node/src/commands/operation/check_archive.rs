@@ -12,17 +12,17 @@ use minidlt_actors::{
     store::{open_copy, reader::Reader},
 };
 use minidlt_client::{
-    ClientError, NodeClient, Session,
-    archive::PrivateReader,
+    ClientError, Session,
+    archive::{Inventory, PrivateReader},
     block_on,
+    follower::{FollowError, Follower, Position, Step},
     time::{now, parse_duration, rfc3339},
 };
 use minidlt_config::{
     PrivateLimits, RecipientKey, WrappingKeys,
     user::{ARCHIVE_KEY, UserSettings},
 };
-use minidlt_protocol::types::{Height, Timestamp};
-use minidlt_wire::CertifiedBlocksQuery;
+use minidlt_protocol::types::{Height, Name, Timestamp};
 use thiserror::Error;
 
 use crate::{
@@ -37,8 +37,9 @@ use crate::{
 /// Restore an archive for a trial, and tell how far it reaches
 ///
 /// Restores the chain, the documents, the private records and the logins into a temporary directory
-/// in TMPDIR, which needs as much space as a node. Exits with 1 if the archive is damaged, or lacks
-/// anything that is older than --max-age.
+/// in TMPDIR, which needs as much space as a node. It does so for each organisation that has
+/// archived to the key. Exits with 1 if the archive is damaged, lacks anything that is older than
+/// --max-age, or no node can confirm that it is up to date.
 #[derive(Debug, clap::Args)]
 pub struct CheckArchive {
     /// The archive directory; it is not modified
@@ -72,23 +73,28 @@ enum Finding {
     )]
     NoKey(PathBuf),
     #[error(
-        "the archive lacks {what} of block {height}, from {}; run minidlt archive --private, and \
-         read its warnings",
+        "the archive lacks {what} of block {height}, from {}; run minidlt archive --private as a \
+         user of {organisation}, and read its warnings",
         rfc3339(*created)
     )]
-    Incomplete { what: &'static str, height: Height, created: Timestamp },
+    Incomplete { what: &'static str, organisation: Name, height: Height, created: Timestamp },
     #[error(
-        "the archive has none of your private records; set private.archive_to at your nodes, and \
-         run minidlt archive --private"
+        "the archive has none of the private records of {0}; set private.archive_to at its nodes, \
+         and run minidlt archive --private"
     )]
-    NoPrivateRecords,
-    #[error("no node tells whether the archive is up to date: {0}; to skip that, add --offline")]
-    NoNode(ClientError),
+    NoPrivateRecords(Name),
+    #[error(
+        "no node confirms that the archive is up to date, and has the network's chain (--offline \
+         checks only its files): {0}"
+    )]
+    Unconfirmed(FollowError),
 }
 
 /// The first block that the archive does not have in full.
 struct Gap {
     what: &'static str,
+    /// Whose run would close it.
+    organisation: Name,
     height: Height,
     created: Timestamp,
 }
@@ -110,37 +116,49 @@ impl CheckArchive {
         let user = block_on(async { self.session().map(|session| session.user) })?;
         let key_file = self.key_file(&user)?;
         let key = key_file.as_deref().map(RecipientKey::load).transpose()?;
-        let records = key.as_ref().map(|key| PrivateBackup::unread(&self.directory, key));
-        let records = records.transpose()?;
+        let owners = self.owners(&user, key.as_ref())?;
 
         let place = tempfile::Builder::new().prefix("minidlt-check-").tempdir()?;
-        let destination = destination(&user, records.as_ref(), place.path())?;
-        let summary = source.restore(&destination, Failure::failed)?.summary;
+        let chain = destination(&user, &user.identity.organisation, place.path())?;
+        let summary = source.restore(&chain, Failure::failed)?.summary;
         writeln!(say::out(), "restored the chain: {summary}")?;
 
         let ledger = open_copy(&place.path().join(LEDGER), user.genesis.clone().into());
         let ledger = ledger.map_err(Failure::failed)?;
-        let refill = destination.open_store(&ledger)?;
-        if source.0.has_documents() {
-            documents::restore(&source.0, &refill)?;
+        let inventory = Inventory::read(&source.0)?;
+        let mut gaps = Vec::new();
+        for owner in &owners {
+            writeln!(say::out(), "as a node of {owner}:")?;
+            let records = key.as_ref().map(|key| PrivateBackup::unread(&self.directory, key));
+            let records = records.transpose()?.unwrap_or_default().part_of(owner, &inventory);
+            let store = tempfile::tempdir_in(&place)?;
+            let destination = destination(&user, owner, store.path())?;
+            gaps.extend(restore_store(&source, &records, &destination, &ledger)?);
         }
-        let private = records.unwrap_or_default().restore(&destination, &ledger, &refill)?;
+        gaps.extend(self.later_block(&user, &ledger)?);
 
+        let gap = gaps.into_iter().min_by_key(|gap| gap.height);
         let head = summary.head.height;
-        let gap = self.first_gap(private.first_gap, &ledger)?;
         let complete = gap.as_ref().and_then(|gap| gap.height.previous()).unwrap_or(head);
         let keys = key_file.map_or("no key".into(), |file| format!("the key {}", file.display()));
-        writeln!(say::out(), "complete up to block {complete}, with {keys}")?;
+        let owners = owners.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
+        writeln!(say::out(), "complete up to block {complete}, with {keys}, for {owners}")?;
 
-        // That is a mistake in the setup, which no later run mends.
-        if private.first_gap.is_some() && private.records == 0 {
-            return Err(Failure::failed(Finding::NoPrivateRecords));
-        }
-        let Some(Gap { what, height, created }) = gap else { return Ok(()) };
+        let Some(Gap { what, organisation, height, created }) = gap else { return Ok(()) };
         if Duration::from_millis(now().millis().saturating_sub(created.millis())) < self.max_age {
             return Ok(());
         }
-        Err(Failure::failed(Finding::Incomplete { what, height, created }))
+        Err(Failure::failed(Finding::Incomplete { what, organisation, height, created }))
+    }
+
+    /// The organisations that have archived to the key. Without a key, the user's own.
+    fn owners(
+        &self,
+        user: &UserSettings,
+        key: Option<&RecipientKey>,
+    ) -> Result<Vec<Name>, Failure> {
+        let Some(key) = key else { return Ok(vec![user.identity.organisation.clone()]) };
+        Ok(PrivateBackup::unread(&self.directory, key)?.organisations().cloned().collect())
     }
 
     fn session(&self) -> Result<Session, ClientError> {
@@ -162,20 +180,26 @@ impl CheckArchive {
         Ok(Some(file))
     }
 
-    fn first_gap(&self, lacking: Option<Height>, ledger: &Reader) -> Result<Option<Gap>, Failure> {
-        if let Some(height) = lacking {
-            let block = ledger.outline(height).map_err(Failure::failed)?;
-            let created = block.map(|block| block.header.created).unwrap_or_default();
-            return Ok(Some(Gap { what: "private records", height, created }));
-        }
+    /// The network's block after the archive's last. It asks as `minidlt archive` would, so a node
+    /// that is cut off or on another chain proves nothing.
+    fn later_block(&self, user: &UserSettings, ledger: &Reader) -> Result<Option<Gap>, Failure> {
         if self.offline {
             return Ok(None);
         }
 
-        let height = ledger.head().height.next();
-        let created = block_on(async { time_of_block(&self.session()?.nodes, height).await });
-        let created = created.map_err(|error| Failure::failed(Finding::NoNode(error)))?;
-        Ok(created.map(|created| Gap { what: "all", height, created }))
+        let head = ledger.head();
+        let network = ledger.lineage().network_at(head.height);
+        let position = Position { network, height: head.height, hash: head.hash };
+        let created = block_on(async { time_of_next_block(self.session()?, position).await });
+        let created = created.map_err(|error| Failure::failed(Finding::Unconfirmed(error)))?;
+
+        let organisation = user.identity.organisation.clone();
+        Ok(created.map(|created| Gap {
+            what: "all",
+            organisation,
+            height: head.height.next(),
+            created,
+        }))
     }
 }
 
@@ -185,48 +209,59 @@ pub fn metrics(has_failed: bool, ended: Timestamp) -> String {
         + &gauge("archive_check_timestamp_seconds", "When it ended; 0 before the first.", seconds)
 }
 
+/// Restores the documents, private records and logins of one organisation.
+fn restore_store(
+    source: &Source,
+    records: &PrivateBackup<'_>,
+    destination: &Destination,
+    ledger: &Reader,
+) -> Result<Option<Gap>, Failure> {
+    let refill = destination.open_store(ledger)?;
+    documents::restore(&source.0, &refill)?;
+    let private = records.restore(destination, ledger, &refill)?;
+    let Some(height) = private.first_gap else { return Ok(None) };
+
+    let organisation = destination.node.organisation.clone();
+    // That is a mistake in the setup, which no later run mends.
+    if private.records == 0 {
+        return Err(Failure::failed(Finding::NoPrivateRecords(organisation)));
+    }
+
+    let block = ledger.outline(height).map_err(Failure::failed)?;
+    let created = block.map(|block| block.header.created).unwrap_or_default();
+    Ok(Some(Gap { what: "private records", organisation, height, created }))
+}
+
 /// The store is encrypted with a key that only this process has.
 fn destination(
     user: &UserSettings,
-    records: Option<&PrivateBackup<'_>>,
+    owner: &Name,
     directory: &Path,
 ) -> Result<Destination, Failure> {
     let mut node = user.identity.clone();
-    let owners: Vec<_> = records.into_iter().flat_map(PrivateBackup::organisations).collect();
-    if let [first, ..] = owners[..]
-        && !owners.contains(&&node.organisation)
-    {
-        node.organisation = first.clone();
-    }
+    node.organisation = owner.clone();
 
     let vault = VaultSettings {
         data_dir: directory.into(),
-        organisation: node.organisation.clone(),
+        organisation: owner.clone(),
         limits: PrivateLimits { organisation_bytes: u64::MAX, attachment_bytes: u64::MAX },
         wrapping: WrappingKeys::random().map_err(Failure::failed)?,
     };
     Ok(Destination { node, genesis: user.genesis.clone(), vault, node_key: None })
 }
 
-/// `None` if no node has the block. Fails if none answers.
-async fn time_of_block(
-    nodes: &[NodeClient],
-    height: Height,
-) -> Result<Option<Timestamp>, ClientError> {
-    let mut outcome = Err(ClientError::no_node());
-    for node in nodes {
-        let ask = async {
-            if node.status().await?.height < height {
-                return Ok(Vec::new());
-            }
-            node.certified_blocks(&CertifiedBlocksQuery { from: height.get(), limit: Some(1) })
-                .await
-        };
-        match ask.await.map(|blocks| blocks.first().map(|first| first.block.header.created)) {
-            Ok(Some(created)) => return Ok(Some(created)),
-            Ok(None) => outcome = Ok(None),
-            Err(error) => outcome = outcome.or(Err(error)),
+/// `None` if the network's chain ends at this position.
+async fn time_of_next_block(
+    session: Session,
+    position: Position,
+) -> Result<Option<Timestamp>, FollowError> {
+    let after = Some(position).filter(|position| position.height > Height::GENESIS);
+    let mut follower = Follower::new(session, after)?;
+    loop {
+        match follower.next().await? {
+            Step::Block(next) => return Ok(Some(next.certified.block.header.created)),
+            Step::Current(_) => return Ok(None),
+            Step::Recovery(_) => {}
         }
     }
-    outcome
 }

@@ -24,7 +24,12 @@ use minidlt_protocol::{
 };
 use thiserror::Error;
 
-use super::{amounts, logins, readers, verify::warn_of_files};
+use super::{
+    amounts,
+    logins::{self, LoginsError},
+    readers,
+    verify::warn_of_files,
+};
 use crate::{failure::Failure, from_archive::Destination, progress::Meter, say};
 
 #[derive(Debug, Error)]
@@ -106,6 +111,13 @@ impl<'a> PrivateBackup<'a> {
         self.readers.iter().map(PrivateReader::organisation)
     }
 
+    /// The part that a node of this organisation would restore.
+    pub fn part_of(mut self, own: &Name, inventory: &Inventory) -> Self {
+        let tenants = inventory.tenants(own);
+        self.readers.retain(|reader| inventory.has_served(reader.organisation(), &tenants));
+        self
+    }
+
     /// It can be repeated. A bad file does not hold up the others.
     pub fn restore(
         &self,
@@ -114,12 +126,17 @@ impl<'a> PrivateBackup<'a> {
         refill: &Refill,
     ) -> Result<Extent, Failure> {
         let records = self.restore_records(refill);
-        let own = self.readers.iter().find(|reader| *reader.organisation() == to.node.organisation);
-        match own.map_or(Ok(()), |reader| logins::restore(reader, to, ledger)) {
+        match self.restore_logins(to, ledger) {
             Err(error) if self.skips_damaged || records.is_err() => say::warn(error),
             restored => restored.map_err(Failure::failed)?,
         }
         records
+    }
+
+    /// Needs no private store.
+    pub fn restore_logins(&self, to: &Destination, ledger: &Reader) -> Result<(), LoginsError> {
+        let own = self.readers.iter().find(|reader| *reader.organisation() == to.node.organisation);
+        own.map_or(Ok(()), |reader| logins::restore(reader, to, ledger))
     }
 
     fn restore_records(&self, refill: &Refill) -> Result<Extent, Failure> {

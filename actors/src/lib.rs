@@ -11,7 +11,8 @@
 
 pub use minidlt_api::{self as api, readiness};
 pub use minidlt_services::{
-    clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, quota, tls,
+    clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, quota, recovery,
+    tls,
 };
 pub use minidlt_storage::{fatal, fork, index, panics, restore, succession, vault, vote_log};
 

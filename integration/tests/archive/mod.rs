@@ -5,6 +5,7 @@ mod format;
 mod gaps;
 pub mod private;
 mod procedure;
+mod rebuild;
 mod trial;
 
 use std::{fs, path::Path, process::Command};

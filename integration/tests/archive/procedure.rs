@@ -121,7 +121,7 @@ pub fn give_logins(cluster: &Cluster, ids: &[&str]) {
         .configure(0, &format!("sign_in: {{address: '127.0.0.1:{}'}}\n", cluster.api_port(0) + 6));
 }
 
-fn host_farm(cluster: &Cluster, directory: &str, node: usize, flags: &str) {
+pub fn host_farm(cluster: &Cluster, directory: &str, node: usize, flags: &str) {
     let host = format!("Org0{}", node + 1);
     let url = cluster.api(node);
     let script = format!(

@@ -132,7 +132,15 @@ impl Restore {
         }
 
         let ledger = open_ledger(settings).map_err(Failure::failed)?;
-        let refill = destination.open_store(&ledger)?;
+        let refill = destination.open_store(&ledger);
+        // A broken private store must not lock the users out, too.
+        if refill.is_err()
+            && let Some(records) = &records
+        {
+            records.restore_logins(&destination, &ledger).unwrap_or_else(say::warn);
+        }
+
+        let refill = refill?;
         let documents = if has_documents { documents::restore(&source.0, &refill) } else { Ok(()) };
         if let Some(records) = records {
             records.restore(&destination, &ledger, &refill)?;

@@ -40,7 +40,8 @@ pub fn copies(
     warn_of_files(&inventory.find_copies(
         &source.0,
         &readers,
-        &tenants,
+        // A restore also puts back the records of members that have moved away.
+        &inventory.all_tenants(host),
         &mut Meter::new("blocks"),
         found,
     )?);

@@ -16,6 +16,7 @@ use minidlt_protocol::{
 use minidlt_wire::{InventoryItem, Peer, PeerState, Status};
 use thiserror::Error;
 
+use super::proposals::single_proposals;
 use crate::{
     failure::Failure, flags::connect::ConnectNode, from_archive::private::copies, progress::Meter,
     say,
@@ -46,6 +47,12 @@ enum Finding {
         counted(*count, "item")
     )]
     FormerMembers { node: Identity, count: usize },
+    #[error(
+        "do not wipe {node}: it has the only copy of {}, and no archive saves those; have each \
+         signed or withdrawn, or name another of your nodes with --other-node",
+        counted(*count, "private proposal")
+    )]
+    SingleProposals { node: Identity, count: usize },
 }
 
 /// List the private records and files that a node lacks, and who should have them; exits with 1 if
@@ -96,7 +103,8 @@ impl Missing {
 /// Check that a node can be wiped without losing a private record; exits with 1 if not
 ///
 /// Each record and attachment on it must also be on another node of your organisation, or in a
-/// verified archive. Other members' copies do not count, because you cannot check them. Needs an
+/// verified archive. Other members' copies do not count, because you cannot check them. A waiting
+/// private proposal must be on another of your nodes, or have a holder with other nodes. Needs an
 /// admin of the node's organisation.
 #[derive(Debug, clap::Args)]
 pub struct CheckCopies {
@@ -167,6 +175,16 @@ impl CheckCopies {
         if of_former_members > 0 && !self.ignore_former_members {
             return Err(Failure::failed(Finding::FormerMembers { node, count: of_former_members }));
         }
+
+        let others: Vec<_> = others.into_iter().map(|other| other.client).collect();
+        let proposals = single_proposals(&stored.client, &others).await?;
+        for id in proposals.iter().take(LISTED) {
+            writeln!(say::out(), "{id}  proposal; no other organisation's node should have it")?;
+        }
+        if !proposals.is_empty() {
+            return Err(Failure::failed(Finding::SingleProposals { node, count: proposals.len() }));
+        }
+
         let safe = counted(safe, "private item");
         let height = stored.height;
         Ok(writeln!(

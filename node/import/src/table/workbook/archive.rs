@@ -88,7 +88,15 @@ impl<'a> Archive<'a> {
 /// An element of XML. Names are given without their prefixes.
 pub struct Element<'a>(BytesStart<'a>);
 
-impl Element<'_> {
+impl<'a> Element<'a> {
+    pub fn of(tag: &'a BytesStart<'_>) -> Self {
+        Self(tag.borrow())
+    }
+
+    pub fn has_prefix(&self, prefix: &str) -> bool {
+        self.0.name().prefix().is_some_and(|own| own.as_ref() == prefix)
+    }
+
     pub fn is(&self, name: &str) -> bool {
         self.0.local_name().as_ref() == name
     }

@@ -5,6 +5,7 @@
 //! that it can.
 
 mod archive;
+mod cell_text;
 mod format;
 mod markup;
 mod sheet;
@@ -63,7 +64,7 @@ pub fn open(
     } else {
         archive::checked(bytes).and_then(|bytes| match book {
             Book::Xlsx => xlsx(&bytes, named, file),
-            Book::Ods => ods(&bytes, named, file),
+            Book::Ods => ods(&cell_text::as_shown(bytes)?, named, file),
         })
     };
     sheet.map_err(|refusal| {

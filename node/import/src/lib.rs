@@ -173,6 +173,12 @@ pub enum Note {
     Formula {
         line: u64,
     },
+    /// A spreadsheet program has taken only some cells of a column for dates.
+    SwappedDate {
+        column: String,
+        line: u64,
+        cell: String,
+    },
 }
 
 impl Note {
@@ -222,10 +228,11 @@ impl fmt::Display for Note {
                 )
             }
             Self::Fraction { column, line, cell, decider } => {
+                let sign = if cell.contains(',') { "point" } else { "comma" };
                 write!(
                     f,
                     "line {line} has a fraction in column {column:?}, {cell:?}, as another column \
-                     has {decider:?}; --decimal comma reads it as a whole number"
+                     has {decider:?}; --decimal {sign} reads it as a whole number"
                 )
             }
             Self::Matched { columns } => {
@@ -288,6 +295,14 @@ impl fmt::Display for Note {
                     f,
                     "column {column:?} is hidden, but is read like all others; delete it if it is \
                      not to be submitted"
+                )
+            }
+            Self::SwappedDate { column, line, cell } => {
+                write!(
+                    f,
+                    "column {column:?} has both dates and texts, so day and month may be swapped \
+                     in {cell:?} in line {line}, and in its other dates; compare them with their \
+                     source"
                 )
             }
             Self::Formula { line } => {

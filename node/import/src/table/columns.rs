@@ -75,6 +75,8 @@ pub struct Evidence {
     pub repeats_its_name: bool,
     pub currencies: Variants,
     pub sides: Variants,
+    /// What its formats show besides currencies and sides, unless another cell has it.
+    pub units: Variants,
     /// The first number or amount that has two readings: `1.250`, `$1,250`.
     pub ambiguous: Option<Example>,
     /// Whether it has a text such as `2,50`. The texts of a workbook count, too.

@@ -152,8 +152,10 @@ pub const LOST_CURRENCY: &str =
     "a number does not keep its currency; convert the amounts, or add a column \"currency\"";
 pub const LOST_SIDE: &str =
     "only their formats tell them apart; give one kind a minus sign, and remove the formats";
+pub const LOST_UNIT: &str = "only their formats tell them apart; add a column with these words, or \
+                             convert or negate one kind, and remove the formats";
 
-/// The first two currencies of a column, or words for debit and credit, each with its first line.
+/// The first two currencies, units or sides of a column, each with its first line.
 #[derive(Debug, Default)]
 pub struct Variants(Vec<(String, u64)>);
 

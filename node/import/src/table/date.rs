@@ -295,15 +295,22 @@ pub struct Dates {
     month_first: [Seen; SIGNS.len()],
     either: [Seen; SIGNS.len()],
     short_year: Seen,
+    /// A date such as `2026-03-02`, whose day could be its month.
+    swappable: Seen,
+    /// Whether there is one such as `2026-03-22`, too.
+    has_late_day: bool,
 }
 
 impl Dates {
     pub fn see(&mut self, text: &str, line: u64) {
-        let Some((written, _)) =
-            Written::of(text).filter(|(written, _)| written.read(None).is_none())
-        else {
+        let Some((written, _)) = Written::of(text) else { return };
+        if let Some(date) = written.read(None) {
+            if text.starts_with(&date.text()) && date.day != date.month {
+                self.has_late_day |= date.day > 12;
+                self.swappable.get_or_insert_with(|| (line, text.into()));
+            }
             return;
-        };
+        }
 
         let is_in = |order| written.read(Some(order)).is_some();
         let sort = match (is_in(DateOrder::Dmy), is_in(DateOrder::Mdy)) {
@@ -314,6 +321,13 @@ impl Dates {
             (false, _) => &mut self.month_first[written.sign],
         };
         sort.get_or_insert_with(|| (line, text.into()));
+    }
+
+    /// A spreadsheet that expects the other order keeps `13/02/2026` as text, and makes a wrong
+    /// date of `03/02/2026`. Returns the first date that may have come about in this way.
+    pub fn possibly_swapped(&self) -> Option<&(u64, String)> {
+        let has_texts = self.day_first.iter().chain(&self.month_first).any(Option::is_some);
+        self.swappable.as_ref().filter(|_| has_texts && !self.has_late_day)
     }
 
     /// Decides the order of the column's dates, unless the user has given it (`said`). The error

@@ -37,6 +37,15 @@ impl Label {
     }
 }
 
+/// The words beside a number that are neither a currency nor a side, in capitals.
+pub fn shown_unit(row: &TableRow, at: usize) -> Option<String> {
+    let words = row.labels_of(at).filter_map(|label| match label {
+        Label::Unit(word) => Some(word.to_uppercase()),
+        _ => None,
+    });
+    Some(Vec::from_iter(words).join(" ")).filter(|unit| !unit.is_empty())
+}
+
 /// A workbook stores 19% as 0.19. A field whose unit is `%` gets the number that is shown.
 pub fn with_shown_percentages(mut row: TableRow, columns: &[Column]) -> TableRow {
     for (at, label) in &mut row.labels {

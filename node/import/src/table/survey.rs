@@ -14,6 +14,7 @@ use super::{
     heading::{
         check_first_record, check_heading, is_name, is_number, is_second_heading, proposed_names,
     },
+    label,
     matching::Matching,
     number::Decimal,
     total,
@@ -85,6 +86,8 @@ struct End {
     last: Option<TableRow>,
     /// The number of rows up to and including `last`.
     count: u64,
+    /// The first row above them that may be a subtotal.
+    subtotal: Option<TableRow>,
 }
 
 struct Survey<'a> {
@@ -215,6 +218,9 @@ impl<'a> Survey<'a> {
             if !lacks {
                 end.count += end.trailing.len() as u64;
                 for row in end.trailing.drain(..) {
+                    if end.subtotal.is_none() && self.is_subtotal(&row, end.last.as_ref()) {
+                        end.subtotal = Some(row.clone());
+                    }
                     self.see(&row);
                     end.last = Some(row);
                 }
@@ -297,15 +303,24 @@ impl<'a> Survey<'a> {
             _ => {}
         }
 
+        // A choice of rows does not leave out the subtotals between them.
+        let note = |row: &TableRow| Note::Total { line: row.line, cell: row.first_text() };
+        self.notes.extend(end.subtotal.as_ref().map(note));
+
         // A user who gives only the first row may not have looked at the end of the table.
         match self.options.rows {
             Some((_, Some(_))) => return None,
             Some((_, None)) => doubtful = footing.take().or(doubtful),
             None => {}
         }
-        self.notes
-            .extend(doubtful.map(|row| Note::Total { line: row.line, cell: row.first_text() }));
+        let doubtful = doubtful.as_ref().map(note).filter(|note| !self.notes.contains(note));
+        self.notes.extend(doubtful);
         footing.map(|row| row.line)
+    }
+
+    fn is_subtotal(&self, row: &TableRow, above: Option<&TableRow>) -> bool {
+        above.is_some_and(|above| total::is_first_subtotal(row, above, &self.evidence))
+            && !self.is_exported(row)
     }
 
     fn check_width(&self, row: &TableRow) -> Result<(), String> {
@@ -383,6 +398,7 @@ impl<'a> Survey<'a> {
                 evidence.see_label(label, row.line);
             }
         }
+        self.see_units(row);
 
         for ((dates, target), cell) in
             self.dates.iter_mut().zip(&self.matching.targets).zip(&row.cells)
@@ -397,6 +413,20 @@ impl<'a> Survey<'a> {
                     items(&cell.text(), item).for_each(|item| dates.see(item, row.line));
                 }
                 _ => {}
+            }
+        }
+    }
+
+    /// Notes the units that only the formats of a row show.
+    fn see_units(&mut self, row: &TableRow) {
+        for (at, evidence) in self.evidence.iter_mut().enumerate() {
+            let Some(unit) = label::shown_unit(row, at) else { continue };
+            let is_kept = row.cells.iter().zip(&self.matching.targets).any(|(cell, target)| {
+                !target.path.is_empty()
+                    && cell.text().trim_matches([' ', '.']).to_uppercase() == unit
+            });
+            if !is_kept {
+                evidence.units.see(&unit, row.line);
             }
         }
     }
@@ -449,6 +479,9 @@ impl<'a> Survey<'a> {
         {
             self.notes.extend(self.doubtful_fractions());
         }
+        if self.options.decimal.is_none() && decimal == Some(Decimal::Comma) {
+            self.notes.extend(self.doubtful_dollars());
+        }
 
         self.notes.extend(self.matching.notes(
             &self.names,
@@ -474,6 +507,12 @@ impl<'a> Survey<'a> {
             self.at_line(line, format!("{cell:?} in column {heading:?} {what}"))
         })?;
 
+        if self.separator.is_none()
+            && let Some((line, cell)) = self.dates[at].possibly_swapped().cloned()
+        {
+            self.notes.push(Note::SwappedDate { column: heading.clone(), line, cell });
+        }
+
         let kind = said.unwrap_or(found);
         let is_said = said.is_some();
         let has_decimals = self.has_decimals(at);
@@ -495,6 +534,7 @@ impl<'a> Survey<'a> {
         // If the field has a unit, each cell is checked against that unit instead.
         if column.has_numbers() && column.unit().is_none() {
             self.check_currencies(at)?;
+            self.check_units(at)?;
         }
         Ok(column)
     }
@@ -502,6 +542,12 @@ impl<'a> Survey<'a> {
     /// Refuses debits and credits that would get the same sign.
     fn check_sides(&self, at: usize) -> Result<(), RecordError> {
         let conflict = self.evidence[at].sides.conflict(&self.names[at], currency::LOST_SIDE);
+        conflict.map_or(Ok(()), |(line, what)| Err(self.at_line(line, what)))
+    }
+
+    /// Refuses numbers whose formats show different words, whatever these mean.
+    fn check_units(&self, at: usize) -> Result<(), RecordError> {
+        let conflict = self.evidence[at].units.conflict(&self.names[at], currency::LOST_UNIT);
         conflict.map_or(Ok(()), |(line, what)| Err(self.at_line(line, what)))
     }
 

@@ -517,3 +517,22 @@ fn refused_rows_are_listed_up_to_a_limit() {
     };
     assert_eq!((faults.listed.len(), faults.more, faults.listed[0].0), (20, 10, Place::Line(3)));
 }
+
+#[test]
+fn first_subtotal_has_a_note_in_any_language() {
+    let table = "name;amount\nNord;10\nNord;20\nNord Ergebnis;30\nSued;5\nSued Ergebnis;5\n\
+                 Gesamtergebnis;35\n";
+    for rows in [None, Some((1, Some(6)))] {
+        let (_, notes) = read_with_notes(table, &Options { rows, ..Options::default() }).unwrap();
+        assert!(notes.concat().contains("if \"Nord Ergebnis\" is a total"), "{notes:?}");
+    }
+    assert_eq!(read("name,qty\nShirt,1\nShirt XL,1\nShirt XL blue,5\n").len(), 3);
+}
+
+#[test]
+fn dollars_that_are_read_with_a_decimal_comma_have_a_note() {
+    let options = of_type(json!({"price": {"type": "number"}, "kg": {"type": "number"}}));
+    let notes = |price| read_with_notes(format!("price;kg\n{price};2,5\n"), &options).unwrap().1;
+    assert!(notes("$1,250").concat().contains("--decimal point reads it as a whole number"));
+    assert!(notes("1,250").is_empty());
+}

@@ -51,6 +51,32 @@ pub fn has_sum(row: &TableRow, evidence: &[Evidence]) -> bool {
     evidence.iter().zip(&row.cells).any(|(column, cell)| column.has_sum(cell, 1.0))
 }
 
+/// Whether a row that the survey has not seen yet ends the first group, as spreadsheets do it in
+/// any language: it adds a word to a text of the row `above`, and has the sum. Below a single row,
+/// an equal number says little, so it must also lack a value.
+pub fn is_first_subtotal(row: &TableRow, above: &TableRow, evidence: &[Evidence]) -> bool {
+    let pairs = || row.cells.iter().zip(&above.cells);
+    if !pairs().any(|(cell, group)| names_group(cell, group)) {
+        return false;
+    }
+
+    let is_below_several = evidence.iter().any(|column| column.filled > 1);
+    let lacks_value = pairs().any(|(cell, upper)| cell.is_blank() && !upper.is_blank());
+    (is_below_several || lacks_value) && has_sum(row, evidence)
+}
+
+/// Whether a cell is such as `North Total` or `Total North`, for the group `North`.
+fn names_group(cell: &Cell, group: &Cell) -> bool {
+    let (Cell::Spelled(text) | Cell::Text(text)) = cell else { return false };
+    if group.is_blank() {
+        return false;
+    }
+
+    let group = group.text();
+    text.strip_prefix(&group).is_some_and(|rest| rest.starts_with(' '))
+        || text.strip_suffix(&group).is_some_and(|rest| rest.ends_with(' '))
+}
+
 /// Whether the last of `count` records has a text, and the sum of all above it. It may be a record,
 /// though: other ones lack a value, too, or it has all values. In a short table, one sum may be a
 /// coincidence.

@@ -126,6 +126,25 @@ impl Survey<'_> {
         plain.chain(amounts).map(note).collect()
     }
 
+    /// Returns notes on amounts such as `$1,250` in a table with decimal commas. Dollars and pounds
+    /// are mostly written with a comma between thousands.
+    pub(super) fn doubtful_dollars(&self) -> Vec<Note> {
+        let Some(decider) = self.fractions(Decimal::Comma).find(|fraction| fraction.is_clear)
+        else {
+            return Vec::new();
+        };
+        let note = |(column, evidence, holds_numbers): (&str, &Evidence, bool)| {
+            let Example { line, text } = evidence.ambiguous.clone()?;
+            let is_doubtful = holds_numbers
+                && text.contains(',')
+                && text.contains(['$', '£'])
+                && !evidence.is_clear_about(Decimal::Comma);
+            let decider = decider.seen.text.clone();
+            is_doubtful.then(|| Note::Fraction { column: column.into(), line, cell: text, decider })
+        };
+        self.free().filter_map(note).collect()
+    }
+
     /// The columns that can hold numbers, and whether they are known to do so.
     fn free(&self) -> impl Iterator<Item = (&str, &Evidence, bool)> {
         let columns = self.names.iter().zip(&self.evidence).enumerate();

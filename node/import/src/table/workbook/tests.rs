@@ -513,3 +513,65 @@ fn percentage_is_read_as_shown_if_its_unit_is_percent() {
     let book = zipped(&[("content.xml", &content)]);
     assert_eq!(of_field(in_unit("%"), &book, Book::Ods), Ok(json!([19, 19])));
 }
+
+#[test]
+fn ods_cell_has_only_its_own_text_with_or_without_a_type() {
+    let row = |attributes: &str, content: &str| {
+        let cell = format!("<table:table-cell {attributes}>{content}</table:table-cell>");
+        format!("<table:table-row>{cell}</table:table-row>")
+    };
+    let typed = r#"office:value-type="string""#;
+    let text = "<text:p>R&amp;D<text:s/>1</text:p>";
+    let shape = "<draw:g><draw:g/><draw:frame><text:p>Secret</text:p></draw:frame></draw:g>";
+    let comment = "<office:annotation><text:p>Secret</text:p></office:annotation>";
+
+    for cell in [
+        row(typed, &format!("{shape}{text}")),
+        row(typed, &format!("{text}{shape}")),
+        row("", text),
+        row("", &format!("{comment}{shape}{text}")),
+    ] {
+        let rows = [row(typed, "<text:p>a</text:p>"), row("", comment), cell].concat();
+        let content = format!(r#"<table:table table:name="S">{rows}</table:table>"#);
+        let (records, _) = read(&zipped(&[("content.xml", &content)]), Book::Ods, None).unwrap();
+        assert_eq!(records, json!([{"a": "R&D 1"}]), "{rows}");
+    }
+}
+
+#[test]
+fn units_in_formats_may_be_mixed_only_if_a_column_has_them() {
+    let with = |formats: [&str; 2], words: [&str; 2]| {
+        let row = |style: usize| {
+            let word = words[style - 1];
+            format!(r#"<row><c s="{style}"><v>5</v></c><c t="str"><v>{word}</v></c></row>"#)
+        };
+        let book = xlsx_with_formats("", &formats, &(row(1) + &row(2)));
+        let names = vec!["a".into(), "b".into()];
+        let options = Options { names, rows: Some((2, None)), ..Options::default() };
+        let looked =
+            crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options);
+        looked.err().map(|error| error.to_string())
+    };
+    let sides = [r#"0.00" S""#, r#"0.00" H""#];
+    let said = with(sides, ["x", "y"]).unwrap();
+    assert!(said.contains(r#"in "H", but one in "S""#), "{said}");
+
+    assert_eq!(with(sides, ["S", "H"]), None);
+    assert_eq!(with([r#"0 "kg net""#, r#"0.0 "KG net""#], ["x", "y"]), None);
+}
+
+#[test]
+fn dates_that_a_spreadsheet_may_have_swapped_have_a_note() {
+    let notes = |stored: &str| {
+        let date = format!(r#"<row><c s="1"><v>{stored}</v></c></row>"#);
+        let book = xlsx("", "m/d/yyyy", &(date + r#"<row><c t="str"><v>13/02/2026</v></c></row>"#));
+        let options =
+            crate::table::tests::of_type(json!({"a": {"type": "string", "format": "date"}}));
+        let looked =
+            crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options);
+        looked.unwrap().1.iter().map(ToString::to_string).collect::<String>()
+    };
+    assert!(notes("46083").contains(r#"swapped in "2026-03-02""#));
+    // The 22nd cannot have been a month.
+    assert_eq!(notes("46103"), "");
+}

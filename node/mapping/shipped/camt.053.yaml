@@ -17,12 +17,17 @@ documents:
       file that is amended alone erases the texts that it lacks; if it is another payment with the same reference, day and
       amount, export the whole day as one file
     statement:
-      pending: Ntry[Sts='PDNG'] | Ntry[Sts/*='PDNG'] | Ntry[Sts='INFO'] | Ntry[Sts/*='INFO'] | Ntry[Sts/*='FUTR']
+      # The booking day is a part of the key. If a report lacks it, the statement may have another than the value date.
+      pending: >-
+        Ntry[Sts='PDNG'] | Ntry[Sts/*='PDNG'] | Ntry[Sts='INFO'] | Ntry[Sts/*='INFO'] | Ntry[Sts/*='FUTR']
+        | .[../../BkToCstmrAcctRpt]/Ntry[not(BookgDt/*)]
       interim: ../Rpt
       partial: >-
         StmtPgntn[not(PgNb=1)] | StmtPgntn[LastPgInd='false'] | StmtPgntn[LastPgInd=0]
+        | RptPgntn[not(PgNb=1)] | RptPgntn[LastPgInd='false'] | RptPgntn[LastPgInd=0]
         | ../GrpHdr/MsgPgntn[not(PgNb=1)] | ../GrpHdr/MsgPgntn[LastPgInd='false'] | ../GrpHdr/MsgPgntn[LastPgInd=0]
       page: StmtPgntn/PgNb | RptPgntn/PgNb | .[not(StmtPgntn)][not(RptPgntn)]/../GrpHdr/MsgPgntn/PgNb
+      sequence: ElctrncSeqNb | .[not(ElctrncSeqNb)]/LglSeqNb
       account: Acct/Id/IBAN | Acct/Id/Othr/Id
       opening:
         - path: Bal[Tp/CdOrPrtry/Cd='OPBD'][1]

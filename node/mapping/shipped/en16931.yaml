@@ -31,7 +31,7 @@ documents:
       type_code: cbc:InvoiceTypeCode | cbc:CreditNoteTypeCode
       number: cbc:ID
       issued: cbc:IssueDate
-      due: [cbc:DueDate, "cac:PaymentMeans[cbc:PaymentDueDate][1]/cbc:PaymentDueDate"]
+      due: [cbc:DueDate, {path: cac:PaymentMeans/cbc:PaymentDueDate, latest: true}]
       terms:
         each: cac:PaymentTerms
         fields:
@@ -44,9 +44,9 @@ documents:
         path: cac:AccountingSupplierParty/cac:Party
         identifiers: &ubl-identifiers
           - cac:PartyTaxScheme[cac:TaxScheme/cbc:ID='VAT']/cbc:CompanyID
-          - cac:PartyLegalEntity/cbc:CompanyID
+          - {path: cac:PartyLegalEntity/cbc:CompanyID, kind: register}
           - cac:PartyIdentification/cbc:ID[@schemeID]
-          - cac:PartyLegalEntity/cbc:RegistrationName
+          - {path: cac:PartyLegalEntity/cbc:RegistrationName, kind: name}
           # The companies of a group often share their address for e-invoices.
           - cbc:EndpointID
       seller_name: cac:AccountingSupplierParty/cac:Party/cac:PartyLegalEntity/cbc:RegistrationName
@@ -101,10 +101,16 @@ documents:
       type_code: ../rsm:ExchangedDocument/TypeCode
       number: ../rsm:ExchangedDocument/ID
       issued: ../rsm:ExchangedDocument/IssueDateTime/udt:DateTimeString
-      # The first day on which something is due in full. The day of a cash discount is none.
+      # The day of the last instalment. That of a cash discount or a penalty counts only if there is no other.
       due:
-        - "*/SpecifiedTradePaymentTerms[DueDateDateTime][not(ApplicableTradePaymentDiscountTerms)][1]/DueDateDateTime/*"
-        - "*/SpecifiedTradePaymentTerms[DueDateDateTime][last()]/DueDateDateTime/*"
+        - path: >-
+            */SpecifiedTradePaymentTerms
+            [not(ApplicableTradePaymentDiscountTerms)][not(ApplicableTradePaymentPenaltyTerms)]/DueDateDateTime/*
+          latest: true
+        - path: >-
+            */SpecifiedTradePaymentTerms
+            [DueDateDateTime][not(ApplicableTradePaymentDiscountTerms)][not(PartialPaymentAmount)][1]/DueDateDateTime/*
+        - {path: "*/SpecifiedTradePaymentTerms/DueDateDateTime/*", latest: true}
       terms:
         each: ApplicableHeaderTradeSettlement/SpecifiedTradePaymentTerms
         fields:
@@ -119,9 +125,9 @@ documents:
         path: ApplicableHeaderTradeAgreement/SellerTradeParty
         identifiers: &cii-identifiers
           - SpecifiedTaxRegistration/ID[@schemeID='VA']
-          - SpecifiedLegalOrganization/ID
+          - {path: SpecifiedLegalOrganization/ID, kind: register}
           - GlobalID
-          - Name
+          - {path: Name, kind: name}
           - URIUniversalCommunication/URIID
       seller_name: ApplicableHeaderTradeAgreement/SellerTradeParty/Name
       buyer: {path: ApplicableHeaderTradeAgreement/BuyerTradeParty, identifiers: *cii-identifiers}

@@ -72,6 +72,8 @@ pub struct Statement {
     pub partial: Option<String>,
     /// Finds the number of its page.
     pub page: Option<String>,
+    /// Finds its number among the statements of its account.
+    pub sequence: Option<String>,
     pub account: Option<Alternatives>,
     /// These are objects with `amount`, `currency` and `day`.
     pub opening: Option<Alternatives>,
@@ -108,7 +110,8 @@ pub struct Source {
     pub sign: Option<Sign>,
     pub party: bool,
     /// Paths from a party to its identifiers, the most reliable first.
-    pub identifiers: Option<Vec<String>>,
+    pub identifiers: Option<Vec<Identifier>>,
+    pub latest: bool,
     pub position: bool,
     pub fields: Option<FieldSources>,
 }
@@ -165,4 +168,20 @@ impl<'de> Visitor<'de> for AlternativesVisitor {
         }
         Ok(sources)
     }
+}
+
+#[derive(Clone, Deserialize)]
+#[serde(untagged, expecting = "a path, or {path: …, kind: register or name}")]
+pub enum Identifier {
+    Path(String),
+    OfKind { path: String, kind: IdentifierKind },
+}
+
+/// The identifiers that are compared with the column of that name in the table of parties. A member
+/// may have accounts and addresses that the table lacks, so those contradict nothing.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum IdentifierKind {
+    Register,
+    Name,
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 use crate::{
+    definition::IdentifierKind,
     error::{DocumentError, quoted},
     parties::Parties,
-    path::Path,
-    rule::{Indicator, Member, Operation, Rule},
+    rule::{IdentifierPath, Indicator, Member, Operation, Rule},
     tree::Tree,
 };
 
@@ -98,6 +98,10 @@ impl<'a> Extraction<'a> {
             Operation::Concat(separator) => {
                 Some(self.all_texts(nodes)?.join(separator)).filter(|text| !text.is_empty())
             }
+            Operation::Latest => {
+                let dates = self.texts(nodes)?.into_iter();
+                dates.max_by_key(|date| date.replace('-', "")).map(String::from)
+            }
             Operation::Signed(indicator) => self.signed_amount(found, indicator)?,
             Operation::Party(paths) => self.party(found, paths)?,
             Operation::Code(table) => {
@@ -172,14 +176,14 @@ impl<'a> Extraction<'a> {
 
     /// The most reliable identifiers must be known: a sister company may have the same address or
     /// nearly the same name. The others must not contradict them.
-    fn party(&mut self, found: Match<'a, '_>, paths: &[Path]) -> Result<Option<String>> {
+    fn party(&mut self, found: Match<'a, '_>, paths: &[IdentifierPath]) -> Result<Option<String>> {
         let Match { field, nodes, .. } = found;
         let mut kinds = Vec::new();
-        for path in paths {
+        for IdentifierPath { path, kind } in paths {
             let nodes = path.select(self.tree, nodes)?;
             let texts = self.texts(&nodes)?;
             if !texts.is_empty() {
-                kinds.push(Identifiers { node: nodes[0], texts });
+                kinds.push(Identifiers { node: nodes[0], kind: *kind, texts });
             }
         }
 
@@ -199,8 +203,28 @@ impl<'a> Extraction<'a> {
             .parties
             .member_with(&all, self.deciding(&kinds))
             .map_err(|what| refusal(&all, &what))?;
+        if let Some(what) = self.contradiction(member, &kinds) {
+            return Err(refusal(&all, &what));
+        }
+
         self.members.insert((field, member));
         Ok(Some(member.into()))
+    }
+
+    /// Completes a sentence about a party, if the table describes its member as another company.
+    fn contradiction(&self, member: &str, kinds: &[Identifiers<'a>]) -> Option<String> {
+        let is_known =
+            |stated: &Identifiers<'_>| stated.texts.iter().any(|text| self.parties.knows(text));
+        // Companies change their names. But register numbers repeat from court to court, so one
+        // alone does not outweigh another name.
+        let mut known = kinds.iter().filter(|stated| is_known(stated));
+        let needs_name = known.all(|stated| stated.kind == Some(IdentifierKind::Register));
+
+        let mut unknown = kinds.iter().filter(|stated| !is_known(stated));
+        unknown.find_map(|stated| {
+            let kind = stated.kind.filter(|kind| needs_name || *kind != IdentifierKind::Name)?;
+            self.parties.contradiction(member, kind, &stated.texts)
+        })
     }
 
     /// The most reliable identifiers that are not a group's. Only they tell its companies apart.
@@ -214,5 +238,6 @@ impl<'a> Extraction<'a> {
 /// The identifiers of one kind that a party has.
 struct Identifiers<'a> {
     node: usize,
+    kind: Option<IdentifierKind>,
     texts: Vec<&'a str>,
 }

@@ -186,3 +186,46 @@ fn test_invoice_is_refused() {
     assert_refused(marked("1"), "marked as a test");
     assert_eq!(marked("false"), Ok(invoice(CII)));
 }
+
+#[test]
+fn invoice_is_due_with_its_latest_instalment() {
+    let terms = ["20260401", "20260601", "20260501"].map(|day| {
+        format!(
+            "<SpecifiedTradePaymentTerms><DueDateDateTime><udt:DateTimeString>{day}\
+             </udt:DateTimeString></DueDateDateTime><PartialPaymentAmount>30\
+             </PartialPaymentAmount></SpecifiedTradePaymentTerms>"
+        )
+    });
+    let record = invoice(&with(CII, &terms.concat(), "<SpecifiedTradePaymentTerms>"));
+    assert_eq!(record["due"], "2026-06-01");
+}
+
+#[test]
+fn other_register_number_or_name_is_another_company() {
+    let mut table = Parties::default();
+    let rows = "organisation,vat,register,name\nSupplier,DE000000001,,\n\
+                Buyer,NL000000002B01,HRB 12345,Müller Handel GmbH";
+    table.add_table(rows).unwrap();
+
+    // The clients pass the table on in this way.
+    let mut parties = Parties::default();
+    for (identifier, member) in json!(table).as_object().unwrap() {
+        parties.add(identifier, member.as_str().unwrap()).unwrap();
+    }
+    let schema = &yaml_serde::from_str::<Value>(TYPE).unwrap()["schema"];
+    let mapper = Mapper::new(None, schema, parties).unwrap();
+
+    let to = |vat: &str, register: &str, name: &str| {
+        let id =
+            format!("<SpecifiedLegalOrganization><ID>{register}</ID></SpecifiedLegalOrganization>");
+        let text = with(CII, &id, "</BuyerTradeParty>");
+        let text = text.replace("NL000000002B01", vat).replace("Buyer B.V.", name);
+        read(&mapper, &text).map(|record| record["buyer"].clone())
+    };
+    let vat = "NL000000002B01";
+    assert_refused(to("", "HRB 12345", "Alpenklinik GmbH"), "in the column name");
+    assert_refused(to(vat, "HRB 1234", "Müller Bau GmbH"), "in the column register");
+
+    assert_eq!(to("", "HRB 12345", "Fa. Mueller Handelsges. mbH"), Ok(json!("Buyer")));
+    assert_eq!(to(vat, "AG Hamburg, HRB 012345", "Renamed GmbH"), Ok(json!("Buyer")));
+}

@@ -3,15 +3,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::error::quoted;
+use crate::{definition::IdentifierKind, error::quoted};
 
 /// What the column of members may be called.
 const HEADINGS: [&str; 3] = ["organisation", "organization", "member"];
 /// What a column may be called whose identifiers several members share.
 const GROUP_HEADINGS: [&str; 2] = ["group", "vat_group"];
+/// A register number with so many digits may be continued by that of a branch, as a SIREN is.
+const STEM_DIGITS: usize = 9;
+/// So many consonants at the start of a name must stand in its other spellings.
+const STEM_CONSONANTS: usize = 4;
 
 /// Identifiers are compared without their spaces and their case. One that a group shares has all
 /// its members, each with a comma after it.
+///
+/// A register number or a name has a second entry, such as `NAME:BUYER:BUYERB.V.`, because the
+/// clients pass a table on as nothing but members by their identifiers.
 #[derive(Debug, Clone, Default, serde::Serialize)]
 pub struct Parties(BTreeMap<String, String>);
 
@@ -64,6 +71,9 @@ impl Parties {
                     continue;
                 }
                 self.add(identifier, member).map_err(|what| format!("row {number}: {what}"))?;
+                if let Some(kind) = IdentifierKind::of_heading(&headings[at]) {
+                    self.0.insert(kind.prefix(member) + &normalised(identifier), member.into());
+                }
             }
         }
 
@@ -117,6 +127,30 @@ impl Parties {
         }
     }
 
+    /// Completes a sentence about a party, if the member has identifiers of this kind, and none is
+    /// like a `stated` one.
+    pub(crate) fn contradiction(
+        &self,
+        member: &str,
+        kind: IdentifierKind,
+        stated: &[&str],
+    ) -> Option<String> {
+        let prefix = kind.prefix(member);
+        let entries = self.0.range(prefix.clone()..);
+        let listed: Vec<_> = entries.map_while(|(key, _)| key.strip_prefix(&prefix)).collect();
+        let is_listed = |text: &&str| listed.iter().any(|one| kind.are_alike(one, text));
+        if listed.is_empty() || stated.iter().any(is_listed) {
+            return None;
+        }
+
+        Some(format!(
+            "may be another company than {member}, which has another value in the column {} of \
+             the table of parties; leave the file out or, if it is {member}, add a row with {}",
+            kind.heading(),
+            quoted(stated.first()?)
+        ))
+    }
+
     fn members(&self, identifier: &str) -> BTreeSet<&str> {
         self.0
             .get(&normalised(identifier))
@@ -124,6 +158,54 @@ impl Parties {
             .flat_map(|all| all.split_terminator(','))
             .collect()
     }
+}
+
+impl IdentifierKind {
+    fn of_heading(heading: &str) -> Option<Self> {
+        [Self::Register, Self::Name].into_iter().find(|kind| kind.heading() == heading)
+    }
+
+    fn heading(self) -> &'static str {
+        match self {
+            Self::Register => "register",
+            Self::Name => "name",
+        }
+    }
+
+    /// How the second entries of a member begin.
+    fn prefix(self, member: &str) -> String {
+        normalised(&format!("{}:{member}:", self.heading()))
+    }
+
+    /// Whether two texts may be spellings of one identifier.
+    fn are_alike(self, one: &str, other: &str) -> bool {
+        self.is_within(one, other) || self.is_within(other, one)
+    }
+
+    fn is_within(self, part: &str, whole: &str) -> bool {
+        match self {
+            Self::Register => {
+                let part = digits(part);
+                let whole = digits(whole);
+                part == whole || (part.len() >= STEM_DIGITS && whole.starts_with(&part))
+            }
+            Self::Name => {
+                let stem: String = consonants(part).chars().take(STEM_CONSONANTS).collect();
+                consonants(whole).contains(&stem)
+            }
+        }
+    }
+}
+
+/// A register number is written with or without its court.
+fn digits(number: &str) -> String {
+    number.chars().filter(char::is_ascii_digit).skip_while(|digit| *digit == '0').collect()
+}
+
+/// Spellings differ most in their vowels, accents and punctuation.
+fn consonants(name: &str) -> String {
+    let varies = |letter| matches!(letter, 'A' | 'E' | 'I' | 'O' | 'U' | 'Y' | 'À'..='ž');
+    name.to_uppercase().replace(|letter: char| varies(letter) || !letter.is_alphanumeric(), "")
 }
 
 fn normalised(identifier: &str) -> String {

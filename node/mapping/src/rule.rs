@@ -6,7 +6,7 @@ use minidlt_parse::schema::{Field, Fields};
 
 use crate::{
     conversion::Conversion,
-    definition::{FieldSources, Sign, Source},
+    definition::{FieldSources, Identifier, IdentifierKind, Sign, Source},
     path::{Namespaces, Path},
 };
 
@@ -36,11 +36,18 @@ pub enum Operation {
     Join(String),
     /// All texts.
     Concat(String),
+    /// The latest of several dates.
+    Latest,
     Signed(Indicator),
     /// The member that the texts at these paths name.
-    Party(Vec<Path>),
+    Party(Vec<IdentifierPath>),
     Position,
     Object(Members),
+}
+
+pub struct IdentifierPath {
+    pub path: Path,
+    pub kind: Option<IdentifierKind>,
 }
 
 pub struct Indicator {
@@ -109,6 +116,7 @@ impl Compiler<'_> {
             sign,
             party,
             identifiers,
+            latest,
             position,
             fields,
         } = source;
@@ -123,12 +131,14 @@ impl Compiler<'_> {
             join.clone().map(Operation::Join),
             concat.clone().map(Operation::Concat),
             sign.as_ref().map(|sign| self.indicator(sign)).transpose()?.map(Operation::Signed),
-            party.then(|| Operation::Party(vec![Path::same()])),
+            party
+                .then(|| Operation::Party(vec![IdentifierPath { path: Path::same(), kind: None }])),
             identifiers
                 .as_deref()
-                .map(|texts| self.paths(texts))
+                .map(|all| all.iter().map(|one| self.identifier(one)).collect())
                 .transpose()?
                 .map(Operation::Party),
+            latest.then_some(Operation::Latest),
             position.then_some(Operation::Position),
             fields.as_ref().map(object).transpose()?.map(Operation::Object),
         ];
@@ -136,8 +146,9 @@ impl Compiler<'_> {
         let operation = operations.next().unwrap_or(Operation::Text);
         if operations.next().is_some() {
             return Err(
-                "give only one of value, codes, join, concat, sign, party, identifiers, position and \
- fields".into()
+                "give only one of value, codes, join, concat, sign, party, identifiers, latest, \
+                 position and fields"
+                    .into(),
             );
         }
         let path =
@@ -146,8 +157,13 @@ impl Compiler<'_> {
         Ok(Rule { path, is_list, operation, conversion })
     }
 
-    fn paths(&self, texts: &[String]) -> Result<Vec<Path>, String> {
-        texts.iter().map(|text| Path::parse(text, self.namespaces)).collect()
+    fn identifier(&self, identifier: &Identifier) -> Result<IdentifierPath, String> {
+        let with_kind =
+            |text, kind| Ok(IdentifierPath { path: Path::parse(text, self.namespaces)?, kind });
+        match identifier {
+            Identifier::Path(path) => with_kind(path, None),
+            Identifier::OfKind { path, kind } => with_kind(path, Some(*kind)),
+        }
     }
 
     fn indicator(&self, Sign { path, plus, minus }: &Sign) -> Result<Indicator, String> {

@@ -22,6 +22,8 @@ pub fn gaps(periods: &[Period]) -> Vec<String> {
 struct End<'a> {
     last: Option<&'a Period>,
     amounts: BTreeSet<Decimal>,
+    /// The highest of their numbers.
+    sequence: Option<u64>,
 }
 
 impl<'a> End<'a> {
@@ -30,9 +32,11 @@ impl<'a> End<'a> {
         let day = self.last.map(|last| &last.balances.closing.day);
         if day < Some(&closing.day) {
             self.amounts.clear();
+            self.sequence = None;
         }
         if day <= Some(&closing.day) {
             self.amounts.insert(closing.amount);
+            self.sequence = self.sequence.max(period.sequence);
             self.last = Some(period);
         }
     }
@@ -64,8 +68,11 @@ fn gap_between(end: &End<'_>, next: &[&Period]) -> Option<String> {
     let last = end.last?;
     let opening = &next[0].balances.opening;
     let continues = next.iter().any(|period| end.amounts.contains(&period.balances.opening.amount));
-    if continues || opening.day <= last.balances.closing.day {
+    if opening.day <= last.balances.closing.day {
         return None;
+    }
+    if continues {
+        return skipped_numbers(end, next);
     }
 
     Some(format!(
@@ -76,6 +83,24 @@ fn gap_between(end: &End<'_>, next: &[&Period]) -> Option<String> {
         described(&last.balances.closing),
         next[0].file,
         described(opening)
+    ))
+}
+
+/// The balances hide a missing statement whose entries cancel out, as in a cash pool.
+fn skipped_numbers(end: &End<'_>, next: &[&Period]) -> Option<String> {
+    let last = end.last?;
+    let before = end.sequence?;
+    let first = next.iter().min_by_key(|period| period.sequence)?;
+    let after = first.sequence?;
+    if after.saturating_sub(before) <= 1 {
+        return None;
+    }
+
+    Some(format!(
+        "there may be a gap in the account {}: statement {after} in {} follows statement {before}; \
+         load the statements between them",
+        excerpt(&last.balances.account),
+        first.file
     ))
 }
 

@@ -46,6 +46,7 @@ pub struct StatementRules {
     interim: Option<Path>,
     partial: Option<Path>,
     page: Option<Path>,
+    sequence: Option<Path>,
     has_balances: bool,
     /// What is read into [`Balances`].
     members: Members,
@@ -62,7 +63,8 @@ pub struct Reading<'a> {
 
 impl StatementRules {
     pub fn new(statement: Statement, compiler: &Compiler<'_>) -> Result<Self, String> {
-        let Statement { pending, interim, partial, page, account, opening, closing } = statement;
+        let Statement { pending, interim, partial, page, sequence, account, opening, closing } =
+            statement;
         let path = |text: String| Path::parse(&text, compiler.namespaces);
 
         let mut sources = FieldSources::new();
@@ -78,6 +80,7 @@ impl StatementRules {
             has_balances: sources.contains_key("closing"),
             partial: partial.map(path).transpose()?,
             page: page.map(path).transpose()?,
+            sequence: sequence.map(path).transpose()?,
             members: compiler.record(&sources, &Fields::of(&schema))?,
         })
     }
@@ -94,18 +97,19 @@ impl StatementRules {
 
         match before - entries.len() {
             0 => {}
-            1 => reading.note("1 pending entry is left out; a later statement has it, once booked"),
+            1 => reading.note(
+                "1 pending entry is left out; a later statement has it, with its booking day",
+            ),
             count => reading.note(&format!(
-                "{count} pending entries are left out; a later statement has them, once booked"
+                "{count} pending entries are left out; a later statement has them, with their \
+                 booking days"
             )),
         }
         Ok(())
     }
 
     pub fn heading(&self, reading: &mut Reading<'_>) -> Result<Heading, DocumentError> {
-        let pages = reading.find(self.page.as_ref())?;
-        let page = pages.first().map(|node| reading.tree.text(*node)).transpose()?;
-        let page = page.and_then(|number| number.parse().ok());
+        let page = reading.number(self.page.as_ref())?;
         Ok(Heading { balances: self.balances(reading), page })
     }
 
@@ -142,6 +146,9 @@ impl StatementRules {
                  books them again; for such an account, load only the statements",
             );
         }
+        if is_page {
+            reading.note("it is divided into pages; make sure that you load all of them");
+        }
         if is_page && lacks_references {
             reading.note(
                 "it is one page, and has entries without the bank's reference, so equal entries on \
@@ -150,7 +157,9 @@ impl StatementRules {
         }
         let Some(balances) = balances else { return Ok(None) };
 
-        let period = Period::new(reading.file, balances, bookings);
+        // Reports are numbered apart from the statements.
+        let sequence = reading.number(self.sequence.as_ref())?.filter(|_| !is_report);
+        let period = Period::new(reading.file, sequence, balances, bookings);
         let Some(mismatch) = period.mismatch() else { return Ok(Some(period)) };
         if !is_page && !is_report {
             let what = format!("{mismatch}; ask the bank for the whole statement");
@@ -164,6 +173,11 @@ impl StatementRules {
 impl Reading<'_> {
     fn find(&self, path: Option<&Path>) -> Result<Vec<usize>, DocumentError> {
         path.map_or(Ok(Vec::new()), |path| path.select(self.tree, &[self.root]))
+    }
+
+    fn number(&self, path: Option<&Path>) -> Result<Option<u64>, DocumentError> {
+        let text = self.find(path)?.first().map(|node| self.tree.text(*node)).transpose()?;
+        Ok(text.and_then(|number| number.parse().ok()))
     }
 
     /// A file may have thousands of statements, so only the first notes are kept.

@@ -44,14 +44,21 @@ impl Balances {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Period {
     pub(super) file: String,
+    /// Its number among the statements of its account.
+    pub(super) sequence: Option<u64>,
     pub(super) balances: Balances,
     pub(super) bookings: Vec<Booking>,
 }
 
 impl Period {
-    pub(super) fn new(file: &str, balances: Balances, mut bookings: Vec<Booking>) -> Self {
+    pub(super) fn new(
+        file: &str,
+        sequence: Option<u64>,
+        balances: Balances,
+        mut bookings: Vec<Booking>,
+    ) -> Self {
         bookings.retain(|booking| booking.currency == balances.closing.currency);
-        Self { file: file.into(), balances, bookings }
+        Self { file: file.into(), sequence, balances, bookings }
     }
 
     /// Says how its entries differ from its balances, if they do.

@@ -309,3 +309,40 @@ fn advice_for_a_changed_booking_keeps_its_texts() {
     set.add(0, &values(&file("<RmtInf><Ustrd>INV-1</Ustrd></RmtInf>"))[0]);
     assert_eq!(set.add(1, &values(&file(""))[0]), Some(1));
 }
+
+#[test]
+fn entry_of_a_report_waits_for_its_booking_day() {
+    let statement = export(0, &[entry(2, 100, "<AcctSvcrRef>BK-1</AcctSvcrRef>")]);
+    let statement = statement.replace("BookgDt", "ValDt");
+    assert_eq!(values(&statement)[0]["booked"], "2026-03-02");
+
+    let report = statement.replace("BkToCstmrStmt", "BkToCstmrAcctRpt").replace("Stmt>", "Rpt>");
+    let report = read(&report).unwrap();
+    assert!(report.records.is_empty());
+    assert!(report.notes[0].contains("with its booking day"), "{:?}", report.notes);
+}
+
+#[test]
+fn page_that_adds_up_has_a_note() {
+    let statement = export(0, &[entry(2, 100, "<AcctSvcrRef>BK-1</AcctSvcrRef>")]);
+    let notes = |is_last: bool| {
+        let page = format!("<StmtPgntn><PgNb>1</PgNb><LastPgInd>{is_last}</LastPgInd></StmtPgntn>");
+        read(&statement.replace("<Acct>", &format!("{page}<Acct>"))).unwrap().notes.concat()
+    };
+    assert!(notes(false).contains("divided into pages"));
+    assert_eq!(notes(true), "");
+}
+
+#[test]
+fn skipped_number_is_a_gap_although_the_balances_agree() {
+    let swept = |day, number: u64| {
+        let file = export(0, &[entry(day, 70, ""), entry(day, -70, "")]);
+        let file = file.replace("<Acct>", &format!("<ElctrncSeqNb>{number}</ElctrncSeqNb><Acct>"));
+        read(&file).unwrap().periods.remove(0)
+    };
+    let found = gaps(&[swept(4, 3), swept(2, 1)]).concat();
+    assert!(found.contains("statement 3 in a.xml follows statement 1"), "{found}");
+
+    // A quiet day has no statement, and a new year begins with 1.
+    assert!(gaps(&[swept(2, 250), swept(4, 251), swept(5, 1)]).is_empty());
+}

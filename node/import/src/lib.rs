@@ -179,6 +179,19 @@ pub enum Note {
         line: u64,
         cell: String,
     },
+    /// A field with a unit gets the fraction that a workbook stores for a percentage.
+    Percentage {
+        column: String,
+        line: u64,
+        cell: String,
+        shown: String,
+    },
+    /// A number format shows a word that the unit of the field does not confirm.
+    FormatWord {
+        column: String,
+        line: u64,
+        word: String,
+    },
 }
 
 impl Note {
@@ -295,6 +308,20 @@ impl fmt::Display for Note {
                     f,
                     "column {column:?} is hidden, but is read like all others; delete it if it is \
                      not to be submitted"
+                )
+            }
+            Self::Percentage { column, line, cell, shown } => {
+                write!(
+                    f,
+                    "in column {column:?}, line {line} shows {shown}%, and is read as {cell}; to \
+                     load {shown}, remove the percent format and enter {shown}"
+                )
+            }
+            Self::FormatWord { column, line, word } => {
+                write!(
+                    f,
+                    "in column {column:?}, line {line} shows {word:?}, which is ignored; check \
+                     that the numbers are in the unit of the field"
                 )
             }
             Self::SwappedDate { column, line, cell } => {

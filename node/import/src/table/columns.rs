@@ -77,6 +77,10 @@ pub struct Evidence {
     pub sides: Variants,
     /// What its formats show besides currencies and sides, unless another cell has it.
     pub units: Variants,
+    /// The first word of a format that the unit of its field does not confirm.
+    pub unconfirmed: Option<Example>,
+    /// The first number, other than zero, that is shown as a percentage.
+    pub percentage: Option<Example>,
     /// The first number or amount that has two readings: `1.250`, `$1,250`.
     pub ambiguous: Option<Example>,
     /// Whether it has a text such as `2,50`. The texts of a workbook count, too.

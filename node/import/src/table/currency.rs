@@ -94,18 +94,38 @@ fn codes(text: &str) -> impl Iterator<Item = &str> {
     words.filter(|word| word.len() == 3 && word.bytes().all(|byte| byte.is_ascii_uppercase()))
 }
 
-/// A currency or unit that a cell shows and the unit of its field does not confirm.
+/// A currency that a cell shows and the unit of its field does not confirm.
 pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<String> {
     let text = row.cells[at].text();
     let of_text = text.matches(SIGNS).chain(codes(&text));
-    let of_format = row.labels_of(at).filter_map(Label::unit);
+    let of_format = row.labels_of(at).flat_map(currencies_of);
 
     let unit = unit.unwrap_or_default();
     of_text.chain(of_format).find(|shown| !confirms(unit, shown)).map(Into::into)
 }
 
+/// The known currencies that a label shows.
+pub fn currencies_of(label: &Label) -> Vec<&str> {
+    let Some(word) = label.word() else { return Vec::new() };
+    if is_known(word) {
+        return vec![word];
+    }
+
+    let mut found = Vec::from_iter(word.matches(SIGNS));
+    // The workbook itself calls this a currency: `[$XAU]`.
+    if matches!(label, Label::Currency(_)) {
+        found.extend(codes(word));
+    }
+    found
+}
+
+fn is_known(word: &str) -> bool {
+    let has_symbol = SYMBOLS.iter().any(|(_, codes)| codes.split(' ').any(|code| code == word));
+    has_symbol || is_code(word) || is_symbol(word)
+}
+
 /// The unit may be one such as `EUR/kg`.
-fn confirms(unit: &str, shown: &str) -> bool {
+pub fn confirms(unit: &str, shown: &str) -> bool {
     // A price in `EUR` may be shown as `€/h`.
     if shown.starts_with('/') && !unit.contains('/') {
         return true;

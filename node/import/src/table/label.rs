@@ -1,14 +1,9 @@
 //! What the format of a workbook's cell shows beside its number. The number does not keep it.
 
-use serde_json::Number;
-
 use super::{
-    Cell, TableRow,
-    conversion::Column,
+    TableRow,
     currency::{self, SIGNS},
-    number::written_out,
 };
-use crate::exact;
 
 /// What accounting programs show in place of a sign.
 const SIDES: [&str; 7] = ["CR", "DR", "DB", "CREDIT", "DEBIT", "SOLL", "HABEN"];
@@ -27,12 +22,10 @@ pub enum Label {
 }
 
 impl Label {
-    /// What the unit of its field must confirm.
-    pub fn unit(&self) -> Option<&str> {
+    pub fn word(&self) -> Option<&str> {
         match self {
-            Self::Currency(word) | Self::Unit(word) => Some(word),
-            Self::Percent => Some("hundredths"),
-            Self::Side(_) => None,
+            Self::Currency(word) | Self::Unit(word) | Self::Side(word) => Some(word),
+            Self::Percent => None,
         }
     }
 }
@@ -46,28 +39,6 @@ pub fn shown_unit(row: &TableRow, at: usize) -> Option<String> {
     Some(Vec::from_iter(words).join(" ")).filter(|unit| !unit.is_empty())
 }
 
-/// A workbook stores 19% as 0.19. A field whose unit is `%` gets the number that is shown.
-pub fn with_shown_percentages(mut row: TableRow, columns: &[Column]) -> TableRow {
-    for (at, label) in &mut row.labels {
-        let unit = columns.get(*at).and_then(Column::unit);
-        if *label == Label::Percent
-            && unit.is_some_and(|unit| unit.starts_with('%'))
-            && let Cell::Number(number) = &mut row.cells[*at]
-            && let Some(shown) = hundredfold(number)
-        {
-            *number = shown;
-            *label = Label::Unit("%".into());
-        }
-    }
-    row
-}
-
-/// Moves the decimal point, because 0.07 × 100 is not 7 in binary arithmetic.
-fn hundredfold(number: &Number) -> Option<Number> {
-    let shown = format!("{}e2", written_out(number)).parse().ok()?;
-    exact::whole(shown).or_else(|| Number::from_f64(shown))
-}
-
 /// What one section of a number format shows besides digits.
 #[derive(Default)]
 struct Section {
@@ -78,6 +49,8 @@ struct Section {
     /// Whether it shows thousands or millions: `0.0,`.
     is_scaled: bool,
     is_percentage: bool,
+    /// Whether it has the condition `[=0]`.
+    is_for_zero: bool,
 }
 
 /// The labels of a format for numbers: `[$€-407]0.00`, `"$"0.00`, `0.0 kg`.
@@ -99,9 +72,11 @@ pub fn of_format(format: &str) -> Vec<Label> {
 
 /// The words that are no currency, unless they only repeat the size or the sign of the number.
 fn other_words(sections: &[Section]) -> Vec<String> {
-    let Some(first) = sections.first().filter(|first| !first.is_scaled) else { return Vec::new() };
+    // A word in place of zero, such as "free", is no unit.
+    let mut sections = sections.iter().filter(|section| !section.is_for_zero);
+    let Some(first) = sections.next().filter(|first| !first.is_scaled) else { return Vec::new() };
     let mut words = first.words();
-    let of_second = sections.get(1).map(Section::words).unwrap_or_default();
+    let of_second = sections.next().map(Section::words).unwrap_or_default();
 
     // In `0 "Dr";0 "Cr"`, the sign of the number chooses the word.
     if of_second.iter().any(|word| !words.contains(word)) {
@@ -126,6 +101,7 @@ fn sections(format: &str) -> Vec<Section> {
             '[' => {
                 let within: String = signs.by_ref().take_while(|sign| *sign != ']').collect();
                 section.named = section.named.or_else(|| named_currency(&within));
+                section.is_for_zero |= within == "=0";
             }
             ',' => section.is_scaled |= !matches!(signs.peek(), Some('0' | '#' | '?')),
             // This begins an exponent.

@@ -310,7 +310,7 @@ impl Layout {
         let unclear = |what: String| RecordError::Unclear { file: file.into(), what };
         let list = self.grouping.as_ref().map(|grouping| &grouping.list);
         for row in rows {
-            let row = label::with_shown_percentages(row?, &self.columns);
+            let row = row?;
             if row.is_blank() || !self.lines.contains(&row.line) {
                 continue;
             }

@@ -2,6 +2,7 @@
 //! how each column is read.
 
 mod decimal_sign;
+mod format_notes;
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -399,6 +400,7 @@ impl<'a> Survey<'a> {
             }
         }
         self.see_units(row);
+        self.see_formats(row);
 
         for ((dates, target), cell) in
             self.dates.iter_mut().zip(&self.matching.targets).zip(&row.cells)
@@ -530,11 +532,14 @@ impl<'a> Survey<'a> {
         };
         if column.has_numbers() {
             self.check_sides(at)?;
+            self.check_units(at)?;
         }
         // If the field has a unit, each cell is checked against that unit instead.
         if column.has_numbers() && column.unit().is_none() {
             self.check_currencies(at)?;
-            self.check_units(at)?;
+        }
+        if column.unit().is_some() {
+            self.note_formats(at);
         }
         Ok(column)
     }

@@ -444,7 +444,7 @@ fn in_unit(unit: &str) -> Value {
 }
 
 #[test]
-fn unit_must_confirm_what_a_format_shows() {
+fn unit_must_confirm_the_currency_of_a_format() {
     for (unit, format, shown) in [
         ("USD", "[$₩-412]#,##0", "₩"),
         ("USD", r"[$R$-416]\ #,##0.00", "R$"),
@@ -452,9 +452,9 @@ fn unit_must_confirm_what_a_format_shows() {
         ("USD", r#""HK$"0"#, "HK$"),
         ("USD", r#""$"0 "CAD""#, "CAD"),
         ("EUR", r#""R"0"#, "R"),
-        ("kg", r#"0 "lb";-0 "lb""#, "lb"),
-        ("kg", "0 g", "g"),
-        ("EUR/kg", r#"0 "€/t""#, "/t"),
+        ("USD", "0 KRW", "KRW"),
+        ("USD", r#"0 "T€""#, "€"),
+        ("USD", r#"0 "€ netto""#, "€"),
     ] {
         let said = in_field(in_unit(unit), format, &[5.0]).unwrap_err();
         assert!(said.contains(&format!("in {shown:?}, but its unit is")), "{said}");
@@ -476,7 +476,34 @@ fn unit_must_confirm_what_a_format_shows() {
         ("kg", "@"),
     ] {
         assert_eq!(in_field(in_unit(unit), format, &[5.0]), Ok(json!([5])), "{format}");
+        assert!(format_notes(in_unit(unit), format).is_empty(), "{format}");
     }
+}
+
+/// The notes about a column of two numbers in one format.
+fn format_notes(field: Value, format: &str) -> Vec<String> {
+    let book = xlsx("", format, &r#"<row><c s="1"><v>0.07</v></c></row>"#.repeat(2));
+    let options = crate::table::tests::of_type(json!({"a": field}));
+    let looked = crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options);
+    looked.unwrap().1.iter().map(ToString::to_string).collect()
+}
+
+#[test]
+fn other_word_of_a_format_has_one_note() {
+    for (unit, format, word) in [
+        ("EUR", r#"0 "€ netto""#, "netto"),
+        ("kg", r#"0 "kgs""#, "kgs"),
+        ("kg", r#"[=0]"none";0 "lb""#, "lb"),
+        ("pcs", r#"0 "Stk.""#, "Stk"),
+        ("pcs", "0 [$Stk-407]", "Stk"),
+        ("EUR/kg", r#"0 "€/t""#, "/t"),
+    ] {
+        assert_eq!(in_field(in_unit(unit), format, &[5.0]), Ok(json!([5])), "{format}");
+        let notes = format_notes(in_unit(unit), format);
+        assert_eq!(notes.len(), 1, "{format}");
+        assert!(notes[0].contains(&format!("line 2 shows {word:?}")), "{notes:?}");
+    }
+    assert!(format_notes(in_unit("EUR"), r#"[=0]"free";0.00"#).is_empty());
 }
 
 #[test]
@@ -490,6 +517,10 @@ fn formats_may_not_be_all_that_tells_amounts_apart() {
 
     for field in [number(), in_unit("INR")] {
         assert!(two(field.clone(), [debit, credit]).unwrap_err().contains("minus sign"));
+        for formats in [[r#"0 "S""#, r#"0 "H""#], ["0 kg", r#"0 "lb""#]] {
+            assert!(two(field.clone(), formats).unwrap_err().contains("tell them apart"));
+        }
+        assert_eq!(two(field.clone(), [r#"[=0]"free";0"#, r#"0 "net""#]), Ok(json!([5, 7])));
         assert_eq!(two(field, [debit, debit]), Ok(json!([5, 7])));
     }
     assert!(two(number(), [r#"0 "zł""#, r#""$"0"#]).unwrap_err().contains("its currency"));
@@ -497,12 +528,17 @@ fn formats_may_not_be_all_that_tells_amounts_apart() {
 }
 
 #[test]
-fn percentage_is_read_as_shown_if_its_unit_is_percent() {
-    assert_eq!(in_field(in_unit("%"), "0.0%", &[0.19, 0.07, -0.055]), Ok(json!([19, 7, -5.5])));
+fn percentage_is_read_as_stored_with_a_note_if_it_has_a_unit() {
+    for unit in ["%", "EUR"] {
+        assert_eq!(in_field(in_unit(unit), "0.0%", &[0.19, -0.055]), Ok(json!([0.19, -0.055])));
+        let notes = format_notes(in_unit(unit), "0%");
+        assert_eq!(notes.len(), 1);
+        assert!(notes[0].contains("shows 7%, and is read as 0.07; to load 7,"), "{notes:?}");
+    }
     assert_eq!(in_field(in_unit("%"), r#"0"%""#, &[19.0]), Ok(json!([19])));
     assert_eq!(in_field(in_unit("%"), r"0\%", &[19.0]), Ok(json!([19])));
     assert_eq!(in_field(json!({"type": "number"}), "0%", &[0.19]), Ok(json!([0.19])));
-    assert!(in_field(in_unit("EUR"), "0%", &[0.19]).unwrap_err().contains("its unit is"));
+    assert!(format_notes(json!({"type": "number"}), "0%").is_empty());
 
     let content = r#"<table:table table:name="S"><table:table-row>
         <table:table-cell office:value-type="string" office:string-value="a"/></table:table-row>
@@ -511,7 +547,7 @@ fn percentage_is_read_as_shown_if_its_unit_is_percent() {
         </table:table>"#;
     let content: String = content.lines().map(str::trim).collect();
     let book = zipped(&[("content.xml", &content)]);
-    assert_eq!(of_field(in_unit("%"), &book, Book::Ods), Ok(json!([19, 19])));
+    assert_eq!(of_field(in_unit("%"), &book, Book::Ods), Ok(json!([0.19, 0.19])));
 }
 
 #[test]

@@ -104,6 +104,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::repeat, 10, &[Feature::Sheets]),
     //
     (Generator::send_bill, 16, &[Feature::Intent]),
+    (Generator::remark_on_issue, 3, &[Feature::Intent]),
     (Generator::step_by_key, 10, &[Feature::Intent]),
     (Generator::step_by_filter, 7, &[Feature::Intent]),
     (Generator::upgrade_records, 4, &[Feature::Intent, Feature::TypeChanges]),

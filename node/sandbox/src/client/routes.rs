@@ -96,6 +96,10 @@ pub(super) fn answer(
             };
             records::list(network, gateway, member, &named(name)?, &selection)?
         }
+        ["organisations"] => {
+            let organisations = registry.organisations.keys().map(|name| json!({"name": name}));
+            json!({"organisations": Value::from_iter(organisations)})
+        }
         ["books"] => {
             let books = registry.books.iter();
             let books = books.map(|(name, book)| {

@@ -71,7 +71,9 @@ impl Query {
 
         let bare = content.text("/id").unwrap_or_default();
         let keys = &self.selection.keys;
-        let is_named = |key: &String| key == bare || *key == format!("{bare}@{}", record.owner);
+        let is_named = |key: &String| {
+            (key == bare && !bare.contains('@')) || *key == format!("{bare}@{}", record.owner)
+        };
 
         record.name.record_type == self.record_type
             && self.only.iter().all(|(field, text)| has_text(field, text))

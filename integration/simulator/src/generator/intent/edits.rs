@@ -7,7 +7,7 @@ use crate::{
         sheets::{owned, parties},
     },
     history::{Action, Flags, Load, RecordChange, Run, SingleEdit},
-    model::{Fields, Model, Org, Record},
+    model::{Fields, Member, Model, Org, Record, Route},
     world::World,
 };
 
@@ -72,6 +72,21 @@ impl Generator {
         Some(Action::SingleEdit(SingleEdit { author, change, flags, is_listed: self.chance(30) }))
     }
 
+    /// An issuer adds a remark to an issue that somebody else has asked for.
+    pub(in crate::generator) fn remark_on_issue(
+        &mut self,
+        _: &World,
+        model: &Model,
+    ) -> Option<Action> {
+        let record = self.record(model, |record| waiting_issuer(record, model).is_some())?;
+        let author = waiting_issuer(record, model)?;
+
+        let fields = Fields::default().with("note", format!("text {}", self.number()));
+        let change = RecordChange::Set { record: record.address(), fields };
+        let flags = self.consent_flags();
+        Some(Action::SingleEdit(SingleEdit { author, change, flags, is_listed: self.chance(30) }))
+    }
+
     pub(super) fn consent_flags(&mut self) -> Flags {
         let choice = self.random.u32(..100);
         Flags { consent: choice < 15, no_consent: choice >= 80, ..Flags::default() }
@@ -83,4 +98,15 @@ fn undecided_payer(record: &Record) -> Option<Org> {
     let current = record.current();
     let (route, _) = record.moves(current).into_iter().next()?;
     route.consenting_payer().filter(|payer| !current.consent.contains(payer))
+}
+
+/// Returns somebody who must sign for an amount that a record has not issued yet.
+fn waiting_issuer(record: &Record, model: &Model) -> Option<Member> {
+    let current = record.current();
+    let flows = record.flows(current);
+    let is_waiting = |route: &Route| route.is_issue() && !flows.contains_key(route);
+
+    let route = record.moves(current).into_iter().map(|(route, _)| route).find(is_waiting)?;
+    let issuer = model.definitions.books[&route.book].issue.as_ref()?;
+    issuer.members(&current.content).into_iter().next()
 }

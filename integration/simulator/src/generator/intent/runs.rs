@@ -153,14 +153,14 @@ impl Generator {
 
         match self.random.u32(..10) {
             0..4 => _ = only.insert("id".into(), key),
-            4..7 => selection.keys.push(key),
+            4..7 if !key.contains('@') => selection.keys.push(key),
             _ => selection.keys.push(format!("{key}@{}", record.owner)),
         }
         selection
     }
 
-    /// A stranger writes a record with the same key, mostly to the same payer. It may then take a
-    /// step, or cancel it.
+    /// A stranger writes a record with the same key, or with `KEY@OWNER` as its key, mostly to the
+    /// same payer. It may then take a step, or cancel it.
     fn plant_namesake(&mut self, record: &Record, model: &Model) -> Vec<Action> {
         let strangers = model.hosts.keys().copied().filter(|member| {
             *member != record.owner && parties(record).all(|party| party != *member)
@@ -172,6 +172,9 @@ impl Generator {
             first.with("to", stranger.as_str()).with("amount", self.random.u32(1..30));
         if self.chance(25) {
             content = content.with("from", format!("{stranger}/savings"));
+        }
+        if self.chance(15) {
+            content = content.with("id", format!("{}@{}", record.name.key, record.owner));
         }
         let Some(name) = model.name_of(&record.name.record_type, &content, stranger) else {
             return vec![];

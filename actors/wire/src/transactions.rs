@@ -275,6 +275,9 @@ pub struct KeptQuery {
 pub struct KeptRevisions {
     /// The private ids of those revisions, whether or not you have received them.
     pub keep: Vec<Hash>,
+    /// The private ids of all other revisions. Nodes of release 0.5.0 do not tell them.
+    #[serde(default)]
+    pub erase: Vec<Hash>,
     /// Where the next page begins.
     pub next: Option<u64>,
 }

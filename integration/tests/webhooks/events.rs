@@ -327,3 +327,26 @@ fn webhooks_deliver_movements_only_on_request() {
     let _sender = deliver(&cluster, "admin-Org02", &[]);
     assert_eq!(each(&receiver.first(2, "party"), "/body"), each(&sales, "/body"));
 }
+
+#[test]
+#[ignore = "full"]
+fn webhook_of_a_purge_names_all_erased_revisions() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let keyed = json!({"key": ["id"], "private": {"holders": ["Org01"]}});
+    let types = json!({"deal": {"schema": {}, "keyed": keyed}});
+    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).unwrap());
+    cluster.start_all();
+
+    let file = cluster.directory.path().join("deal.json");
+    fs::write(&file, r#"{"id": "A", "terms": "gross"}"#).unwrap();
+    done(&cluster, "trader", &["submit", file.to_str().unwrap(), "--type", "deal", "--wait"]);
+    done(&cluster, "trader", &["record", "set", "deal", "A", "terms=net"]);
+    done(&cluster, "admin", &["private", "purge", "deal", "A"]);
+
+    let mut receiver = Receiver::in_python(0);
+    configure(&cluster, &[("erp", receiver.port, "events: [{event: private}]")]);
+    let _sender = deliver(&cluster, "trader", &[]);
+    let requests = receiver.first(3, "erp");
+    let committed = each(&requests[..2], "/body/data/private_id");
+    assert_eq!(requests[2]["body"]["data"]["erase"], committed);
+}

@@ -218,11 +218,14 @@ impl<'a> Feed<'a> {
                 };
                 if let Fact::Purge(purge) = fact {
                     let rules = block.certified.block.header.rules;
-                    let kept =
-                        purges::kept((transaction, purge), rules, session, &receiver.reporter)
+                    let purged =
+                        purges::revisions((transaction, purge), rules, session, &receiver.reporter)
                             .await;
-                    if !kept.is_empty() {
-                        data["keep"] = json!(kept);
+                    if !purged.keep.is_empty() {
+                        data["keep"] = json!(purged.keep);
+                    }
+                    if !purged.erase.is_empty() {
+                        data["erase"] = json!(purged.erase);
                     }
                 }
 

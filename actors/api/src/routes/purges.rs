@@ -52,12 +52,15 @@ fn page(node: &State, id: Hash, own: &Name, from: u64) -> Result<KeptRevisions, 
     let mut page = KeptRevisions::default();
     let Some(named) = ledger.private_record(&purge.record)? else { return Ok(page) };
     let tag = named.record.keyed.as_ref().and_then(PrivateEdit::tag);
-    let Some((scope, tag)) = Scope::of(&named.record).zip(tag) else { return Ok(page) };
-    let Some(value) = ledger.value_at(&Purges::state_key(&scope.record(tag)), inclusion.height)?
-    else {
+    let Some((scope, tag)) = Scope::of(&named.record).zip(tag) else {
+        page.erase.push(purge.record);
         return Ok(page);
     };
-    let purges = Purges::decode(&value).map_err(ReadError::from)?;
+
+    let purges = match ledger.value_at(&Purges::state_key(&scope.record(tag)), inclusion.height)? {
+        Some(value) => Purges::decode(&value).map_err(ReadError::from)?,
+        None => Purges::complete(),
+    };
     let state = ledger.state();
     for (read, revision) in
         TagTable::at(&state, Moment::LATEST).revisions_from(&scope, tag, from).enumerate()
@@ -67,7 +70,9 @@ fn page(node: &State, id: Hash, own: &Name, from: u64) -> Result<KeptRevisions, 
             page.next = Some(entry.revision);
             break;
         }
-        if !purges.erases_held_by(&holders, own) {
+        if purges.erases_held_by(&holders, own) {
+            page.erase.push(entry.content().record);
+        } else {
             page.keep.push(entry.content().record);
         }
     }

@@ -81,13 +81,20 @@ impl NodeClient {
     /// The private ids of the revisions that the user's organisation need not erase after this
     /// purge.
     pub async fn kept_revisions(&self, purge: &Hash) -> Result<Vec<Hash>, ClientError> {
+        Ok(self.purged_revisions(purge).await?.keep)
+    }
+
+    /// The private ids of all revisions that a purge concerns: those that the user's organisation
+    /// may keep, and those that it must erase.
+    pub async fn purged_revisions(&self, purge: &Hash) -> Result<KeptRevisions, ClientError> {
         let pages = async {
-            let mut all = Vec::new();
+            let mut all = KeptRevisions::default();
             let mut next = Some(1);
             while let Some(from) = next {
                 let page: KeptRevisions =
                     self.get(&format!("/v1/transactions/{purge}/kept?from={from}")).await?;
-                all.extend(page.keep);
+                all.keep.extend(page.keep);
+                all.erase.extend(page.erase);
                 next = page.next;
             }
             Ok(all)

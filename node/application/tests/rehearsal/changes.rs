@@ -120,3 +120,19 @@ fn link_that_no_check_reads_accepts_a_version_with_a_further_optional_field() {
         assert!(printed.contains("second.yaml:8: operator: expected success"), "{to}: {printed}");
     }
 }
+
+#[test]
+fn key_of_a_type_with_moves_is_read_as_before() {
+    let change = |file: &str, from: &str, to: &str| {
+        let folder = second_year(&[("shipment", SHIPMENT), ("sale", SALE)]);
+        folder.edit(file, from, to);
+        run(&folder, &[&format!("{APPLY}}}")])
+    };
+
+    for schema in ["{type: integer}", "{format: date}"] {
+        let printed = change("sale.yaml", "id: {}", &format!("id: {schema}"));
+        assert!(printed.contains("an old file would get other keys"), "{printed}");
+    }
+    assert_eq!(change("sale.yaml", "id: {}", "id: {type: string, maxLength: 9}"), "");
+    assert_eq!(change("shipment.yaml", "string", "string, format: date"), "");
+}

@@ -71,7 +71,10 @@ pub fn type_entry(
     }
     #[cfg(feature = "unstable-types")]
     if let Some(before) = before {
-        let checked = crate::registry::filled_fields::check(before, &after, registry);
+        use crate::registry::{filled_fields, key_formats};
+
+        let checked = filled_fields::check(before, &after, registry)
+            .and_then(|()| key_formats::check(before, &after, registry.rules));
         checked.map_err(|error| ChangeRefused::BadType {
             name: set.name.clone(),
             reason: error.into(),

@@ -38,6 +38,17 @@ pub(crate) fn privacy_of<'a>(
     let current = registry.privacy(name)?;
     let own = version.private.as_ref().unwrap_or(current);
     let mut privacy = Cow::Borrowed(own);
+
+    // Otherwise a majority could stop an agreed step, by making one of its fields a holder's.
+    if version.private.is_none() && registry.rules >= STRICT_UPGRADES_SINCE {
+        let is_set_by_step = |entry: &String| {
+            let Some(field) = pointer_steps(entry).next() else { return false };
+            let mut step_fields = version.steps().flat_map(|step| &step.fields);
+            step_fields.any(|set| set.split('.').next() == Some(&field))
+        };
+        privacy.to_mut().holders.retain(|entry| !is_set_by_step(entry));
+    }
+
     // An organisation may have accepted a holder only after this version was replaced.
     for (entry, earlier) in &own.accepted {
         if let Some(later) = current.accepted.get(entry).filter(|later| !later.is_subset(earlier)) {

@@ -16,6 +16,8 @@ mod entries;
 mod explanation;
 #[cfg(feature = "unstable-types")]
 pub(crate) mod filled_fields;
+#[cfg(feature = "unstable-types")]
+pub(crate) mod key_formats;
 mod key_rules;
 mod members;
 mod move_rules;

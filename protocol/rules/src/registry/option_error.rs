@@ -27,6 +27,7 @@ pub enum OptionError {
     SixthRules(RulesVersion),
     Unit(usize),
     OtherUnit(String),
+    KeyFormat(String),
     FilledField(String),
     PrivateRead { formula: String, reference: String },
 }
@@ -76,6 +77,9 @@ coded! { OptionError:
          such as t, kWh or €";
     OtherUnit(unit) => "unit-changed",
         "its 'unit' is {unit:?}, and never changes; make a book with another name";
+    KeyFormat(field) => "key-format",
+        "{field:?} is in the key, so it keeps its 'type' and 'format': an old file would get other \
+         keys, and pay again; use a pattern or a check";
     FilledField(field) => "filled-field",
         "{field:?} decides who gets a record, or which private one it reads, so a change cannot \
          give it another formula or state; write a check, so that users give the value themselves";

@@ -23,7 +23,7 @@ fn keyed(moves: Value, first: &str, posted: &[&str], steps: Value) -> Value {
     let number = json!({"type": "integer"});
     let states = json!({"field": "status", "first": [first], "posted": posted, "steps": steps});
     json!({
-        "schema": {"properties": {"amount": number, "fee": number, "note": {}, "review": {}}},
+        "schema": {"properties": {"amount": number, "fee": number, "pieces": number, "note": {}, "review": {}}},
         "keyed": {"key": ["id"], "moves": moves, "states": states},
     })
 }
@@ -55,6 +55,8 @@ fn start() -> Office {
     ]);
     let appeal = json!([step("done", "contested", "/from"), step("contested", "void", "Bank")]);
 
+    let release = json!([step("held", "released", "/from")]);
+
     let definitions = json!({
         "books": {"cash": {"decimals": 0, "issue": bank, "authority": bank}},
         "record_types": {
@@ -65,6 +67,7 @@ fn start() -> Office {
             "quote": {"schema": {}, "keyed": {"key": ["id"]}},
             "trade": trade,
             "order": order_type(json!([payment("/amount")])),
+            "sweep": keyed(json!([payment("/amount")]), "held", &["held"], release),
             "seizure": keyed(seizure, "done", &["done", "contested"], appeal),
         },
     });
@@ -88,6 +91,7 @@ fn commands_take_no_weak_evidence_for_an_agreement() {
     upgrade_pays_no_hidden_field(&office);
     office.assert_alder_has(10_000);
 
+    run_returns_what_stays_in_the_organisation(&office);
     only_a_named_seizure_is_refunded(&office);
 }
 
@@ -106,6 +110,12 @@ fn table_with_one_amount_pays_no_other(office: &Office) {
     office.put(BIRCH, "bill", bill);
     office.write("approved.csv", "id,_owner,amount,status\nB-1,Birch,10,paid\n");
     office.run(ALDER, "submit approved.csv --type bill --amend", 2, &["fee 5000"]);
+
+    // An amount may be computed from any number.
+    let bill = json!({"id": "B-2", "from": "Alder", "to": "Birch", "amount": 10, "pieces": 2});
+    office.put(BIRCH, "bill", bill);
+    office.write("approved.csv", "id,_owner,pieces,status\nB-2,Birch,2,paid\n");
+    office.run(ALDER, "submit approved.csv --type bill --amend", 2, &["amount 10"]);
 }
 
 fn key_cannot_pose_as_an_owner(office: &Office) {
@@ -146,20 +156,43 @@ fn match_does_not_take_anothers_quote(office: &Office) {
 }
 
 fn upgrade_pays_no_hidden_field(office: &Office) {
-    let order = json!({"id": "O-1", "from": "Birch", "to": "Alder", "amount": 1, "fee": 5_000});
+    let mut order = json!({"id": "O-1", "from": "Birch", "to": "Alder", "amount": 9});
+    order["fee"] = json!(5_000);
+    order["pieces"] = json!(1);
+    order["lines"] = json!([{"amount": 700}]);
     office.put(BIRCH, "order", order);
     office.run(ALDER, "record step order accepted", 0, &["1 record accepted"]);
 
-    let rebate =
-        json!({"book": "cash", "asset": "EUR", "from": "/to", "to": "/from", "amount": "/fee"});
-    let mut changed = order_type(json!([payment("/amount"), rebate]));
-    let mut file = changed["keyed"].take();
-    file["schema"] = changed["schema"].take();
+    let refund = |amount: &str| json!({"book": "cash", "asset": "EUR", "from": "/to", "to": "/from", "amount": amount});
+    set_order_type(office, json!([payment("/amount"), refund("/fee")]));
+    office.run(ALDER, "record upgrade order", 1, &["not agreed that Alder pays 5,000"]);
+    office.run(ALDER, "record upgrade order --set fee=3 --check", 0, &["Alder pays 3 "]);
+
+    let mut of_lines = refund("/amount");
+    of_lines["each"] = json!("/lines");
+    set_order_type(office, json!([payment("/amount"), of_lines]));
+    office.run(ALDER, "record upgrade order", 1, &["not agreed that Alder pays 700"]);
+
+    set_order_type(office, json!([payment("/pieces")]));
+    office.run(ALDER, "record upgrade order", 1, &["Alder gets less than before"]);
+
+    set_order_type(office, json!([payment("/amount"), refund("2")]));
+    office.run(ALDER, "record upgrade order --check", 0, &["Alder pays 2 "]);
+}
+
+fn set_order_type(office: &Office, moves: Value) {
+    let mut definition = order_type(moves);
+    let mut file = definition["keyed"].take();
+    file["schema"] = definition["schema"].take();
     file["strict"] = json!(false);
     office.write("order.yaml", file);
     office.run(BANK, "record-type set order --from order.yaml", 0, &[]);
+}
 
-    office.run(ALDER, "record upgrade order", 1, &["not agreed that Alder pays 5,000"]);
+fn run_returns_what_stays_in_the_organisation(office: &Office) {
+    let sweep = json!({"id": "W-1", "from": "Alder", "to": "Alder/reserve", "amount": 70});
+    office.put(ALDER, "sweep", sweep);
+    office.run(ALDER, "record step sweep released", 0, &["1 record released"]);
 }
 
 fn only_a_named_seizure_is_refunded(office: &Office) {
@@ -170,4 +203,37 @@ fn only_a_named_seizure_is_refunded(office: &Office) {
     office.assert_alder_has(9_500);
     office.run(BANK, "record step seizure void S-1", 0, &["1 record void"]);
     office.assert_alder_has(10_000);
+}
+
+#[test]
+#[ignore = "full"]
+fn step_that_an_escrow_awaits_survives_its_type_becoming_private() {
+    let receive = json!([{"from": "sent", "to": "received", "fields": ["signed_by"]}]);
+    let states = json!({"field": "status", "first": ["sent"], "steps": receive});
+    let escrow = json!({
+        "schema": {},
+        "checks": [{"rule": "refs.delivery.status == 'received'"}],
+        "keyed": {
+            "key": ["id"],
+            "references": {"delivery": "delivery"},
+            "moves": [payment("/amount")],
+        },
+    });
+    let definitions = json!({
+        "books": {"cash": {"decimals": 0}},
+        "record_types": {
+            "delivery": {"schema": {}, "keyed": {"key": ["id"], "states": states}},
+            "escrow": escrow,
+        },
+    });
+    let mut office = Office::init(NETWORK, 1, definitions);
+    office.0.start_all();
+    office.write("delivery.json", json!({"id": "D-1"}));
+    office.run(BANK, "submit delivery.json --type delivery --private-to Bank", 0, &["1 new"]);
+
+    let private = json!({"holders": ["Bank", "/signed_by"]});
+    let file = json!({"schema": {}, "key": ["id"], "states": states, "private": private});
+    office.write("delivery.yaml", file);
+    office.run(BANK, "record-type set delivery --from delivery.yaml", 0, &[]);
+    office.run(BANK, "record step delivery received D-1 signed_by=Meier", 0, &["1 record"]);
 }

@@ -38,6 +38,11 @@ fn start() -> Office {
         "record_types": {
             "deal": {"schema": deal, "keyed": {"key": ["id"]}},
             "request": {"schema": {}, "keyed": {"key": ["id"], "states": states}},
+            "tender": {
+                "schema": {},
+                "policy": {"organisation": "Outsider", "role": "submitter"},
+                "keyed": {"key": ["id"], "states": states},
+            },
             "invoice": {
                 "schema": invoice,
                 "keyed": {"key": ["number"], "private": {"holders": ["/buyer"]}},
@@ -64,6 +69,7 @@ fn rows_are_published_only_if_they_are_known_or_said_to_be_public() {
     step_does_not_go_to_a_public_namesake(&office);
     forgotten_type_is_noticed_by_any_heading(&office);
     library_has_the_same_guards(&office);
+    proposed_record_keeps_its_key_until_it_is_withdrawn(&office);
     export_is_not_published_by_force(&office);
     type_that_became_private_keeps_its_guards(&office);
     another_members_node_cannot_tell(&mut office);
@@ -77,6 +83,20 @@ fn force_keeps_a_private_row_private(office: &Office) {
     let load = "submit more.csv --type deal --force";
     office.run(OFFICER, &format!("{load} --public-only --check"), 0, &["2 records public"]);
     office.run(OFFICER, load, 0, &["1 new, 1 unchanged"]);
+}
+
+fn proposed_record_keeps_its_key_until_it_is_withdrawn(office: &Office) {
+    office.put(OUTSIDER, "tender", json!({"id": "T-1"}));
+    let propose = "submit record.json --type tender --propose";
+    let said = office.run(OFFICER, &format!("{propose} --private-to Outsider"), 0, &[]);
+    let proposal = said.split_whitespace().rfind(|word| word.len() == 64).expect("an id");
+
+    let private = "in a proposal, private to Outsider, Seller";
+    office.run(OFFICER, &format!("record set tender T-1 price={SECRET} --propose"), 2, &[private]);
+    office.run(OFFICER, &format!("record step tender quoted T-1 price={SECRET}"), 1, &[private]);
+
+    office.run(OUTSIDER, &format!("proposals decline {proposal} --reason no"), 0, &[]);
+    office.run(OFFICER, propose, 2, &[private]);
 }
 
 fn export_is_not_published_by_force(office: &Office) {
@@ -100,11 +120,13 @@ fn type_that_became_private_keeps_its_guards(office: &Office) {
     set_type("");
     office.put(OFFICER, "offer", json!({"code": "O-1", "client": "Seller"}));
     office.run(OFFICER, "submit record.json --type offer --private-to Seller", 0, &["1 new"]);
+    office.put(OUTSIDER, "offer", json!({"code": "O-2", "client": "Seller"}));
     set_type("private: {holders: [/client]}");
 
     office.write("row.json", json!({"code": "O-1", "client": "Seller", "price": SECRET}));
     office.run(OFFICER, &format!("record set offer O-1 price={SECRET}"), 2, &["held privately"]);
     office.run(OFFICER, "submit row.json --type offer --amend --force", 2, &["private to Seller"]);
+    office.run(CLERK, &format!("record set offer O-2 price={SECRET}"), 2, &["may be private"]);
 
     office.run(OUTSIDER, "record-type suspend offer --out offer.json", 0, &[]);
     office.run(OFFICER, "endorse offer.json", 0, &[]);

@@ -4,7 +4,7 @@
 //! | what the node finds | answer |
 //! |---|---|
 //! | the organisation has no private records of the type | yes |
-//! | a private record or a waiting private proposal has the key | no |
+//! | a private record has the key, or a private proposal that waits or was declined | no |
 //! | the row amends the organisation's own public record | yes |
 //! | the node does not show the caller its private records, or lacks one of their secrets | unknown |
 //! | a private record has a key that looks the same | unknown |
@@ -22,7 +22,7 @@ use crate::{
     keyed::{Comparison, RecordId, RowToCompare, Verdict},
     private::PrivateEdit,
     private_keyed::{HoldingsError, Scope},
-    proposals::Proposal,
+    proposals::{Outcome, Proposal},
     registry::KeyRules,
     rows::{HELD_PRIVATELY, MAY_BE_PRIVATE, Objection},
     state::StateReader,
@@ -81,9 +81,11 @@ impl<'a, R: StateReader + ?Sized> PublicationGuard<'a, R> {
         }
 
         // A private type gets no new public record. Only its older ones can be amended.
-        if rules.private.is_some() {
+        if let Some(privacy) = &rules.private {
+            if !privacy.converted {
+                return Ok(guard);
+            }
             guard.scopes.push(Scope { record_type: record_type.clone(), holders: Vec::new() });
-            return Ok(guard);
         }
 
         for scope in Scope::all(readable.reader, record_type, guard.organisation)? {
@@ -125,7 +127,7 @@ impl<'a, R: StateReader + ?Sized> PublicationGuard<'a, R> {
         }
         if let Some(holders) = self.holders_in_proposal(id, is_exact)? {
             let holders = listed(holders);
-            let detail = format!("it waits in a proposal, private to {holders}");
+            let detail = format!("it is in a proposal, private to {holders}");
             return Ok(Some(objection(HELD_PRIVATELY, &detail, Vec::new())));
         }
 
@@ -177,7 +179,8 @@ impl<'a, R: StateReader + ?Sized> PublicationGuard<'a, R> {
         for scope in &self.scopes {
             for owner in &scope.holders {
                 let namesake = RecordId::new(&id.record_type, self.rules, id.key.clone(), owner);
-                if is_exact && namesake != *id {
+                // No listing shows a proposed record, so a client takes a namesake in its place.
+                if is_exact && namesake != *id && owner != self.organisation {
                     continue;
                 }
                 let tag = holdings.tag(scope, &namesake)?;
@@ -212,7 +215,8 @@ pub fn tags_of<'a>(
 ) -> BTreeSet<Hash> {
     let mut tags = BTreeSet::new();
     for proposal in proposals {
-        if proposal.ending().is_some() {
+        // A declined proposal is usually corrected, and proposed again.
+        if proposal.ending().is_some_and(|ending| ending.outcome != Outcome::Declined) {
             continue;
         }
         for record in proposal.transaction().private_records() {

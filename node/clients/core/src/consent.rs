@@ -4,7 +4,7 @@
 //! | command | may do without `consent` |
 //! |---|---|
 //! | a run of steps | pay or issue what was agreed before. Any member can write a record that a filter selects |
-//! | a run of upgrades | the same, under the new version, unless that reads more of another's record. It changes no posted amount, except by an issue to the user's organisation |
+//! | a run of upgrades | the same, under the new version, if that reads only known values. It changes no posted amount, except by an issue to the user's organisation |
 //! | either run, for a record that the user has named | also return or change a posted amount |
 //! | a row or a single edit | anything, except agree to pay or issue by a mere remark |
 //! | any command with `no_consent` | pay what was agreed before |
@@ -13,12 +13,11 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_core::{content::Content, types::Name};
+use minidlt_core::types::Name;
 use minidlt_rules::{
-    advice::is_blank,
     api::rows::Record,
     keyed::{Edit, EditRefusal, step_of},
-    registry::{KeyRules, Phase, Policy, organisation_of},
+    registry::{Phase, Policy, organisation_of},
 };
 use serde_json::Value;
 
@@ -28,6 +27,7 @@ use crate::{
     effects::{Effect, EffectKind, Entry, effects},
     error::{Reason, Result},
     host::Host,
+    renewal,
     sheet::Change,
 };
 
@@ -42,6 +42,8 @@ pub struct ConsentGuard {
     command: Command,
     /// Whether the user has asked not to consent.
     declines: bool,
+    /// The fields to which the user of an upgrade has given values.
+    set_fields: BTreeSet<String>,
 
     /// Whether people of any organisation may sign, too.
     has_endorsers: bool,
@@ -75,6 +77,7 @@ impl ConsentGuard {
             organisation: organisation.clone(),
             command: Command::Edit,
             declines,
+            set_fields: BTreeSet::new(),
 
             has_endorsers: false,
             issued_books: BTreeSet::new(),
@@ -110,8 +113,8 @@ impl ConsentGuard {
         self
     }
 
-    pub(crate) fn for_upgrades(self) -> Self {
-        Self { command: Command::Upgrade, ..self }
+    pub(crate) fn for_upgrades(self, set_fields: BTreeSet<String>) -> Self {
+        Self { command: Command::Upgrade, set_fields, ..self }
     }
 
     pub(crate) fn declining(self, declines: bool) -> Self {
@@ -125,12 +128,13 @@ impl ConsentGuard {
             return true;
         }
 
-        let Some(before) = &consent.before else { return false };
-        let own = &self.organisation;
+        if consent.before.is_none() {
+            return false;
+        }
 
         // A later run takes any edit by an issuer or an authority for its agreement.
         let has_powers = !self.issued_books.is_empty() || !self.governed_books.is_empty();
-        has_powers || (consent.after.parties.contains(own) && !before.parties.contains(own))
+        has_powers || adds_consent(&self.organisation, edit)
     }
 
     /// Returns whether a row that states all terms needs no other statement.
@@ -176,11 +180,22 @@ impl ConsentGuard {
                 clauses.push(effect.clause());
             }
         }
+        if self.gives_up_receipts(case) {
+            clauses.push(format!("{} gets less than before", self.organisation));
+        }
         if clauses.is_empty() {
             return None;
         }
 
         Some(Reason::refused(CONSENT_REQUIRED, self.explain(&clauses.join(", "), case)))
+    }
+
+    fn gives_up_receipts(&self, case: &Case<'_>) -> bool {
+        self.command == Command::Upgrade
+            && case.moves.before.phase != Phase::Posted
+            && case.had_consented(&self.organisation)
+            && renewal::lowers_receipts(case.moves, &self.organisation)
+            && !self.keeps_terms(case)
     }
 
     fn unstated_effects(&self, case: &Case<'_>) -> std::result::Result<Vec<Effect>, EditRefusal> {
@@ -244,7 +259,12 @@ impl ConsentGuard {
             let as_authority = kind == EffectKind::ForcedRefund
                 && effect.counterparty.is_none()
                 && self.governed_books.contains(book);
-            return (kind == EffectKind::Pay || as_issuer || as_authority) && !case.is_named;
+
+            // An organisation loses nothing by what returns from one of its accounts to another.
+            let receiver = effect.counterparty.as_deref().and_then(organisation_of);
+            let returns =
+                kind == EffectKind::Pay && receiver != organisation_of(&effect.entry.account);
+            return (returns || as_issuer || as_authority) && !case.is_named;
         }
 
         match kind {
@@ -285,15 +305,23 @@ impl ConsentGuard {
         phase == Phase::Posted || case.last_author == Some(own) || case.had_consented(own)
     }
 
-    /// Returns whether an earlier agreement covers the edit. Whoever asks for an upgrade asks to
-    /// renew its agreements under the new terms, but not to pay what another has hidden in a record.
+    /// Returns whether an earlier agreement covers the edit. An upgrade may [renew](renewal) one.
     fn keeps_terms(&self, case: &Case<'_>) -> bool {
         if self.command != Command::Upgrade {
             return case.keeps_moves() && case.keeps_version();
         }
 
-        let is_own = case.edit.owner.as_ref() == Some(&self.organisation);
-        case.keeps_moves() || (!self.declines && (is_own || !case.gives_field_a_meaning()))
+        let Case { edit, moves, .. } = *case;
+        if !renewal::could_move(edit, moves) {
+            return false;
+        }
+        if case.keeps_moves() {
+            return true;
+        }
+
+        let is_own_work = edit.replaces == Some(1) && case.last_author == Some(&self.organisation);
+        !self.declines
+            && (is_own_work || renewal::reads_only_known_values(edit, moves, &self.set_fields))
     }
 }
 
@@ -309,20 +337,6 @@ impl Case<'_> {
             && step_of(rules, self.edit).is_none_or(is_dispute)
     }
 
-    /// Returns whether a value that was in the record, and that no move has read, is now read by one.
-    fn gives_field_a_meaning(&self) -> bool {
-        let json = |content: Option<&Content>| content.and_then(|content| content.to_json().ok());
-        let Some(Value::Object(before)) = json(self.edit.before.as_ref()) else { return false };
-        let after = json(self.edit.content.as_ref()).unwrap_or_default();
-        let reads =
-            |rules: &KeyRules, field: &str| rules.moves.iter().any(|stated| stated.reads(field));
-
-        before.iter().any(|(field, value)| {
-            let is_kept = !is_blank(value) && after[field] == *value;
-            is_kept && reads(self.moves.rules, field) && !reads(self.moves.earlier_rules, field)
-        })
-    }
-
     fn keeps_moves(&self) -> bool {
         self.moves.before.transfers == self.moves.after.transfers
     }
@@ -336,6 +350,13 @@ impl Case<'_> {
         let before = self.edit.consent.as_ref().and_then(|consent| consent.before.as_ref());
         before.is_some_and(|before| before.parties.contains(party))
     }
+}
+
+/// Returns whether an organisation newly consents to a record that exists.
+pub(crate) fn adds_consent(organisation: &Name, edit: &Edit) -> bool {
+    let Some(consent) = &edit.consent else { return false };
+    let Some(before) = &consent.before else { return false };
+    consent.after.parties.contains(organisation) && !before.parties.contains(organisation)
 }
 
 /// Returns whether a policy may ask the organisation `signer` to sign a record with this content.

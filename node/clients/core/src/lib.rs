@@ -39,6 +39,7 @@ pub mod private;
 pub mod proposal_round;
 pub mod proposals;
 pub mod publication;
+mod renewal;
 pub mod review;
 pub mod selection;
 pub mod sheet;

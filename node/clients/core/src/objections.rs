@@ -4,10 +4,10 @@
 use minidlt_rules::{
     advice::Matching,
     api::rows::{ComparedRow, RowStatus},
-    keyed::Edit,
 };
 
 use crate::{
+    consent::adds_consent,
     derived::DerivedChange,
     error::Reason,
     review::edit_digest,
@@ -70,9 +70,11 @@ fn objection_to_change(
 
     // Whoever states one amount of a record takes it for all that it pays.
     if !options.consent
-        && adds_consent(sheet, edit)
+        && let Some(own) = &options.organisation
+        && adds_consent(own, edit)
         && row.given.revision.is_none()
-        && let Some(reason) = UnstatedTerms::of_amounts(sheet, row, verdict, derived).objection()
+        && let Some(reason) =
+            UnstatedTerms::of_amounts(sheet, row, verdict, derived, own).objection()
     {
         return Some(reason);
     }
@@ -87,14 +89,6 @@ fn objection_to_change(
     }
 
     objection_of_guard(sheet, row, verdict, derived)
-}
-
-/// Returns whether the user's organisation newly consents to a record that exists.
-fn adds_consent(sheet: &Sheet, edit: &Edit) -> bool {
-    let Some(own) = &sheet.options.organisation else { return false };
-    let Some(consent) = &edit.consent else { return false };
-    let Some(before) = &consent.before else { return false };
-    consent.after.parties.contains(own) && !before.parties.contains(own)
 }
 
 fn objection_of_guard(

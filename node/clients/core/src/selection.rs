@@ -171,7 +171,7 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
             if self.criteria.is_for_others(&record) || self.criteria.has_ended(&record) {
                 return Ok(());
             }
-            self.add(record, Naming::Filter, rows)
+            self.add(record, Naming::Filter, rows).map(drop)
         };
 
         selection.gaps = self.for_each_due(filter, self.sheet.is_private(), add).await?;
@@ -191,7 +191,7 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
 
         let with_private = self.sheet.is_private() || open.keys().any(|id| id.private_id.is_some());
         let add = |record: Record| match open.remove(&RevisionId::of(&record)) {
-            Some(edit) => self.add(record, Naming::Review(edit), rows),
+            Some(edit) => self.add(record, Naming::Review(edit), rows).map(drop),
             None => Ok(()),
         };
         selection.gaps = self.for_each_due(filter, with_private, add).await?;
@@ -250,8 +250,11 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
 
         match resolution {
             Ok((records, naming)) => {
+                let may_disclose = self.criteria.sets_fields()
+                    && !self.sheet.options.is_public_only()
+                    && !query.names_owner(&records);
                 for record in records {
-                    self.add(record, naming, rows)?;
+                    self.add(record, naming, rows)?.may_disclose = may_disclose;
                 }
             }
             Err(reason) => selection.errors.push(error_of(query.text.clone(), reason)),
@@ -378,18 +381,26 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         Reason::refused("not-found", "there is no such record, or it is cancelled; check the key")
     }
 
-    fn add(&self, record: Record, naming: Naming, rows: &mut Rows) -> Result<(), H::Error> {
+    fn add<'r>(
+        &self,
+        record: Record,
+        naming: Naming,
+        rows: &'r mut Rows,
+    ) -> Result<&'r mut Target, H::Error> {
+        check_count(rows.0.len() + 1)?;
+
         let content = self.criteria.content(&record);
         let place = (record.height, RevisionId::of(&record));
         let Record { name, owner, revision, holders, private_id, .. } = record;
 
         let is_named = naming != Naming::Filter;
         let reviewed_edit = if let Naming::Review(edit) = naming { edit } else { None };
-        let target = Target { name, holders, private_id, is_named, reviewed_edit };
+        let target =
+            Target { name, holders, private_id, is_named, may_disclose: false, reviewed_edit };
 
         let row = SheetRow { content, revision: Some(revision), owner: Some(owner) };
-        rows.0.insert(place, (row, target));
-        check_count(rows.0.len())
+        let (_, target) = rows.0.entry(place).insert_entry((row, target)).into_mut();
+        Ok(target)
     }
 
     /// Lists the records that are due. Returns what the node lacks.

@@ -3,12 +3,13 @@
 //!
 //! A *term* is a field that a move, a policy, a check or the list of holders reads.
 
+use minidlt_core::types::Name;
 use minidlt_rules::{
     advice::is_blank,
     api::rows::ComparedRow,
     books::Moves,
     keyed::is_same,
-    registry::{KeyRules, Policy, Privacy},
+    registry::{KeyRules, Move, Policy, Privacy, organisation_of},
 };
 use serde_json::Value;
 
@@ -70,22 +71,37 @@ impl UnstatedTerms {
         Self { terms }
     }
 
-    /// Returns the amounts that a row leaves out, if it states another one.
+    /// Returns what a row with figures leaves out, although it adds to what `payer` pays. A row
+    /// without figures only names its record.
     pub fn of_amounts(
         sheet: &Sheet,
         row: &InputRow,
         verdict: &ComparedRow,
         derived: &DerivedChange<'_>,
+        payer: &Name,
     ) -> Self {
         let rules = sheet.rules_for(verdict.current.as_ref());
         let given = row.given.content.to_json().unwrap_or_default();
         let mut fields = given.as_object().into_iter().flatten();
-        if !fields.any(|(field, value)| !is_blank(value) && has_amount(rules, field)) {
+        if !fields.any(|(field, value)| is_figure(rules, field, value)) {
             return Self::default();
         }
 
+        let content = derived.change.edit.content.as_ref();
+        let record = content.and_then(|content| content.to_json().ok()).unwrap_or_default();
+        let stated = row.with_computed(verdict).to_json().unwrap_or_default();
+        let has_stated_amount = |definition: &Move| {
+            let mut fields = stated.as_object().into_iter().flatten();
+            fields.any(|(field, value)| !is_blank(value) && takes_amount(definition, field))
+        };
+
+        let mut charges: Vec<_> = rules.moves.iter().collect();
+        charges.retain(|charge| may_charge(charge, &record, payer) && !has_stated_amount(charge));
+
         let mut unstated = Self::of(sheet, row, verdict, derived);
-        unstated.terms.retain(|term| has_amount(rules, &term.field));
+        unstated.terms.retain(|Term { field, .. }| {
+            charges.iter().any(|charge| takes_amount(charge, field) || is_condition(charge, field))
+        });
         unstated
     }
 
@@ -144,12 +160,34 @@ fn states_everything(
     Some(true)
 }
 
+/// Returns whether a cell has an amount, or a number from which one may be computed.
+fn is_figure(rules: &KeyRules, field: &str, value: &Value) -> bool {
+    if rules.moves.iter().any(|stated| takes_amount(stated, field)) {
+        return !is_blank(value);
+    }
+
+    let step_fields = rules.steps().flat_map(|step| &step.fields);
+    value.is_number() && !rules.key.iter().chain(step_fields).any(|known| known == field)
+}
+
+fn is_condition(stated: &Move, field: &str) -> bool {
+    stated.when().is_some_and(|condition| condition.fields().any(|read| read == field))
+}
+
 /// Returns whether a move takes its amount, or its list of amounts, from this top-level field.
-fn has_amount(rules: &KeyRules, field: &str) -> bool {
-    rules.moves.iter().any(|definition| {
-        let pointer = definition.each.as_ref().unwrap_or(&definition.amount);
-        leads_into(pointer, field)
-    })
+fn takes_amount(stated: &Move, field: &str) -> bool {
+    leads_into(stated.each.as_ref().unwrap_or(&stated.amount), field)
+}
+
+/// Returns `false` if a move of this record certainly takes nothing from an organisation.
+fn may_charge(stated: &Move, record: &Value, organisation: &Name) -> bool {
+    if stated.is_signed() || stated.each.is_some() {
+        return true;
+    }
+
+    let Some(from) = &stated.from else { return false };
+    let account = record.pointer(from).and_then(Value::as_str).unwrap_or(from);
+    organisation_of(account).as_ref() == Some(organisation)
 }
 
 /// Returns whether a JSON pointer names this top-level field, or a part of it.

@@ -128,8 +128,11 @@ impl UpgradeRun {
         sheet.options.consent_guard = None;
         if !sheet.options.consent && types.has_moves(&sheet.record_type) {
             let guard = ConsentGuard::read(host, own, false).await?;
-            sheet.options.consent_guard =
-                Some(guard.for_upgrades().declining(sheet.options.no_consent));
+            sheet.options.consent_guard = Some(
+                guard
+                    .for_upgrades(self.set.keys().cloned().collect())
+                    .declining(sheet.options.no_consent),
+            );
         }
 
         let conditions = BTreeSet::new();

@@ -52,17 +52,16 @@ impl Sheet {
         let is_run = rows.iter().any(|row| row.target.is_some());
         if is_run {
             self.compare_with_targets(host, rows, &mut verdicts).await?;
-            return Ok(verdicts);
-        }
-
-        if !self.is_private() && private_matches != PrivateMatches::Ignore {
+        } else if !self.is_private() && private_matches != PrivateMatches::Ignore {
             self.compare_with_private_records(host, rows, &mut verdicts).await?;
         }
 
         let permission =
             Permission { public_only: self.options.is_public_only(), force: self.options.force };
-        for verdict in &mut verdicts {
-            permission.enforce(verdict);
+        for (row, verdict) in rows.iter().zip(&mut verdicts) {
+            if row.target.as_ref().is_none_or(|target| target.may_disclose) {
+                permission.enforce(verdict);
+            }
         }
         Ok(verdicts)
     }

@@ -40,7 +40,7 @@ fn action(states: &[String], subject: &str) -> String {
     format!("{verbs} {subject}")
 }
 
-/// Returns what the record moves, or else its total.
+/// Returns what the record moves, or else its total. `None` if that depends on lines or conditions.
 fn amount(rules: &KeyRules, content: &Value) -> Option<String> {
     // A move's value is a pointer or a constant.
     let read = |source: &str| match content.pointer(source) {
@@ -50,11 +50,20 @@ fn amount(rules: &KeyRules, content: &Value) -> Option<String> {
     };
 
     let mut moved = Vec::new();
-    for stated in &rules.moves {
-        if stated.each.is_none() && stated.when().is_none() && stated.control().is_none() {
-            let asset = stated.asset.as_deref().map(read).unwrap_or_default();
-            moved.extend(with_unit(&read(&stated.amount), &asset));
+    let mut may_move_more = false;
+    for stated in rules.moves.iter().filter(|stated| stated.control().is_none()) {
+        if stated.each.is_some() || stated.when().is_some() {
+            may_move_more = true;
+            continue;
         }
+
+        let asset = stated.asset.as_deref().map(read).unwrap_or_default();
+        moved.extend(with_unit(&read(&stated.amount), &asset));
+    }
+
+    // A part must not pass for the whole.
+    if may_move_more {
+        return None;
     }
     if !moved.is_empty() {
         return Some(moved.join(" and "));
@@ -103,5 +112,9 @@ mod tests {
         ]);
         let rules = serde_json::from_value(json!({"key": ["id"], "moves": moves})).unwrap();
         assert_eq!(amount(&rules, &content).unwrap(), "9,200 DE01 and 1,250.50 USD");
+
+        let mut rules: KeyRules = rules;
+        rules.moves[2].each = Some("/lines".into());
+        assert_eq!(amount(&rules, &content), None);
     }
 }

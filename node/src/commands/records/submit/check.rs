@@ -100,7 +100,7 @@ impl Submit {
         if !self.check {
             return Ok(Some((records, (!opened.is_copy).then_some(seen))));
         }
-        drop(self.check_untyped(records, false, session.nodes.first()).await?);
+        drop(self.check_unsent(records, false, session).await?);
         self.print_check(seen, session, attached).await?;
         Ok(None)
     }

@@ -110,7 +110,7 @@ impl UnkeyedSubmission<'_> {
     async fn write_out(&self, unsigned: UnsignedRecords, out: &Path) -> Result<(), Failure> {
         let Session { user, nodes, .. } = &self.session;
         let records =
-            self.flags.check_untyped(unsigned.records, unsigned.is_stream, nodes.first()).await?;
+            self.flags.check_unsent(unsigned.records, unsigned.is_stream, &self.session).await?;
         let source = self.flags.source(
             records,
             unsigned.signer,

@@ -3349,6 +3349,8 @@ export interface components {
         };
         /** @description What your organisation need not erase of a record, as of the block of a purge. */
         KeptRevisions: {
+            /** @description The private ids of all other revisions. Nodes of release 0.5.0 do not tell them. */
+            erase: components["schemas"]["Hash"][];
             /** @description The private ids of those revisions, whether or not you have received them. */
             keep: components["schemas"]["Hash"][];
             /** @description Where the next page begins. */

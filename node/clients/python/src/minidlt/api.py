@@ -202,6 +202,8 @@ class Indexes(TypedDict):
 class KeptRevisions(TypedDict):
     """What your organisation need not erase of a record, as of the block of a purge."""
 
+    erase: list[Hash]
+    """The private ids of all other revisions. Nodes of release 0.5.0 do not tell them."""
     keep: list[Hash]
     """The private ids of those revisions, whether or not you have received them."""
     next: int | None

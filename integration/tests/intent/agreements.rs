@@ -220,7 +220,7 @@ fn step_that_an_escrow_awaits_survives_its_type_becoming_private() {
         },
     });
     let definitions = json!({
-        "books": {"cash": {"decimals": 0}},
+        "books": {"cash": {"decimals": 0, "issue": {"organisation": "Bank", "role": "admin"}}},
         "record_types": {
             "delivery": {"schema": {}, "keyed": {"key": ["id"], "states": states}},
             "escrow": escrow,

@@ -319,7 +319,7 @@ impl ConsentGuard {
             return true;
         }
 
-        let is_own_work = edit.replaces == Some(1) && case.last_author == Some(&self.organisation);
+        let is_own_work = renewal::is_work_of(&self.organisation, edit, moves);
         !self.declines
             && (is_own_work || renewal::reads_only_known_values(edit, moves, &self.set_fields))
     }

@@ -50,7 +50,6 @@ impl<'a> DerivedChange<'a> {
             edit.content.map(|content| ComputedValue::apply_all(verdict.computed(), content));
         let private = sheet.fields_of::<E>(verdict)?;
         let change = Change {
-            last_author: verdict.current.as_ref().map(|record| record.author.organisation.clone()),
             row: row.number,
             edit: Edit {
                 documents: sheet.files_of(row.number, &private),
@@ -65,6 +64,7 @@ impl<'a> DerivedChange<'a> {
             is_batched: sheet.is_batched(),
             matching: verdict.matching,
             targets: verdict.awaits.iter().chain(&verdict.follows).cloned().collect(),
+            last_author: None,
             seed: None,
             funds: Vec::new(),
             after: Vec::new(),

@@ -70,6 +70,7 @@ fn objection_to_change(
 
     // Whoever states one amount of a record takes it for all that it pays.
     if !options.consent
+        && !takes_step(verdict.matching)
         && let Some(own) = &options.organisation
         && adds_consent(own, edit)
         && row.given.revision.is_none()

@@ -25,6 +25,18 @@ pub(crate) fn could_move(edit: &Edit, moves: &EditMoves<'_>) -> bool {
         || later.iter().any(|state| states.phase(state) != Phase::Idle)
 }
 
+/// Returns whether an organisation has signed all values of a record. Others can add to its own
+/// record only by a step.
+pub(crate) fn is_work_of(organisation: &Name, edit: &Edit, moves: &EditMoves<'_>) -> bool {
+    let Some(before) = edit.before.as_ref().and_then(|content| content.in_place().ok()) else {
+        return false;
+    };
+
+    let mut step_fields = moves.earlier_rules.steps().flat_map(|step| &step.fields);
+    edit.owner.as_ref() == Some(organisation)
+        && step_fields.all(|field| before.at(field).is_empty())
+}
+
 /// Returns whether the new moves read only constants, the fields that the user has `set`, and values
 /// that have always counted.
 pub(crate) fn reads_only_known_values(

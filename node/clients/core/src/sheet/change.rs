@@ -35,7 +35,8 @@ pub struct Change {
     /// Whether the change may share a transaction even if it is private.
     pub is_batched: bool,
     pub matching: Option<Matching>,
-    /// The organisation that made the revision which the edit replaces, if a node has said so.
+    /// The organisation that made the revision which a single edit replaces. `None` for a row of a
+    /// sheet, whose verdict has it.
     pub(crate) last_author: Option<Name>,
     /// The seed of the private content, if the core must know it.
     pub(crate) seed: Option<Hash>,

@@ -28,7 +28,6 @@ use crate::{
     error::{Reason, Result},
     host::Host,
     renewal,
-    sheet::Change,
 };
 
 /// The kind of the error for a record that is skipped because its user has not agreed to it.
@@ -155,13 +154,13 @@ impl ConsentGuard {
     }
 
     /// Returns the [objection](Self::objection) to a single edit, or to a new record.
-    pub(crate) fn objection_to_change(
+    pub(crate) fn objection_to_edit(
         &self,
-        change: &Change,
+        edit: &Edit,
         moves: &EditMoves<'_>,
+        last_author: Option<&Name>,
     ) -> Option<Reason> {
-        let last_author = change.last_author.as_ref();
-        self.judge(&Case { edit: &change.edit, moves, last_author, is_named: true })
+        self.judge(&Case { edit, moves, last_author, is_named: true })
     }
 
     fn judge(&self, case: &Case<'_>) -> Option<Reason> {

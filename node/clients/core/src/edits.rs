@@ -410,14 +410,13 @@ fn check_consent<E>(
 
     let guard = ConsentGuard::for_edits(organisation, choice == Some(false));
     let guard = guard.with_powers(types.book_signers());
-    for change in changes {
-        let Change { row, edit, name, .. } = change;
+    for Change { row, edit, name, last_author, .. } in changes {
         if edits[*row].edit.consent.is_some() || !guard.concerns(edit) {
             continue;
         }
 
         let moves = types.edit_moves(edit, organisation).map_err(Error::<E>::unfit)?;
-        if let Some(reason) = guard.objection_to_change(change, &moves) {
+        if let Some(reason) = guard.objection_to_edit(edit, &moves, last_author.as_ref()) {
             let error = RowError { row: *row, name: name.clone(), changes: Vec::new(), reason };
             return Err(named_refusal(error));
         }

@@ -111,7 +111,7 @@ fn objection_of_guard(
     let is_named = row.target.as_ref().is_none_or(|target| target.is_named);
     let reason = match &verdict.current {
         Some(record) => guard.objection(edit, moves, record, is_named),
-        None => guard.objection_to_change(&derived.change, moves),
+        None => guard.objection_to_edit(edit, moves, None),
     }?;
 
     if guard.accepts_stated_terms() && UnstatedTerms::of(sheet, row, verdict, derived).is_empty() {

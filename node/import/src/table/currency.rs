@@ -4,8 +4,6 @@
 pub use minidlt_client_core::currency::places;
 use serde_json::Value;
 
-use super::{TableRow, label::Label};
-
 /// The signs that may stand beside an amount.
 pub const SIGNS: [char; 5] = ['$', '€', '£', '¥', '₹'];
 /// Common codes. The first are those of [`SIGNS`].
@@ -75,7 +73,7 @@ pub fn unit_in<'a>(unit: &'a str, item: &'a Value, record: &'a Value) -> Option<
 }
 
 /// An amount without the unit before or after it: `12.50 USD`, `USD 12.50`, `5 kg`. If another
-/// field has the unit, any code is removed, and [`contradiction`] must check it.
+/// field has the unit, any code is removed, and `label::contradiction` must check it.
 pub fn without_unit<'a>(text: &'a str, unit: &str) -> Option<&'a str> {
     let text = text.trim();
     let shown = if unit.starts_with('/') { codes(text).next()? } else { unit };
@@ -89,37 +87,12 @@ pub fn without_unit<'a>(text: &'a str, unit: &str) -> Option<&'a str> {
     Some(amount.trim()).filter(|amount| !amount.is_empty())
 }
 
-fn codes(text: &str) -> impl Iterator<Item = &str> {
+pub fn codes(text: &str) -> impl Iterator<Item = &str> {
     let words = text.split(|sign: char| !sign.is_alphabetic());
     words.filter(|word| word.len() == 3 && word.bytes().all(|byte| byte.is_ascii_uppercase()))
 }
 
-/// A currency that a cell shows and the unit of its field does not confirm.
-pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<String> {
-    let text = row.cells[at].text();
-    let of_text = text.matches(SIGNS).chain(codes(&text));
-    let of_format = row.labels_of(at).flat_map(currencies_of);
-
-    let unit = unit.unwrap_or_default();
-    of_text.chain(of_format).find(|shown| !confirms(unit, shown)).map(Into::into)
-}
-
-/// The known currencies that a label shows.
-pub fn currencies_of(label: &Label) -> Vec<&str> {
-    let Some(word) = label.word() else { return Vec::new() };
-    if is_known(word) {
-        return vec![word];
-    }
-
-    let mut found = Vec::from_iter(word.matches(SIGNS));
-    // The workbook itself calls this a currency: `[$XAU]`.
-    if matches!(label, Label::Currency(_)) {
-        found.extend(codes(word));
-    }
-    found
-}
-
-fn is_known(word: &str) -> bool {
+pub fn is_known(word: &str) -> bool {
     let has_symbol = SYMBOLS.iter().any(|(_, codes)| codes.split(' ').any(|code| code == word));
     has_symbol || is_code(word) || is_symbol(word)
 }

@@ -2,7 +2,7 @@
 
 use super::{
     TableRow,
-    currency::{self, SIGNS},
+    currency::{self, SIGNS, codes, confirms, is_known},
 };
 
 /// What accounting programs show in place of a sign.
@@ -37,6 +37,31 @@ pub fn shown_unit(row: &TableRow, at: usize) -> Option<String> {
         _ => None,
     });
     Some(Vec::from_iter(words).join(" ")).filter(|unit| !unit.is_empty())
+}
+
+/// A currency that a cell shows and the unit of its field does not confirm.
+pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<String> {
+    let text = row.cells[at].text();
+    let of_text = text.matches(SIGNS).chain(codes(&text));
+    let of_format = row.labels_of(at).flat_map(currencies_of);
+
+    let unit = unit.unwrap_or_default();
+    of_text.chain(of_format).find(|shown| !confirms(unit, shown)).map(Into::into)
+}
+
+/// The known currencies that a label shows.
+pub fn currencies_of(label: &Label) -> Vec<&str> {
+    let Some(word) = label.word() else { return Vec::new() };
+    if is_known(word) {
+        return vec![word];
+    }
+
+    let mut found = Vec::from_iter(word.matches(SIGNS));
+    // The workbook itself calls this a currency: `[$XAU]`.
+    if matches!(label, Label::Currency(_)) {
+        found.extend(codes(word));
+    }
+    found
 }
 
 /// What one section of a number format shows besides digits.

@@ -4,7 +4,7 @@ use std::slice;
 
 use serde_json::{Map, Value};
 
-use super::{Cell, TableRow, conversion::Column, currency, lines::has_item};
+use super::{Cell, TableRow, conversion::Column, currency, label, lines::has_item};
 use crate::{Field, PartialRecord, Place, Record, RefusedCell, names::typed};
 
 /// There is at least one row, and each has all its cells. `list` is the field for their lines.
@@ -82,7 +82,7 @@ fn object(
     }
     for (at, unit) in amounts {
         let found = currency::unit_in(unit, &members, item.map_or(&members, |(_, record)| record));
-        let wrong = |row| Some((row, currency::contradiction(row, at, found)?));
+        let wrong = |row| Some((row, label::contradiction(row, at, found)?));
         let Some((row, sign)) = rows.iter().find_map(wrong) else { continue };
         let why = match found {
             Some(found) => {

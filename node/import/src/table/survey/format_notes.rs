@@ -3,7 +3,13 @@
 use super::Survey;
 use crate::{
     Note,
-    table::{Cell, TableRow, columns::Example, currency, label::Label, number::written_out},
+    table::{
+        Cell, TableRow,
+        columns::Example,
+        currency,
+        label::{self, Label},
+        number::written_out,
+    },
 };
 
 impl Survey<'_> {
@@ -46,7 +52,7 @@ impl Survey<'_> {
 fn unconfirmed_word<'a>(label: &'a Label, unit: &str, row: &TableRow) -> Option<&'a str> {
     let word = label.word()?;
     // A wrong currency is refused, so it needs no note.
-    if currency::currencies_of(label) == [word] {
+    if label::currencies_of(label) == [word] {
         return None;
     }
 

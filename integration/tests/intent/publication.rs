@@ -45,7 +45,11 @@ fn start() -> Office {
             },
             "invoice": {
                 "schema": invoice,
-                "keyed": {"key": ["number"], "private": {"holders": ["/buyer"]}},
+                "keyed": {
+                    "key": ["number"],
+                    "references": {"request": "request"},
+                    "private": {"holders": ["/buyer"]},
+                },
             },
         },
     });
@@ -70,6 +74,7 @@ fn rows_are_published_only_if_they_are_known_or_said_to_be_public() {
     forgotten_type_is_noticed_by_any_heading(&office);
     library_has_the_same_guards(&office);
     proposed_record_keeps_its_key_until_it_is_withdrawn(&office);
+    reference_does_not_go_to_a_public_namesake(&office);
     export_is_not_published_by_force(&office);
     type_that_became_private_keeps_its_guards(&office);
     another_members_node_cannot_tell(&mut office);
@@ -97,6 +102,13 @@ fn proposed_record_keeps_its_key_until_it_is_withdrawn(office: &Office) {
 
     office.run(OUTSIDER, &format!("proposals decline {proposal} --reason no"), 0, &[]);
     office.run(OFFICER, propose, 2, &[private]);
+}
+
+fn reference_does_not_go_to_a_public_namesake(office: &Office) {
+    let invoice = |request: &str| json!({"number": "I-1", "buyer": "Seller", "request": request});
+    office.write("invoice.json", invoice("R-1"));
+    office.run(OFFICER, "submit invoice.json --type invoice", 2, &["R-1@Seller, R-1@Outsider"]);
+    office.put(OFFICER, "invoice", invoice("R-1@Seller"));
 }
 
 fn export_is_not_published_by_force(office: &Office) {

@@ -136,3 +136,27 @@ fn key_of_a_type_with_moves_is_read_as_before() {
     assert_eq!(change("sale.yaml", "id: {}", "id: {type: string, maxLength: 9}"), "");
     assert_eq!(change("shipment.yaml", "string", "string, format: date"), "");
 }
+
+#[test]
+fn holder_is_chosen_neither_by_a_conversion_nor_by_another_target() {
+    let note = "
+schema: {properties: {id: {}, to: {type: string}, order: {type: string}}}
+key: [id]
+references: {order: order}
+computed: {to: refs.order.to}
+private: {holders: [/to]}
+";
+    let order = "{schema: {properties: {id: {}, to: {type: string}}}, key: [id]}";
+    let change = |first: &str, second: &str| {
+        let folder = second_year(&[("order", order), ("other", order), ("note", first)]);
+        folder.write("note.yaml", second);
+        run(&folder, &[&format!("{APPLY}}}")])
+    };
+
+    let public = note.replace("private: {holders: [/to]}", "");
+    let retargeted = note.replace("order: order", "order: other");
+    for printed in [change(&public, note), change(note, &retargeted)] {
+        assert!(printed.contains("decides who gets a record"), "{printed}");
+    }
+    assert_eq!(change(note, &format!("{note}indexes: [to]")), "");
+}

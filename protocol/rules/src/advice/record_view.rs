@@ -473,9 +473,14 @@ impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
         of: (&Name, &[RecordId]),
         registry: &Registry,
     ) -> Result<Result<(), EditRefusal>, HoldingsError> {
+        let check = |holdings: &Holdings<'_, R>, from: &Referrer<'_>| match holdings
+            .ambiguous_target(&named, from)?
+        {
+            Some(refusal) => Ok(Err(refusal)),
+            None => holdings.check_targets(&named, from),
+        };
         if !named.is_empty()
-            && let Some(checked) =
-                self.as_referrer(edit, |holdings, from| holdings.check_targets(&named, from))?
+            && let Some(checked) = self.as_referrer(edit, check)?
         {
             return Ok(checked);
         }

@@ -60,13 +60,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         named: &[Reference<'_>],
         from: &Referrer<'_>,
     ) -> Result<Result<(), EditRefusal>, HoldingsError> {
-        let rules =
-            EditVersions::of(from.edit, self.registry).ok().map(|versions| versions.before.rules);
-        let kept = rules
-            .zip(from.edit.before.as_ref())
-            .and_then(|(rules, before)| references(rules, before).ok());
-        let kept = kept.unwrap_or_default();
-
+        let kept = self.kept_references(from.edit);
         let public = RecordTable::at(self.reader, from.moment);
         let owner = from.edit.owner(from.author);
         let none = EarlierLinks::default();
@@ -86,6 +80,54 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             return Ok(Err(refusal));
         }
         Ok(Ok(()))
+    }
+
+    /// Finds a new reference that means another's public record, although the author has a private
+    /// one of that name. Anybody can publish a namesake, so the author's node asks which is meant.
+    pub(crate) fn ambiguous_target(
+        &self,
+        named: &[Reference<'_>],
+        from: &Referrer<'_>,
+    ) -> Result<Option<EditRefusal>, HoldingsError> {
+        let kept = self.kept_references(from.edit);
+        let public = RecordTable::at(self.reader, from.moment);
+        let owner = from.edit.owner(from.author);
+
+        for (field, target, name) in named.iter().filter(|reference| !kept.contains(reference)) {
+            let Ok((_, rules)) = keyed_type(target, self.registry) else { continue };
+            let Lookup::Found(of_all, _) =
+                public.find((target, rules), name, owner, self.registry)?
+            else {
+                continue;
+            };
+            if of_all.owner.as_ref() == Some(owner) {
+                continue;
+            }
+
+            let among = (self.target_holders(from), from.moment);
+            let private =
+                self.lookup((target, name, owner), among, |held| self.is_shared(held, from))?;
+            let mut ids = match private {
+                Lookup::Found(id, _) if id != of_all => vec![id],
+                Lookup::Ambiguous(ids) => ids,
+                Lookup::Found(..) | Lookup::Missing => continue,
+            };
+            ids.push(of_all);
+
+            return Ok(Some(EditRefusal::AmbiguousTarget {
+                field: (*field).clone(),
+                target: format!("{target} {name}"),
+                names: ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", "),
+            }));
+        }
+        Ok(None)
+    }
+
+    /// Returns the references of the content that an edit replaces.
+    fn kept_references(&self, edit: &Edit) -> BTreeSet<Reference<'_>> {
+        let Ok(versions) = EditVersions::of(edit, self.registry) else { return BTreeSet::new() };
+        let Some(before) = &edit.before else { return BTreeSet::new() };
+        references(versions.before.rules, before).unwrap_or_default()
     }
 
     /// Returns the status of a private target. A target that this holder need not have counts as

@@ -28,19 +28,23 @@ pub(crate) fn check(
     after: &RecordType,
     registry: &Registry,
 ) -> Result<(), OptionError> {
-    let Some(privacy) = before.privacy() else { return Ok(()) };
+    let Some(privacy) = before.privacy().or(after.privacy()) else { return Ok(()) };
     if registry.rules < SINCE {
         return Ok(());
     }
 
-    let known_reads = private_reads(before, registry);
+    // A public record reads no private one, whatever its formulas say.
+    let mut known_reads = Vec::new();
+    if before.privacy().is_some() {
+        known_reads = private_reads(before, registry);
+    }
     let reads = private_reads(after, registry);
     if let Some(read) = reads.iter().find(|read| !known_reads.contains(read)) {
         let formula = read.formula.into();
         return Err(OptionError::PrivateRead { formula, reference: read.reference.clone() });
     }
 
-    // An added holder must be accepted, together with its formula.
+    // A holder that is added later must be accepted, together with its formula.
     let holder_fields = privacy.pointers().filter_map(|pointer| pointer_steps(pointer).next());
     let mut open: Vec<String> = holder_fields.map(String::from).collect();
     open.extend(reads.into_iter().map(|read| read.reference));
@@ -61,13 +65,11 @@ pub(crate) fn check(
 }
 
 fn private_reads<'a>(record_type: &'a RecordType, registry: &Registry) -> Vec<PrivateRead<'a>> {
-    let Some(rules) = &record_type.keyed else { return Vec::new() };
-
     let mut reads = Vec::new();
     for formula in ComputedField::all(&record_type.checks) {
         let inputs = formula.inputs().unwrap_or_default();
         for TargetField { reference, field } in inputs.target_fields {
-            let Some(target) = rules.references.get(&reference) else { continue };
+            let Some(target) = target_of(&reference, record_type) else { continue };
             if registry.privacy(target).is_some() {
                 reads.push(PrivateRead { formula: formula.name, reference, target, field });
             }
@@ -78,12 +80,26 @@ fn private_reads<'a>(record_type: &'a RecordType, registry: &Registry) -> Vec<Pr
 
 /// Whether clients would give the field values that they did not give it before.
 fn is_filled_anew(field: &str, before: &RecordType, after: &RecordType) -> bool {
+    // While the type was public, its formulas named no holders.
+    let was_private = before.privacy().is_some();
+
     let is_state = after.states().is_some_and(|states| states.field == field);
-    if is_state && after.states() != before.states() {
+    if is_state && !(was_private && after.states() == before.states()) {
         return true;
     }
 
-    formulas_of(field, after).any(|formula| formulas_of(field, before).all(|old| old != formula))
+    let keeps_target =
+        |reference: &String| target_of(reference, before) == target_of(reference, after);
+    let is_kept = |formula: ComputedField<'_>| {
+        was_private
+            && formulas_of(field, before).any(|old| old == formula)
+            && formula.inputs().unwrap_or_default().refs.iter().all(keeps_target)
+    };
+    !formulas_of(field, after).all(is_kept)
+}
+
+fn target_of<'a>(reference: &str, record_type: &'a RecordType) -> Option<&'a Name> {
+    record_type.keyed.as_ref()?.references.get(reference)
 }
 
 fn formulas_of<'a>(

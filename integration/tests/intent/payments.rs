@@ -135,6 +135,7 @@ fn key_means_one_record(office: &Office) {
 
     // Only Cedar's bill can still take the step, but a repeated command does not mean it.
     office.run(ALDER, &format!("{approve} B-1 --consent"), 1, &[both]);
+    office.run(ALDER, "record step bill disputed B-1", 1, &[both]);
 }
 
 fn cancelled_record_keeps_its_key(office: &Office) {

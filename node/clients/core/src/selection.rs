@@ -4,8 +4,8 @@
 //! | the user gives | the run takes |
 //! |---|---|
 //! | conditions | every record that is due |
-//! | a key | the one record with that key that is due. Several are an error; with `consent`, or if values may be private, in any state |
-//! | conditions that name a whole key | the same with `consent`, or if it may be private; otherwise every one that is due |
+//! | a key | the one record with that key, if it is due. Several are an error, in any state |
+//! | conditions that name a whole key | the same with `consent`, or if values may be private; otherwise every one that is due |
 //! | a review | the revisions in it. Those that have changed are errors |
 
 mod keys;
@@ -344,7 +344,8 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         let means_one = query.is_argument || self.sheet.may_mean_private();
         let has_private = candidates.iter().any(|record| record.private_id.is_some());
         let may_disclose = gaps.hidden || (has_private && self.criteria.sets_fields());
-        let must_be_certain = self.sheet.options.consent || (means_one && may_disclose);
+        let must_be_certain =
+            query.is_argument || self.sheet.options.consent || (means_one && may_disclose);
 
         let due_count = candidates.iter().filter(|record| is_due(record)).count();
         let is_ambiguous = if must_be_certain {
@@ -355,7 +356,7 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         if is_ambiguous {
             return Err(ambiguity(&candidates));
         }
-        if (must_be_certain || query.is_argument) && may_lack_namesake && due_count > 0 {
+        if must_be_certain && may_lack_namesake && due_count > 0 {
             let detail = format!(
                 "another record with this key may be missing ({gaps}); write KEY@OWNER, or try again"
             );

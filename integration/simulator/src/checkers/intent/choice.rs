@@ -130,9 +130,9 @@ impl Query {
             return Some(Meant::Unknowable("it no longer fits"));
         }
 
-        // Without consent, a key means the record that can take the step.
+        // Without consent, a condition on the key means the records that can take the step.
         let is_due = record.is_open() && self.is_due(record, model);
-        if !is_due && !self.consent {
+        if !is_due && !self.means_single_records() {
             return Some(Meant::Unknowable("it has moved on"));
         }
         if !self.concerns(record) && self.is_step_of_others(record, model) {

@@ -30,8 +30,7 @@ use crate::{
 /// other. Lists the records that are left, and exits with 1 if there are any. It is safe to repeat,
 /// also after an interruption.
 ///
-/// A KEY means the one record with that key that can take the step. If there are several, write
-/// KEY@OWNER.
+/// If several records have a KEY, in whatever states, write KEY@OWNER.
 #[derive(Debug, clap::Args)]
 pub struct Step {
     #[command(flatten)]

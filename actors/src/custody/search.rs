@@ -137,7 +137,9 @@ impl Worker {
         let mut events = Vec::new();
         self.with_search(&head, |search| {
             for (id, private) in records {
-                events.extend(search.of_former_members(*id, private).map_err(ReadError::from)?);
+                let by_shares = [self.vault.shared_with(id)?, self.vault.claimed_by(id)?].concat();
+                let found = search.of_former_members(*id, private, &by_shares);
+                events.extend(found.map_err(ReadError::from)?);
             }
             Ok::<_, DiskError>(())
         })?;

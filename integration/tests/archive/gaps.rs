@@ -157,3 +157,24 @@ fn archive_names_and_fills_its_gaps_and_restores_around_bad_files() {
     fs::remove_file(forged).unwrap();
     expect(&cluster, None, RESTORE, 0, "restored 1 login");
 }
+
+#[test]
+#[ignore = "full"]
+fn skip_ends_once_the_record_is_saved_and_can_be_repeated() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let here = cluster.directory.path().to_owned();
+    make_key(&here, "archive");
+    cluster.start_all();
+    submit(&cluster, "a", "");
+    let withhold: fn(&mut [ArchivedContent]) = |contents| contents[0] = ArchivedContent::Missing;
+    save_at_liar(&cluster, withhold, " --skip-missing", 0, "is skipped");
+    expect(&cluster, Some("trader"), SAVE, 0, "has all blocks");
+
+    let folder = files(&here.join("backup/private")).remove(0);
+    fs::remove_dir_all(folder.join("records")).unwrap();
+    expect(&cluster, None, VERIFY, 1, "the archive lacks");
+    save_at_liar(&cluster, withhold, "", 1, "no node provided");
+
+    save_at_liar(&cluster, withhold, " --skip-missing", 0, "is skipped");
+    expect(&cluster, None, VERIFY, 0, "the archive lacks");
+}

@@ -8,7 +8,7 @@ use super::{
     procedure::{give_logins, host_farm},
     trial::{ARCHIVE, KEY, network, submit_private},
 };
-use crate::manual::type_in;
+use crate::{hosting::eventually, manual::type_in};
 
 const ADMIN: Option<&str> = Some("admin");
 const REBUILD: &str = "rebuild network/node0 --from backup --private-key archive.key";
@@ -131,4 +131,49 @@ fn logins_are_restored_although_the_private_store_does_not_open() {
     type_in(&cluster, "cd network/node0/data; rm -r logins.json private; touch private");
     let restore = "restore network/node0 --from backup --private-key archive.key";
     expect(&cluster, None, restore, 1, "restored 1 login");
+}
+
+#[test]
+#[ignore = "full"]
+fn rebuild_stops_no_node_for_a_damaged_archive() {
+    let cluster = network(1);
+    submit_private(&cluster, 1, "");
+    type_in(&cluster, ARCHIVE);
+    type_in(&cluster, "cd backup/private/*/records; chmod u+w *; truncate --size -1 *");
+
+    expect(&cluster, ADMIN, REBUILD, 1, "1 damaged file");
+    assert!(cluster.is_ready(0));
+}
+
+#[test]
+#[ignore = "full"]
+fn host_archives_and_restores_what_it_keeps_for_a_member_that_has_moved_away() {
+    let mut cluster = prepared(Cluster::init(2, Mode::Bft));
+    cluster.start_all();
+    host_farm(&cluster, "Farm", 0, "");
+    agree(&cluster, 0, &["organisation", "admit", "Farm/request.json"], "admin", &["admin-Org02"]);
+    cluster.wait_agreed();
+    let unchecked = "proposals of 1 hosted member were not checked";
+    expect(&cluster, ADMIN, "private check-copies", 0, unchecked);
+
+    // Farm holds one record, and gets another by a share.
+    type_in(&cluster, "echo '{\"n\": 1}' > a.json");
+    let farm = Some("../../Farm/users/admin-Farm");
+    let other = Some("admin-Org02");
+    expect(&cluster, farm, "submit a.json --private-to Farm --wait", 0, "");
+    let said = expect(&cluster, other, "submit a.json --private-to Org02 --wait", 0, "");
+    let id = &said.split_once("transaction ").unwrap().1[..64];
+    expect(&cluster, other, &format!("private share {id} --with Farm"), 0, "");
+    eventually(&cluster, farm.unwrap(), &format!("private show {id}"), "\"n\"");
+
+    host_farm(&cluster, "moved", 1, "--recovery-key Farm/recovery.key");
+    expect(&cluster, other, "organisation admit moved/request.json", 0, "moved");
+    cluster.wait_agreed();
+    type_in(&cluster, ARCHIVE);
+    let check = "check-archive backup --private-key archive.key";
+    let said = expect(&cluster, ADMIN, check, 0, "restored 2 private records");
+    assert!(!said.contains("moved away"), "{said}");
+
+    type_in(&cluster, "rm backup/private/*/records/*");
+    expect(&cluster, ADMIN, check, 0, "lacks 2 private items of members that have moved away");
 }

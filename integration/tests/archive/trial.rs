@@ -246,3 +246,16 @@ fn rebuild_stops_before_a_loss_and_otherwise_brings_all_back() {
     let log = type_in(&cluster, "cat network/node0/node.log");
     assert_eq!(log.matches("takes part, from height 1 ").count(), 1, "{log}");
 }
+
+#[test]
+#[ignore = "full"]
+fn skip_of_a_document_ends_once_it_is_saved() {
+    let cluster = network(1);
+    type_in(&cluster, "echo '{}' > note.json; echo terms > terms.txt");
+    let submit = "minidlt submit note.json --attach terms.txt --wait --as network/users/trader";
+    type_in(&cluster, &format!("{submit}; {ARCHIVE}"));
+
+    let document = "backup/documents/$(sha256sum terms.txt | cut -c 1-64)";
+    type_in(&cluster, &format!("rm {document}; touch {document}.lost; {ARCHIVE}; rm {document}"));
+    assert_check_fails(&cluster, "this document is missing");
+}

@@ -37,6 +37,12 @@ fn path_of(archive: &Path, document: &Attachment) -> PathBuf {
     archive.join(DOCUMENTS).join(document.sha256.to_string())
 }
 
+/// The loss of a document that is saved is no longer accepted.
+fn end_skip(document: &Path) {
+    // Usually there is no marker, and write-once storage refuses to remove one.
+    let _stays = fs::remove_file(document.with_extension(LOST));
+}
+
 impl Archive {
     /// Whether a run has met a document, or a block names one. A copy may lack the whole folder.
     pub fn has_documents(&self) -> bool {
@@ -168,7 +174,10 @@ impl DocumentWriter {
 
     fn want(&mut self, id: Hash, documents: Vec<Attachment>) {
         for document in documents {
-            if !path_of(&self.archive, &document).exists() {
+            let path = path_of(&self.archive, &document);
+            if path.exists() {
+                end_skip(&path);
+            } else {
                 self.wanted.insert(document.sha256, (id, document));
             }
         }
@@ -215,6 +224,7 @@ impl DocumentWriter {
                 // Each run asks once whether a skipped document is back, and does not wait for it.
                 for node in &self.session.nodes {
                     if download(node).await.is_ok() {
+                        end_skip(&path);
                         break;
                     }
                 }

@@ -106,14 +106,16 @@ impl Search<'_> {
     }
 
     /// The events by which a restored host takes a record of members that have moved away. It had
-    /// the record while it served them, and may have the only copy.
+    /// the record while it served them, and may have the only copy. `by_shares` are those who got
+    /// the record later.
     pub fn of_former_members(
         &self,
         record: Hash,
         private: &PrivateRecord,
+        by_shares: &[Name],
     ) -> Result<Vec<Event>, StateError> {
         let mut events = Vec::new();
-        for member in private.recipients().filter(|name| !self.serves(name)) {
+        for member in private.recipients().chain(by_shares).filter(|name| !self.serves(name)) {
             if self.registry.organisations.get(member).and_then(former_host).is_some()
                 && self.history.hosts_of(member)?.contains(self.own)
             {

@@ -7,6 +7,8 @@
 //! | a user of a hosted member | that member's secrets | `private.archive_to` |
 //! | an admin of a hosted member | the same | any certificate, which is logged |
 //!
+//! Hosted members include those that have moved away, if the node still keeps their contents.
+//!
 //! A *secret* is a private record that no user is shown. Its holders use it to compute the tags
 //! that stand for their records' keys on the ledger. Logins are divided by hash into a fixed number
 //! of *buckets*, and each bucket is encrypted separately.
@@ -16,11 +18,14 @@ use minidlt_config::Recipient;
 use minidlt_protocol::{
     codec, merkle,
     message::{self, Content, LoginMessage},
-    private::{ContentId, PrivateContent},
+    private::{ContentId, PrivateContent, PrivateRecord},
     registry::Role,
     types::{Hash, Identity, Name},
 };
-use minidlt_services::{messages::signer::SignFrame, private_records::Access};
+use minidlt_services::{
+    messages::signer::SignFrame,
+    private_records::{Access, Sources},
+};
 use minidlt_storage::vault::{MemberView, PIECE_BYTES, Visibility};
 use minidlt_wire::{
     ArchivedAttachmentQuery, ArchivedContent, ArchivedContents, ArchivedContentsQuery,
@@ -201,6 +206,41 @@ impl Export {
             .map_err(|error| Problem::internal(error.to_string()))
     }
 
+    /// Whether the caller's organisation hosted a member that has moved away since.
+    fn has_hosted(&self, member: &Name) -> Result<bool, Problem> {
+        let api = &self.state.api;
+        if !self.is_by_host() || api.serves(member) {
+            return Ok(false);
+        }
+        let mut sources = Sources::new(&*api.ledger, api.members.registry());
+        Ok(sources.of(std::slice::from_ref(member))?.contains(&api.me.organisation))
+    }
+
+    /// Looks for a content that the node still keeps for one of these members after its move.
+    fn look_up_left_behind<'a>(
+        &self,
+        id: &Hash,
+        record: &PrivateRecord,
+        members: impl Iterator<Item = &'a Name>,
+    ) -> Result<Lookup, Problem> {
+        for organisation in members {
+            if !self.has_hosted(organisation)? {
+                continue;
+            }
+
+            if record.is_secret() {
+                let secret = ContentId { record: *id, root: record.root };
+                let Some(content) = self.state.api.vault.get(&secret)? else { break };
+                return Ok(Lookup::Secret { content: content.into(), is_own: false });
+            }
+            let view = MemberView { organisation, ..self.access.view() };
+            if let Visibility::Content(content) = view.content(id, record)? {
+                return Ok(Lookup::Hosted(content));
+            }
+        }
+        Ok(Lookup::NotHeld)
+    }
+
     /// Looks for a record's content, first for the caller's organisation, then for members it
     /// hosts.
     fn look_up(&self, id: &Hash) -> Result<Lookup, Problem> {
@@ -212,7 +252,7 @@ impl Export {
         if record.is_secret() {
             let is_own = record.holders.contains(&self.caller.organisation);
             if !is_own && !record.holders.iter().any(is_hosted) {
-                return Ok(Lookup::NotHeld);
+                return self.look_up_left_behind(id, &record, record.holders.iter());
             }
             let content = api.vault.get(&ContentId { record: *id, root: record.root })?;
             return Ok(content.map_or(Lookup::Missing, |content| Lookup::Secret {
@@ -240,7 +280,7 @@ impl Export {
                 Visibility::Nothing => {}
             }
         }
-        Ok(Lookup::NotHeld)
+        self.look_up_left_behind(id, &record, record.recipients().chain(&by_shares))
     }
 
     /// Answers for each of `ids` in order, until the page is full.

@@ -30,6 +30,9 @@ pub struct Index {
     pub missing: BTreeSet<Hash>,
     /// The records in `missing` whose loss the user has accepted.
     pub skipped: BTreeSet<Hash>,
+    /// The earlier indexes that have one of those as saved. Any other that has it ends the skip.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    skipped_after: BTreeSet<String>,
     /// The digest of each file that can be merged. Without a key, only this shows damage.
     #[serde(default)]
     digests: BTreeMap<String, Hash>,
@@ -67,6 +70,31 @@ impl Index {
         let index = SpanFile::new(span, text.as_bytes(), JSON);
         file::write_once(&folder.0.join(INDEXES).join(&index.name), text.as_bytes())?;
         Ok(index)
+    }
+
+    /// The records that one of these indexes skips, and that no later one has as saved.
+    pub fn standing_skips(folder: &Folder, files: &[SpanFile]) -> BTreeSet<Hash> {
+        let mut standing = BTreeSet::new();
+        for file in files {
+            let Some(mut index) = Self::read(folder, file) else { continue };
+            if index.skipped.is_empty() {
+                continue;
+            }
+
+            let overlapping = files.iter().filter(|other| other.span.overlaps(file.span));
+            let later = overlapping.filter(|other| !index.skipped_after.contains(&other.name));
+            for other in later.filter_map(|other| Self::read(folder, other)) {
+                index.skipped.retain(|id| !other.has_saved(id));
+            }
+            standing.extend(index.skipped);
+        }
+        standing
+    }
+
+    fn has_saved(&self, id: &Hash) -> bool {
+        let has_content =
+            self.secrets.contains(id) || self.records.values().any(|ids| ids.contains(id));
+        has_content && !self.missing.contains(id)
     }
 
     pub fn is_complete(&self, arrivals: u64, folder: &Folder) -> bool {
@@ -117,6 +145,8 @@ pub struct SavedObjects {
     files: BTreeMap<Hash, BTreeSet<SpanFile>>,
     attachments: BTreeMap<Hash, usize>,
     skipped: BTreeSet<Hash>,
+    /// The indexes of these blocks, by their names.
+    indexes: BTreeMap<String, Index>,
     is_changed: bool,
 }
 
@@ -127,22 +157,24 @@ impl SavedObjects {
             files: BTreeMap::new(),
             attachments: BTreeMap::new(),
             skipped: BTreeSet::new(),
+            indexes: BTreeMap::new(),
             is_changed: false,
         };
-        let overlapping = indexes.iter().filter(|index| index.span.overlaps(span));
-        for index in overlapping.filter_map(|index| Index::read(folder, index)) {
-            for (name, ids) in index.records {
+        let overlapping: Vec<_> =
+            indexes.iter().filter(|index| index.span.overlaps(span)).cloned().collect();
+        saved.skipped = Index::standing_skips(folder, &overlapping);
+
+        for index_file in overlapping {
+            let Some(index) = Index::read(folder, &index_file) else { continue };
+            for (name, ids) in &index.records {
                 if let Some(file) =
-                    SpanFile::named(&name, ENDING).filter(|_| folder.records(&name).exists())
+                    SpanFile::named(name, ENDING).filter(|_| folder.records(name).exists())
                 {
-                    ids.into_iter().for_each(|id| saved.add_content(id, &file));
+                    ids.iter().for_each(|id| saved.add_content(*id, &file));
                 }
             }
-            index
-                .attachments
-                .into_iter()
-                .for_each(|(id, count)| saved.expect_attachments(id, count));
-            saved.skipped.extend(index.skipped);
+            index.attachments.iter().for_each(|(id, count)| saved.expect_attachments(*id, *count));
+            saved.indexes.insert(index_file.name, index);
         }
         Self { is_changed: false, ..saved }
     }
@@ -150,6 +182,11 @@ impl SavedObjects {
     /// Whether it has something that no index has.
     pub fn is_changed(&self) -> bool {
         self.is_changed
+    }
+
+    /// Whether a new index has a record as saved that was skipped until now.
+    pub fn ends_skip(&self, index: &Index) -> bool {
+        self.skipped.iter().any(|id| index.has_saved(id))
     }
 
     pub fn is_skipped(&self, id: &Hash) -> bool {
@@ -178,13 +215,17 @@ impl SavedObjects {
         self.files.get(&object.id())?.iter().find(|file| file.span.contains(object.height))
     }
 
+    pub fn has_content(&self, object: &Object) -> bool {
+        if object.holding.kind == ContentKind::Secret {
+            return self.folder.secret(&object.id()).exists();
+        }
+        self.file_of(object).is_some()
+    }
+
     /// 1 if its content is missing, or else the number of its missing attachments.
     pub fn count_missing(&self, object: &Object) -> usize {
         let id = object.id();
-        if object.holding.kind == ContentKind::Secret {
-            return usize::from(!self.folder.secret(&id).exists());
-        }
-        if self.file_of(object).is_none() {
+        if !self.has_content(object) {
             return 1;
         }
         let attachments = self.attachments.get(&id).copied().unwrap_or_default();
@@ -199,7 +240,11 @@ impl SavedObjects {
         }
         if self.count_missing(object) > 0 {
             index.missing.insert(id);
-            index.skipped.extend(self.skipped.get(&id));
+            if self.is_skipped(&id) {
+                let earlier = self.indexes.iter().filter(|(_, earlier)| earlier.has_saved(&id));
+                index.skipped_after.extend(earlier.map(|(name, _)| name.clone()));
+                index.skipped.insert(id);
+            }
         } else if object.holding.kind == ContentKind::Secret {
             index.secrets.insert(id);
         }

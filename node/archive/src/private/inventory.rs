@@ -83,6 +83,8 @@ fn transactions((certified, results): &Entry) -> impl Iterator<Item = CommittedT
 pub struct Inventory {
     /// The hosts of each organisation, the present one last. One with its own node is its own host.
     hosts: BTreeMap<Name, Vec<Name>>,
+    /// For each host, the last block in which each member has left it.
+    departures: BTreeMap<Name, BTreeMap<Name, Height>>,
     /// By [`Purges::subject`].
     purges: BTreeMap<Hash, Purges>,
     /// The revisions that purges and shares name.
@@ -95,7 +97,7 @@ impl Inventory {
         // Each with the block that removed it.
         let mut removed = BTreeMap::new();
         for organisation in &archive.genesis().at(Height::GENESIS).organisations {
-            inventory.add_host(&organisation.name, organisation.host());
+            inventory.add_host(&organisation.name, organisation.host(), Height::GENESIS);
             if !organisation.standing.is_active() {
                 removed.insert(organisation.name.clone(), Height::GENESIS);
             }
@@ -108,8 +110,11 @@ impl Inventory {
             for transaction in transactions(&entry).filter(|transaction| transaction.is_ok) {
                 if let Operation::Change(change) = &transaction.body.operation {
                     match &**change {
-                        Change::Join(join) => inventory
-                            .add_host(&join.request.organisation, join.request.host.as_ref()),
+                        Change::Join(join) => inventory.add_host(
+                            &join.request.organisation,
+                            join.request.host.as_ref(),
+                            header.height,
+                        ),
                         Change::RemoveOrganisation(removal) => {
                             removed.extend([(removal.organisation.clone(), header.height)])
                         }
@@ -142,11 +147,12 @@ impl Inventory {
         Ok(inventory)
     }
 
-    fn add_host(&mut self, organisation: &Name, host: Option<&Name>) {
-        self.hosts
-            .entry(organisation.clone())
-            .or_default()
-            .push(host.unwrap_or(organisation).clone());
+    fn add_host(&mut self, organisation: &Name, host: Option<&Name>, height: Height) {
+        let hosts = self.hosts.entry(organisation.clone()).or_default();
+        if let Some(former) = hosts.last() {
+            self.departures.entry(former.clone()).or_default().insert(organisation.clone(), height);
+        }
+        hosts.push(host.unwrap_or(organisation).clone());
     }
 
     fn find_revisions(
@@ -182,6 +188,14 @@ impl Inventory {
     pub fn all_tenants(&self, host: &Name) -> BTreeSet<Name> {
         let hosted = self.hosts.iter().filter(|(_, hosts)| hosts.contains(host));
         hosted.map(|(organisation, _)| organisation).chain([host]).cloned().collect()
+    }
+
+    /// The members that have moved away from a host, each with the block of its move.
+    pub fn former_members(&self, host: &Name) -> BTreeMap<Name, Height> {
+        let tenants = self.tenants(host);
+        let mut members = self.departures.get(host).cloned().unwrap_or_default();
+        members.retain(|member, _| !tenants.contains(member));
+        members
     }
 
     /// Whether `host` is one of these organisations, or has ever hosted one.

@@ -24,6 +24,8 @@ pub struct OwnNodes {
     pub failure: Option<ClientError>,
     /// The user's organisation, and those that it hosts.
     pub tenants: BTreeSet<Name>,
+    /// The others that have ever changed their host. The nodes may still keep records for them.
+    pub moved: BTreeSet<Name>,
     pub arrivals: u64,
     pub is_hosted: bool,
 }
@@ -36,6 +38,7 @@ impl OwnNodes {
             nodes: Vec::new(),
             failure: None,
             tenants: [own.clone()].into(),
+            moved: BTreeSet::new(),
             arrivals: 0,
             is_hosted: false,
         };
@@ -68,6 +71,8 @@ impl OwnNodes {
                 self.is_hosted = organisation.host().is_some();
             } else if organisation.host() == Some(own) {
                 self.tenants.insert(organisation.name);
+            } else if organisation.hosting.is_some_and(|hosting| hosting.former_host.is_some()) {
+                self.moved.insert(organisation.name);
             }
         }
     }

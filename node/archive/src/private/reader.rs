@@ -75,14 +75,9 @@ impl<'a> PrivateReader<'a> {
         Ok(files.iter().map(|file| file.span.last).max().unwrap_or_default())
     }
 
-    /// The records whose loss the user has accepted.
+    /// The records whose loss the user has accepted, and that were not saved since.
     pub fn skipped(&self) -> Result<BTreeSet<Hash>, ArchiveError> {
-        let files = Index::files(&self.folder)?;
-        Ok(files
-            .iter()
-            .filter_map(|file| Index::read(&self.folder, file))
-            .flat_map(|index| index.skipped)
-            .collect())
+        Ok(Index::standing_skips(&self.folder, &Index::files(&self.folder)?))
     }
 
     /// Checks that no file is gone that a run has written. [`super::Inventory::compare`] also finds

@@ -195,7 +195,9 @@ impl PrivateWriter {
         objects.retain(|object| !object.has_expired(certain_time));
         let mut saved = SavedObjects::read(&self.fetcher.folder, &self.indexes, span);
         let denials = self.fetcher.fetch(&mut pass.nodes, &objects, &mut saved).await?;
-        if !denials.not_held.is_empty() && pass.inventory.is_none() {
+        pass.drop_unheld_of_moved_members(&mut objects, &saved, &denials);
+        let is_denied = objects.iter().any(|object| denials.not_held.contains(&object.id()));
+        if is_denied && pass.inventory.is_none() {
             pass.inventory = Some(Inventory::read(pass.archive)?);
         }
         if let Some(inventory) = &pass.inventory {
@@ -227,7 +229,11 @@ impl PrivateWriter {
         // segment.
         if is_new && !has_objects && indexed.first > pass.archive.segments_end() {
             self.plan.empty_tail = Some(indexed);
-        } else if is_new || index.missing.is_empty() || saved.is_changed() {
+        } else if is_new
+            || index.missing.is_empty()
+            || saved.is_changed()
+            || saved.ends_skip(&index)
+        {
             self.indexes.push(index.write(&self.fetcher.folder, indexed)?);
         }
         if !index.missing.is_empty() {
@@ -306,6 +312,21 @@ impl Pass<'_> {
         Ok(last.map(|(certified, _)| certified.block.header.created).unwrap_or_default())
     }
 
+    /// A member that has moved is owed only what a node still keeps for it.
+    fn drop_unheld_of_moved_members(
+        &self,
+        objects: &mut Vec<Object>,
+        saved: &SavedObjects,
+        denials: &Denials,
+    ) {
+        for object in objects.iter_mut() {
+            if denials.not_held.contains(&object.id()) && !saved.has_content(object) {
+                object.recipients.retain(|name| self.nodes.tenants.contains(name));
+            }
+        }
+        objects.retain(|object| !object.recipients.is_empty());
+    }
+
     fn is_over_by_clock(&self, object: &Object) -> bool {
         match &self.inventory {
             Some(inventory) => inventory.is_erased(object, now()),
@@ -320,6 +341,7 @@ impl Pass<'_> {
         progress: &mut dyn Progress,
     ) -> Result<(Span, Vec<Object>), ArchiveError> {
         let mut objects = Vec::new();
+        let organisations = &self.nodes.tenants | &self.nodes.moved;
         self.blocks.skip_to(span.first);
         for entry in self.blocks.by_ref() {
             let entry = entry?;
@@ -330,7 +352,7 @@ impl Pass<'_> {
                 "searched for private records",
             );
             yield_now().await;
-            objects.extend(Object::of_block(&entry, &self.nodes.tenants));
+            objects.extend(Object::of_block(&entry, &organisations));
             if last >= span.last || objects.len() >= INDEX_OBJECTS {
                 return Ok((Span { last, ..span }, objects));
             }

@@ -134,6 +134,7 @@ impl CheckArchive {
             let store = tempfile::tempdir_in(&place)?;
             let destination = destination(&user, owner, store.path())?;
             gaps.extend(restore_store(&source, &records, &destination, &ledger)?);
+            records.warn_of_former_members(&source.0, owner, &inventory)?;
         }
         gaps.extend(self.later_block(&user, &ledger)?);
 
@@ -145,7 +146,8 @@ impl CheckArchive {
         writeln!(say::out(), "complete up to block {complete}, with {keys}, for {owners}")?;
 
         let Some(Gap { what, organisation, height, created }) = gap else { return Ok(()) };
-        if Duration::from_millis(now().millis().saturating_sub(created.millis())) < self.max_age {
+        // It is no earlier than the archive's last block, whatever this machine's clock says.
+        if is_young(created, now().max(summary.head.created), self.max_age) {
             return Ok(());
         }
         Err(Failure::failed(Finding::Incomplete { what, organisation, height, created }))
@@ -201,6 +203,11 @@ impl CheckArchive {
             created,
         }))
     }
+}
+
+/// A block far in the future shows that the clock is behind, so it may be of any age.
+fn is_young(created: Timestamp, now: Timestamp, max_age: Duration) -> bool {
+    Duration::from_millis(now.millis().abs_diff(created.millis())) < max_age
 }
 
 pub fn metrics(has_failed: bool, ended: Timestamp) -> String {
@@ -263,5 +270,22 @@ async fn time_of_next_block(
             Step::Current(_) => return Ok(None),
             Step::Recovery(_) => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gap_is_not_young_by_a_clock_that_is_far_behind() {
+        let created = Timestamp::from_millis(100_000);
+        let is_young_at =
+            |millis| is_young(created, Timestamp::from_millis(millis), Duration::from_secs(10));
+
+        assert!(is_young_at(101_000));
+        assert!(is_young_at(99_000));
+        assert!(!is_young_at(110_000));
+        assert!(!is_young_at(50_000));
     }
 }

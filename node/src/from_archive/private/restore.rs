@@ -13,7 +13,7 @@ use minidlt_actors::{
 };
 use minidlt_client::{
     Progress as _,
-    archive::{Archive, Inventory, PrivateReader},
+    archive::{Archive, Inventory, MissingObject, PrivateReader},
     counted,
 };
 use minidlt_config::RecipientKey;
@@ -116,6 +116,37 @@ impl<'a> PrivateBackup<'a> {
         let tenants = inventory.tenants(own);
         self.readers.retain(|reader| inventory.has_served(reader.organisation(), &tenants));
         self
+    }
+
+    /// Warns of what members got before they moved away from `own`, and the archive lacks. That is
+    /// no failure, because their new nodes may have it.
+    pub fn warn_of_former_members(
+        &self,
+        archive: &Archive,
+        own: &Name,
+        inventory: &Inventory,
+    ) -> Result<(), Failure> {
+        let departures = inventory.former_members(own);
+        if departures.is_empty() {
+            return Ok(());
+        }
+
+        let mut lacking = 0_usize;
+        let count = |object: MissingObject| {
+            let was_hosted = |member| departures.get(member).is_some_and(|at| object.height <= *at);
+            lacking += usize::from(object.organisations.iter().any(was_hosted));
+        };
+        let members = departures.keys().cloned().collect();
+        inventory.compare(archive, &self.readers, &members, &mut Meter::new("blocks"), count)?;
+
+        if lacking > 0 {
+            say::warn(format_args!(
+                "the archive lacks {} of members that have moved away from {own}; unless minidlt \
+                 private missing succeeds at their new nodes, make a new archive at upgraded nodes",
+                counted(lacking, "private item")
+            ));
+        }
+        Ok(())
     }
 
     /// It can be repeated. A bad file does not hold up the others.

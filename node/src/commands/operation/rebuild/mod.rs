@@ -17,7 +17,7 @@ use std::{
 use minidlt_actors::{
     recovery::RecoveryStage,
     restore::LEDGER,
-    store::{is_in_use, open_copy},
+    store::{is_in_use, open_copy, verify::Options},
 };
 use minidlt_client::{ClientError, NodeClient, Progress as _, archive::PrivateReader, block_on};
 use minidlt_config::{Flags, Recipient, RecipientKey, Settings, typed, user::ARCHIVE_CERTIFICATE};
@@ -119,7 +119,7 @@ impl Drop for TrialRun {
 impl Rebuild {
     pub fn run(self) -> Result<(), Failure> {
         let node = minidlt_config::load(&self.directory, Flags::default())?;
-        self.check_arguments()?;
+        self.check_arguments(&node)?;
 
         let was_running = is_in_use(&node.data_dir.join(LEDGER));
         if was_running {
@@ -207,14 +207,17 @@ impl Rebuild {
         Ok(())
     }
 
-    /// A wrong user, archive or key must show before anything is stopped or moved.
-    fn check_arguments(&self) -> Result<(), Failure> {
+    /// A wrong user or key, or a damaged archive, must show before anything is stopped or moved.
+    fn check_arguments(&self, node: &Settings) -> Result<(), Failure> {
         block_on(async { self.connect.session().map(drop) })?;
         let Some(archive) = &self.from else { return Ok(()) };
-        Source::open(archive)?;
+        let source = Source::open(archive)?;
         if let Some(key) = &self.private_key {
-            PrivateBackup::unread(archive, &RecipientKey::load(key)?)?;
+            let key = RecipientKey::load(key)?;
+            let own = &node.identity.organisation;
+            PrivateBackup::open(archive, &source.0, &key, own, None, false)?;
         }
+        source.verify(&node.genesis, Options::default().scratch, Failure::failed)?;
         Ok(())
     }
 

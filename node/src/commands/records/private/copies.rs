@@ -16,7 +16,7 @@ use minidlt_protocol::{
 use minidlt_wire::{InventoryItem, Peer, PeerState, Status};
 use thiserror::Error;
 
-use super::proposals::single_proposals;
+use super::proposals::{single_proposals, warn_of_hosted_members};
 use crate::{
     failure::Failure, flags::connect::ConnectNode, from_archive::private::copies, progress::Meter,
     say,
@@ -104,8 +104,8 @@ impl Missing {
 ///
 /// Each record and attachment on it must also be on another node of your organisation, or in a
 /// verified archive. Other members' copies do not count, because you cannot check them. A waiting
-/// private proposal must be on another of your nodes, or have a holder with other nodes. Needs an
-/// admin of the node's organisation.
+/// private proposal must be on another of your nodes, or have a holder with other nodes. Those of
+/// hosted members are not checked. Needs an admin of the node's organisation.
 #[derive(Debug, clap::Args)]
 pub struct CheckCopies {
     #[command(flatten)]
@@ -185,11 +185,15 @@ impl CheckCopies {
             return Err(Failure::failed(Finding::SingleProposals { node, count: proposals.len() }));
         }
 
+        warn_of_hosted_members(&stored.client, &node.organisation).await?;
+        say::note("the node's blocks, logins and public proposals were not checked");
+
         let safe = counted(safe, "private item");
         let height = stored.height;
         Ok(writeln!(
             say::out(),
-            "ok: {node} can be wiped as of block {height}: {safe}, each with another safe copy"
+            "ok: {node} can be wiped without losing a private record, as of block {height}: \
+             {safe}, each with another safe copy"
         )?)
     }
 

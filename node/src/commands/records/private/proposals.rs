@@ -3,11 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_client::{ClientError, NodeClient};
-use minidlt_protocol::{draft::Draft, types::Hash};
+use minidlt_client::{ClientError, NodeClient, counted};
+use minidlt_protocol::{
+    draft::Draft,
+    types::{Hash, Name},
+};
 use serde_json::json;
 
-use crate::failure::Failure;
+use crate::{failure::Failure, say};
 
 /// Those that the user sees waiting at this node, and that neither `others` nor the node
 /// of another holder would return.
@@ -37,6 +40,21 @@ pub async fn single_proposals(
         }
     }
     Ok(single)
+}
+
+/// An admin sees only the proposals of its own organisation, not those of hosted members.
+pub async fn warn_of_hosted_members(node: &NodeClient, host: &Name) -> Result<(), ClientError> {
+    let organisations = node.organisations().await?;
+    let hosted = organisations.iter().filter(|organisation| organisation.host() == Some(host));
+    let count = hosted.count();
+    if count > 0 {
+        say::warn(format_args!(
+            "the private proposals of {} were not checked, and no archive saves them; before you \
+             wipe the node, have each signed or withdrawn",
+            counted(count, "hosted member")
+        ));
+    }
+    Ok(())
 }
 
 async fn waiting(node: &NodeClient) -> Result<BTreeSet<Hash>, ClientError> {

@@ -50,6 +50,10 @@ fn reader_is_told_of_a_type_that_it_does_not_read_and_gets_the_book_back() {
     eventually(&cluster, READER, "book check", "warning: this reader checks only its own accounts");
     let said = type_in(&cluster, SQL);
     assert!(said.contains("has only the accounts of Org03") && said.contains("exit 1"), "{said}");
+    let mirror = "minidlt mirror --to copy.sqlite --once --private --as network/users/admin-Org03";
+    type_in(&cluster, mirror);
+    let said = type_in(&cluster, &SQL.replace("--private", "--offline"));
+    assert!(said.contains("has only the accounts of Org03") && said.contains("exit 1"), "{said}");
 
     let report = expect(&cluster, READER, "book check --json", 0, &[]);
     let report: Value = serde_json::from_str(&report).expect("JSON");

@@ -47,3 +47,14 @@ fn private_link_leads_only_to_a_record_that_its_writer_had() {
     assert!(!shown.contains("N-1@Org01"), "{shown}");
     site.expect(&["record", "links", "invoice", "I-2"], 0, "N-2@Org01");
 }
+
+#[test]
+#[ignore = "full"]
+fn private_view_of_a_longer_name_does_not_excuse_a_public_one() {
+    let private =
+        json!({"schema": {}, "keyed": {"key": ["id"], "private": {"holders": ["/seller"]}}});
+    let site = Site::start(json!({"invoice": private, "e-invoice": private}));
+
+    let query = "select count(*) from invoice union all select count(*) from e_invoice_private";
+    site.expect(&["sql", "--private", query], 2, "invoice has only public records");
+}

@@ -19,7 +19,7 @@ use crate::{
     error::{Fault, MirrorError},
     feed::{Delivery, Feed, FeedEvent},
     holding::PrivateStorage,
-    layout::{self, CHAIN},
+    layout::{self, CHAIN, REGISTRY},
     private::Contents,
     query::LocalCopy,
     registry,
@@ -127,12 +127,6 @@ impl Mirror {
         layout::migrate(&database).await?;
         book_layout::migrate(&database, is_new).await?;
         layout::check_network(&database, &lineage).await?;
-        if let Some(height) = layout::fourth::migrate(&database).await? {
-            self.session.notices.note(format_args!(
-                "the blocks from {height} on are copied again, once: an earlier release wrote them \
-                 without knowing their rules"
-            ));
-        }
 
         // A restored file may have lost its mode. Access for a group is taken as intended.
         if database.has(layout::PRIVATE.name).await?
@@ -146,10 +140,8 @@ impl Mirror {
             ));
         }
 
-        if let Some(height) = self.redo_from {
-            layout::delete_from(&database, height).await?;
-            self.redo_from = None;
-        }
+        // If no node answers, expired records are still deleted.
+        let redo = self.delete_blocks_to_redo(&database).await;
 
         let own = &self.session.user.identity.organisation;
         let mut contents = Contents::open(&database, (&lineage, own), self.private).await?;
@@ -164,11 +156,31 @@ impl Mirror {
         };
         let began = after.as_ref().map_or(Height::GENESIS, |(position, _)| position.height);
         self.coverage.height = began;
+        redo?;
 
         let types = after.iter().flat_map(|(_, registry)| registry.record_types.keys().cloned());
         let views = Views::new(types, contents.as_ref().map(Contents::keeping));
         let feed = Feed::start(&self.session, after, Height::new(u64::MAX))?;
         Ok(Writer { database, feed, views, contents, began, caught_up_at: None })
+    }
+
+    /// Deletes the rows that must be copied again, but only while a node can provide them.
+    async fn delete_blocks_to_redo(&mut self, database: &Database) -> Result<(), MirrorError> {
+        if let Some(height) = self.redo_from {
+            self.session.first_answering().await?;
+            layout::delete_from(database, height).await?;
+            self.redo_from = None;
+        }
+
+        if let Some(height) = layout::fourth::first_block_beyond_layout(database).await? {
+            self.session.first_answering().await?;
+            layout::delete_blocks_from(database, height).await?;
+            self.session.notices.note(format_args!(
+                "the blocks from {height} on are copied again, once: an earlier release wrote them \
+                 without knowing their rules"
+            ));
+        }
+        Ok(())
     }
 }
 
@@ -253,6 +265,9 @@ impl Writer {
             for table in CHAIN {
                 let mut rows = batch.take(table, database).await?;
                 book_layout::insert(database, table, &mut rows).await?;
+                if table == REGISTRY && !rows.is_empty() {
+                    layout::fourth::migrate(database).await?;
+                }
                 if let Some(contents) = self.contents.as_mut().filter(|_| !rows.is_empty()) {
                     contents.heed(database, table, &rows).await?;
                 }

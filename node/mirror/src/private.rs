@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep};
 use crate::{
     book_layout,
     database::{Database, literal},
-    error::MirrorError,
+    error::{Fault, MirrorError},
     extracts::{self, Accounts, Extracts},
     fetch::contents,
     gaps,
@@ -150,6 +150,25 @@ impl Search {
     }
 }
 
+/// Refuses a copy with another organisation's private records, because which of them are purged or
+/// missing depends on the organisation. A sample of the records shows it.
+async fn check_organisation(database: &Database, own: &Name) -> Result<(), MirrorError> {
+    let select = format!(
+        "select 1 from (select id from ledger_private limit {PAGE}) p
+         join ledger_commitments c on c.id = p.id
+         where not exists (select 1 from ledger_holders h
+             where h.height >= c.height and h.record = c.id and h.organisation = {}) limit 1",
+        literal(own.as_str())
+    );
+    if database.query(&select).await?.is_empty() {
+        return Ok(());
+    }
+    Err(database.fault(Fault::Unfit(format!(
+        "it has private records that {own} does not hold; use a user of the organisation that \
+         copied them, or name another database, schema or file"
+    ))))
+}
+
 impl Contents {
     /// Creates or upgrades the private tables. Returns `None` if the database has no private
     /// records, and none are wanted.
@@ -159,7 +178,10 @@ impl Contents {
         wanted: Option<PrivateStorage>,
     ) -> Result<Option<Self>, MirrorError> {
         let keeping = match (database.has(PRIVATE.name).await?, wanted) {
-            (true, _) => PrivateStorage::Database,
+            (true, _) => {
+                check_organisation(database, own).await?;
+                PrivateStorage::Database
+            }
             (false, None) => return Ok(None),
             (false, Some(keeping)) => {
                 if keeping == PrivateStorage::Database {

@@ -151,7 +151,7 @@ pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
 pub async fn check_version(database: &Database) -> Result<(), MirrorError> {
     match version(database).await? {
         0 => Err(database.fault(Fault::Empty)),
-        LATEST => Ok(()),
+        3..=LATEST => Ok(()),
         _ => Err(database
             .fault(Fault::Other("its layout is older; run minidlt mirror on it first".into()))),
     }
@@ -209,6 +209,11 @@ pub async fn delete_from(database: &Database, height: Height) -> Result<(), Mirr
         script += "delete from ledger_private;";
     }
     database.execute_atomically(&script).await
+}
+
+/// The same, but the contents of private records stay.
+pub async fn delete_blocks_from(database: &Database, height: Height) -> Result<(), MirrorError> {
+    database.execute_atomically(&deletion_from(database, height).await?).await
 }
 
 /// The script that deletes the public rows from this block on, and all private rows except the

@@ -28,6 +28,7 @@ pub use self::omissions::Omissions;
 use crate::{
     database::{Access, Database, Target},
     error::{Fault, MirrorError},
+    extracts::Extracts,
     gaps::UNKNOWN_BALANCES,
     layout,
     views::is_keyword,
@@ -67,6 +68,15 @@ impl LocalCopy {
         }
         let empty = database.fault(Fault::Empty);
         database.into_sqlite().map(Self).ok_or(empty)
+    }
+
+    /// The private books of which the copy has only the accounts of the reader `own`.
+    pub async fn partial_books(path: &Path, own: &Name) -> Result<Vec<Name>, MirrorError> {
+        let database = Database::open(&Target::Sqlite(path.into()), Access::Read).await?;
+        if !database.has(layout::PRIVATE_POSTINGS.name).await? {
+            return Ok(Vec::new());
+        }
+        Ok(Extracts::of(&database, own).await?.partial_for_reader())
     }
 
     /// Starts one query on its own thread. If the answer is dropped, the thread ends at the next
@@ -165,13 +175,6 @@ fn prepare(
     findings: Findings,
 ) -> Result<Omissions, Error> {
     let Findings { is_rounded, has_text, has_unread_time, private_view, mixed_views } = findings;
-    let private = "select v.name, (e.entry ->> '$.keyed.private.converted') is 1
-                   from ledger_views v join ledger_entries e on e.kind = 'record-type' and e.name = v.type
-                   where e.entry -> '$.keyed.private' is not null and not instr(lower(?), v.name || '_private')";
-    let private: Vec<(String, bool)> = connection
-        .prepare(private)?
-        .query_map([select], |row| Ok((row.get(0)?, row.get(1)?)))?
-        .collect::<Result<_, _>>()?;
 
     sum::add_to(connection, is_rounded)?;
     arithmetic::add_to(connection, &has_text)?;
@@ -191,12 +194,6 @@ fn prepare(
         | AuthAction::Function { .. }
         | AuthAction::Recursive => {
             let read = context.accessor.unwrap_or_default().to_ascii_lowercase();
-            if let Some(view) = private
-                .iter()
-                .find(|(view, _)| matches!(read.strip_prefix(view.as_str()), Some("" | "_history")))
-            {
-                private_view.get_or_init(|| view.clone());
-            }
 
             // Nobody listens once the query is prepared.
             if let AuthAction::Read { table_name, .. } = context.action {
@@ -213,6 +210,9 @@ fn prepare(
     // reads.
     connection.prepare(select)?;
     let sources: BTreeSet<String> = sources.try_iter().collect();
+    if let Some(view) = omissions::private_view(connection, &sources)? {
+        private_view.get_or_init(|| view);
+    }
     if let Some(own) = own {
         let views = omissions::mixed_views(connection, &sources, own)?;
         mixed_views.get_or_init(|| views);

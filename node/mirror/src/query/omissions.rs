@@ -16,6 +16,11 @@ const OPEN_TYPES: &str = "
     select v.type, v.name from ledger_views v
     join ledger_entries e on e.kind = 'record-type' and e.name = v.type
     where e.entry -> '$.keyed.private' is null order by v.name";
+/// The views of the private types, and whether each type was public before.
+const PRIVATE_TYPES: &str = "
+    select v.name, (e.entry ->> '$.keyed.private.converted') is 1 from ledger_views v
+    join ledger_entries e on e.kind = 'record-type' and e.name = v.type
+    where e.entry -> '$.keyed.private' is not null order by v.name";
 /// The private records of a type that an organisation has at a time.
 const HELD: &str = "
     select 1 from main.ledger_holders h cross join main.ledger_commitments c
@@ -65,6 +70,28 @@ impl Omissions {
     }
 }
 
+fn reads_only_public(sources: &BTreeSet<String>, view: &str) -> bool {
+    let reads = |view: &str| sources.contains(view) || sources.contains(&format!("{view}_history"));
+    reads(view) && !reads(&format!("{view}_private"))
+}
+
+/// Returns a view among `sources` whose type is private, and whose private records the query does
+/// not read. It comes with whether the type was public before.
+pub(super) fn private_view(
+    connection: &Connection,
+    sources: &BTreeSet<String>,
+) -> Result<Option<(String, bool)>, Error> {
+    let mut types = connection.prepare(PRIVATE_TYPES)?;
+    let mut rows = types.query([])?;
+    while let Some(row) = rows.next()? {
+        let view: String = row.get(0)?;
+        if reads_only_public(sources, &view) {
+            return Ok(Some((view, row.get(1)?)));
+        }
+    }
+    Ok(None)
+}
+
 /// Returns the views among `sources` whose type is not private, but has private records of `own`
 /// that the query does not read.
 pub(super) fn mixed_views(
@@ -72,7 +99,6 @@ pub(super) fn mixed_views(
     sources: &BTreeSet<String>,
     own: &Name,
 ) -> Result<Vec<String>, Error> {
-    let reads = |view: &str| sources.contains(view) || sources.contains(&format!("{view}_history"));
     let time = time_text(now());
     let mut held = connection.prepare(HELD)?;
     let mut types = connection.prepare(OPEN_TYPES)?;
@@ -82,8 +108,9 @@ pub(super) fn mixed_views(
     while let Some(row) = rows.next()? {
         let record_type: String = row.get(0)?;
         let view: String = row.get(1)?;
-        let reads_only_public = reads(&view) && !reads(&format!("{view}_private"));
-        if reads_only_public && held.exists([record_type.as_str(), own.as_str(), time.as_str()])? {
+        if reads_only_public(sources, &view)
+            && held.exists([record_type.as_str(), own.as_str(), time.as_str()])?
+        {
             mixed.push(view);
         }
     }

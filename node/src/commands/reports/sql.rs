@@ -91,6 +91,7 @@ impl SqlCommand {
             let own = session.user.identity.organisation.clone();
             let mut partial = Vec::new();
             let copy = if self.offline {
+                partial = LocalCopy::partial_books(&path, &own).await?;
                 LocalCopy::open(&path).await?
             } else {
                 self.update(session, &path, &mut partial).await?

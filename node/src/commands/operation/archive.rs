@@ -46,7 +46,7 @@ pub struct ArchiveCommand {
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = every)]
     every: Duration,
     /// Also archive your organisation's private records and logins, encrypted to the key in this
-    /// certificate [default: archive.crt in the user's directory, if it is there]
+    /// certificate [default with --follow: archive.crt in the user's directory, if it is there]
     ///
     /// A host's archive includes its hosted members. Purging a record does not remove it from the
     /// archive.
@@ -83,8 +83,10 @@ impl ArchiveCommand {
             let mut interrupts = Interrupts::listen()?;
             let session = self.connect.session(&self.node)?;
             let own = session.user.identity.organisation.clone();
-            let usual = Some(session.user.directory.join(ARCHIVE_CERTIFICATE));
-            let certificate = self.private.clone().or(usual.filter(|file| file.exists()));
+            // Only the service has a default, so that a public archive for an outsider stays so.
+            let usual = session.user.directory.join(ARCHIVE_CERTIFICATE);
+            let default = (self.follow && usual.exists()).then_some(usual);
+            let certificate = self.private.clone().or(default);
             let recipient = certificate.as_deref().map(Recipient::load).transpose()?;
 
             let mut run = Run::open(&self.directory, session.clone(), self.every)?;

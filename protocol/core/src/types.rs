@@ -82,7 +82,7 @@ impl RulesVersion {
     pub const FOURTH: Self = Self(4);
     /// A record keeps the version of its type that was signed, and a book can have an authority.
     pub const FIFTH: Self = Self(5);
-    /// The version of release 0.6.0. It may change until then.
+    /// An upgrade needs the new version's approvals, and the fields of steps have room of their own.
     pub const SIXTH: Self = Self(6);
     /// The newest version that this program knows.
     pub const LATEST: Self = Self::SIXTH;

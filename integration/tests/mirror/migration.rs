@@ -54,7 +54,7 @@ fn no_row_is_deleted_while_no_node_can_provide_it_again() {
         site.mirror(to, "--once", 0, "has all blocks");
     }
     site.both_give("select layout from ledger_mirror", "4");
-    site.cluster.kill(0);
+    site.cluster.kill_node(0);
 
     for to in [POSTGRES, SQLITE] {
         site.mirror(to, "--once --redo-from 0", 1, "");

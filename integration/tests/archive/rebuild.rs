@@ -158,13 +158,13 @@ fn host_archives_and_restores_what_it_keeps_for_a_member_that_has_moved_away() {
 
     // Farm holds one record, and gets another by a share.
     type_in(&cluster, "echo '{\"n\": 1}' > a.json");
-    let farm = Some("../../Farm/users/admin-Farm");
+    let farm = "../../Farm/users/admin-Farm";
     let other = Some("admin-Org02");
-    expect(&cluster, farm, "submit a.json --private-to Farm --wait", 0, "");
+    expect(&cluster, Some(farm), "submit a.json --private-to Farm --wait", 0, "");
     let said = expect(&cluster, other, "submit a.json --private-to Org02 --wait", 0, "");
     let id = &said.split_once("transaction ").unwrap().1[..64];
     expect(&cluster, other, &format!("private share {id} --with Farm"), 0, "");
-    eventually(&cluster, farm.unwrap(), &format!("private show {id}"), "\"n\"");
+    eventually(&cluster, farm, &format!("private show {id}"), "\"n\"");
 
     host_farm(&cluster, "moved", 1, "--recovery-key Farm/recovery.key");
     expect(&cluster, other, "organisation admit moved/request.json", 0, "moved");

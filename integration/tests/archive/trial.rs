@@ -198,7 +198,7 @@ fn small_files_are_merged_and_removed_a_day_later() {
     type_in(&cluster, "cp -a backup whole");
     type_in(
         &cluster,
-        "cd backup/private/*/records; file=$(ls -S | head -n 1); chmod u+w $file; truncate --size -1 $file",
+        "cd backup/private/*/records; file=$(ls -S | sed -n 1p); chmod u+w $file; truncate --size -1 $file",
     );
     archive_two_days_later(&cluster);
     assert_eq!(files(&cluster, "records").len(), 67);

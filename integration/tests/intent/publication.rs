@@ -79,7 +79,7 @@ fn rows_are_published_only_if_they_are_known_or_said_to_be_public() {
     type_that_became_private_keeps_its_guards(&office);
     another_members_node_cannot_tell(&mut office);
 
-    let everything = office.run(OUTSIDER, "transactions", 0, &["D-2", "D-3", "D-4"]);
+    let everything = office.run(OUTSIDER, "transactions --limit 100", 0, &["D-2", "D-3", "D-4"]);
     assert!(!everything.contains(SECRET), "{everything}");
 }
 

@@ -73,5 +73,5 @@ fn private_copy_is_not_continued_for_another_organisation() {
     site.mirror(SQLITE, "--once --private", 0, "has all blocks");
 
     let mut other = site.command("admin-Org02", &["mirror", "--to", SQLITE, "--once", "--private"]);
-    super::expect(&mut other, 1, "private records that Org02 does not hold");
+    super::expect(&mut other, 2, "private records that Org02 does not hold");
 }

@@ -30,13 +30,18 @@ class Lookalikes(unittest.TestCase):
         self.assertEqual([method for method, _, _ in self.node.requests], ["GET", "POST", "POST"])
 
     @mock.patch("minidlt._sync.lookalikes._MAX_AGE", 0)
-    def test_type_counts_once_it_is_active(self):
-        ledger = self.open(listed(standing="suspended"))
+    def test_type_counts_once_it_is_listed(self):
+        ledger = self.open((200, {"record_types": []}))
         ledger.submit(INVOICE)
 
         self.types = listed()
         self.assertRaisesRegex(ValueError, "private type invoice", ledger.submit, INVOICE)
         self.assertEqual(len(self.node.bodies()), 1)
+
+    def test_suspended_type_counts(self):
+        ledger = self.open(listed(standing="suspended"))
+        self.assertRaisesRegex(ValueError, "private type invoice", ledger.submit, INVOICE)
+        self.assertEqual(self.node.bodies(), [])
 
 
 if __name__ == "__main__":

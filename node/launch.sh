@@ -72,10 +72,10 @@ build() (
     cd "$root"
     ensure_build_tools
     if [ -n "$release" ]; then
-        say "using the optimised build; on two cores, it first compiles for about half an hour"
+        say "using the optimised build; on two cores, it first compiles for 15 to 30 minutes"
         cargo_build ${CARGO_FLAGS:-} --release -p minidlt
     else
-        say "using the development build; on two cores, it first compiles for 8 to 13 minutes"
+        say "using the development build; on two cores, it first compiles for 6 to 13 minutes"
         # All crates, so that `cargo build` has nothing left to do.
         cargo_build ${CARGO_FLAGS:-}
     fi

@@ -37,13 +37,14 @@ pub fn command(network: &RealNetwork, author: Member, rows: &[Row]) -> Command {
     }
 }
 
-/// Whether a row amends a record with moves to which its author has not consented. The libraries
-/// here are not told to consent, so such an edit is left to the command line.
-pub fn may_add_consent(author: Member, rows: &[Row], model: &Model) -> bool {
+/// Whether a row amends a record with moves to which a signer has not consented. The libraries here
+/// are not told to consent, so such an edit is left to the command line.
+pub fn may_add_consent(signers: &[Member], rows: &[Row], model: &Model) -> bool {
     let amendments = rows.iter().filter(|row| matches!(row.change, RowChange::Set(_)));
     amendments.flat_map(|row| model.namesakes(&row.record)).any(|record| {
         let current = record.current();
-        !record.moves(current).is_empty() && !current.consent.contains(&author.organisation)
+        let has_consented = |signer: &Member| current.consent.contains(&signer.organisation);
+        !record.moves(current).is_empty() && !signers.iter().all(has_consented)
     })
 }
 

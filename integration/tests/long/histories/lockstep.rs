@@ -221,7 +221,7 @@ impl Lockstep {
             Request::Edit { rows, .. }
                 if transaction.timing == Timing::Now
                     && !rehearsal.signers.is_empty()
-                    && !edits::may_add_consent(transaction.author, rows, before) =>
+                    && !edits::may_add_consent(signers, rows, before) =>
             {
                 if let Some(verdict) = self.edit_with_library(rows, signers) {
                     return verdict;

@@ -8,6 +8,8 @@ set -euo pipefail
 [ "$engine" = podman ] || not_run kubernetes "it needs Podman"
 use_conda kubernetes kubernetes-helm kubernetes-server kubernetes-client etcd
 command -v jq >/dev/null || install_packages jq
+# Podman only recommends it, but starts no pod without it.
+command -v catatonit >/dev/null || install_packages catatonit
 
 declare -A addresses=([node0]=10.88.0.10 [node1]=10.88.0.11 [node0-archive]=10.88.0.12)
 export KUBECONFIG="$work/kubeconfig"

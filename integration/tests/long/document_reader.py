@@ -119,6 +119,8 @@ def read_statements(root):
     records = []
     for statement in root.findall(".//BkToCstmrStmt/Stmt") + root.findall(".//BkToCstmrAcctRpt/Rpt"):
         for entry in statement.findall("Ntry"):
-            if (entry.findtext("Sts/*") or entry.findtext("Sts")) not in {"PDNG", "INFO", "FUTR"}:
+            is_pending = (entry.findtext("Sts/*") or entry.findtext("Sts")) in {"PDNG", "INFO", "FUTR"}
+            awaits_booking_day = statement.tag == "Rpt" and entry.find("BookgDt/*") is None
+            if not is_pending and not awaits_booking_day:
                 records.append(read_entry(entry, statement))
     return records, {record["account"]: "Supplier" for record in records}

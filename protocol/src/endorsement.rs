@@ -188,6 +188,36 @@ pub struct PeerRefusal {
     pub reason: Reason,
 }
 
+/// Most peers that an error names with the reasons why they did not endorse a transaction.
+const PEERS_NAMED: usize = 8;
+
+/// Returns those of the answers that an error names.
+pub fn named_answers(answers: &[PeerRefusal]) -> &[PeerRefusal] {
+    &answers[..answers.len().min(PEERS_NAMED)]
+}
+
+/// Completes the text of a gateway's refusal with the answers of the peers that it has asked.
+pub fn explain_refusal(refusal: &str, answers: &[PeerRefusal]) -> String {
+    let answers = named_answers(answers);
+    if answers.is_empty() {
+        return refusal.to_owned();
+    }
+
+    // The missing signature is then only a consequence, and sending it again cannot help.
+    if let Some(answer) = answers.iter().find(|answer| answer.reason.kind == "record-does-not-fit")
+    {
+        let organisation = &answer.peer.organisation;
+        let reason = answer.reason.reason.trim_end_matches('.');
+        return format!(
+            "{organisation} refuses the record: {reason}; correct it before you send it again"
+        );
+    }
+
+    let reasons: Vec<_> =
+        answers.iter().map(|answer| format!("{}: {}", answer.peer, answer.reason.reason)).collect();
+    format!("{refusal}. Of those who could endorse it, {}", reasons.join("; "))
+}
+
 /// The next step for a transaction.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Next {

@@ -9,6 +9,7 @@ use actix_web::{
     http::{Method, StatusCode, header},
 };
 use minidlt_protocol::{
+    endorsement::{explain_refusal, named_answers},
     private::PrivateRefused,
     private_keyed::HoldingsError,
     rows::Objection,
@@ -28,8 +29,6 @@ use minidlt_wire::{PROBLEM_JSON, ProblemKind as Kind};
 
 use crate::State;
 
-/// Most peers that an error names with the reasons why they did not endorse a transaction.
-const ENDORSERS_NAMED: usize = 8;
 /// What a page may use, for those whose browser was refused when it asked.
 const PREFLIGHT: &str = "pages may use the methods GET, HEAD, POST and PUT, and the headers \
                          Accept, Content-Type and If-None-Match";
@@ -196,31 +195,10 @@ impl Problem {
         {
             return Self::not_ready(format!("{}: {}", late.peer, late.reason.reason));
         }
-        let mut problem = Self::refused(refusal);
-        if !said.is_empty() {
-            let said = said.iter().take(ENDORSERS_NAMED);
-            let named = said
-                .clone()
-                .map(|one| format!("{}: {}", one.peer, one.reason.reason))
-                .collect::<Vec<_>>();
 
-            // The missing signature is then only a consequence, and sending it again cannot help.
-            let objector = said.clone().find(|one| one.reason.kind == "record-does-not-fit");
-            match objector {
-                Some(one) => {
-                    let organisation = &one.peer.organisation;
-                    problem.body.detail = format!(
-                        "{organisation} refuses the record: {}; correct it before you send it again",
-                        one.reason.reason.trim_end_matches('.')
-                    );
-                }
-                None => {
-                    problem.body.detail +=
-                        &format!(". Of those who could endorse it, {}", named.join("; "));
-                }
-            }
-            problem.body.endorsers = said.map(Into::into).collect();
-        }
+        let mut problem = Self::refused(refusal);
+        problem.body.detail = explain_refusal(&problem.body.detail, said);
+        problem.body.endorsers = named_answers(said).iter().map(Into::into).collect();
         problem
     }
 

@@ -5,7 +5,7 @@ use minidlt_config::authority::check_ca;
 use minidlt_protocol::{
     arrival,
     block::SharedTransaction,
-    endorsement::{Collection, Next, Reason, Verdict, without_withdrawn},
+    endorsement::{Collection, Next, Reason, Verdict, explain_refusal, without_withdrawn},
     private::PrivateContent,
     rows::Objection,
     transaction::{Endorsement, Refusal, Transaction, open},
@@ -132,11 +132,7 @@ impl Network {
     ) -> Error {
         let mut objection = Objection::from(refusal);
         let answers = collection.said(&self.chain.registry, |peer| running.contains(peer), true);
-
-        for (index, answer) in answers.into_iter().enumerate() {
-            let separator = if index == 0 { ". Of those who could endorse it," } else { ";" };
-            objection.detail += &format!("{separator} {}: {}", answer.peer, answer.reason.reason);
-        }
+        objection.detail = explain_refusal(&objection.detail, &answers);
         Error::Refusal(objection)
     }
 

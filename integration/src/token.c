@@ -11,7 +11,17 @@ typedef long (*Function)(long, long, long, long, long);
 typedef struct { char version[2]; Function at[FUNCTIONS]; } List;
 static List *real, own;
 
+/* At each login, SoftHSM empties the token's file and writes it again. A kill in between destroys the token, which cannot
+ * happen to a remote one. So the first start saves that file, and a later one puts it back if it is empty. */
+static void repair_token(void) {
+    int status = system("set -e; cd '" HOME "'\n"
+                        "test -e token.saved || cp tokens/*/token.object token.saved\n"
+                        "test -s tokens/*/token.object || cp token.saved tokens/*/token.object");
+    if (status) abort();
+}
+
 static long initialize(long a, long b, long c, long d, long e) {
+    repair_token();
     return access(HOME "/away", F_OK) ? real->at[INITIALIZE](a, b, c, d, e) : DEVICE_ERROR;
 }
 

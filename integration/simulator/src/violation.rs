@@ -50,6 +50,8 @@ pub enum KnownFault {
     PartyVetoesSettlement,
     /// Whoever has an amount of a private record cannot spend it without holding that record.
     BoughtAssetStuck,
+    /// A private step cannot read its linked record if the author also has a namesake of it.
+    NamesakeStopsStep,
     /// A purged key is remembered only for the record's first holders, so a row for its later ones
     /// counts as new.
     PurgedPaymentPaidAgain,

@@ -104,8 +104,11 @@ pub fn check_outcome(
 
 /// No row can tell such records apart. They exist only if each holder that endorsed them is dishonest.
 fn has_forged_duplicate(model: &Model) -> bool {
+    // From rules 5 on, a name means a purged record only if there is no other.
+    let counts_purged = model.rules < 5;
+
     let mut seen = BTreeSet::new();
-    for record in model.records.iter().filter(|record| !record.is_purged()) {
+    for record in model.records.iter().filter(|record| counts_purged || !record.is_purged()) {
         // A changed key may be that of another record.
         if record.current().content.text("/id") != Some(&record.name.key) {
             return true;

@@ -118,6 +118,11 @@ impl PrivateEdit {
     }
 
     pub fn cause_of(&self, refusal: &Objection, model: &Model) -> Option<KnownFault> {
+        let reads_link = self.record.last_transition().reads_link();
+        if refusal.kind == "ambiguous-key" && reads_link && self.has_several("link", model) {
+            return Some(KnownFault::NamesakeStopsStep);
+        }
+
         let is_stuck =
             refusal.kind == "bad-reference" && self.lacks("lot", model) && self.sets("lot");
         is_stuck.then_some(KnownFault::BoughtAssetStuck)

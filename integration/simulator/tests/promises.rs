@@ -100,6 +100,13 @@ fn saved_histories_keep_the_promises() {
     }
 }
 
+/// No checker asks why a sheet is refused, so the history alone would not show it.
+#[test]
+fn row_with_an_owner_amends_one_of_two_namesakes_with_the_same_holders() {
+    let simulation = replay(&saved("histories/row-with-an-owner-tells-namesakes-apart.json"));
+    assert!(simulation.outcomes.iter().all(|outcome| outcome.result.is_ok()), "{simulation}");
+}
+
 /// So a repaired fault does not stay on the list.
 #[test]
 fn saved_histories_show_the_known_faults_under_rules_4() {

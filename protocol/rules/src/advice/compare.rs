@@ -281,7 +281,8 @@ impl<T: Revisions> ComparisonContext<'_, T> {
         revision: u64,
         comparison: &mut Comparison,
     ) -> Result<bool, T::Error> {
-        let Some(earlier) = self.table.earlier(pair.id, revision)? else {
+        let owner = Some(&pair.current.owner);
+        let Some(earlier) = self.table.earlier_of(pair.id, owner, revision)? else {
             comparison.read += REVISION_BYTES;
             return Ok(false);
         };

@@ -389,7 +389,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         };
 
         let id = edit.id(rules, holdings.own)?;
-        let held = self.held(&id)?;
+        let held = self.held_of(&id, Some(edit.owner(holdings.own)))?;
         let held = held.as_ref();
         let batch = &BTreeMap::new();
         let holders = held.map_or(self.holders, HeldRecord::holders);
@@ -444,7 +444,16 @@ impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
     }
 
     fn earlier(&self, id: &RecordId, revision: u64) -> Result<Option<Revision>, HoldingsError> {
-        let Some((holdings, held)) = self.private.zip(self.held(id)?) else {
+        self.earlier_of(id, None, revision)
+    }
+
+    fn earlier_of(
+        &self,
+        id: &RecordId,
+        owner: Option<&Name>,
+        revision: u64,
+    ) -> Result<Option<Revision>, HoldingsError> {
+        let Some((holdings, held)) = self.private.zip(self.held_of(id, owner)?) else {
             return Ok(self.public().earlier(id, revision)?);
         };
         Ok(holdings

@@ -17,6 +17,15 @@ pub trait Revisions {
     /// A revision that a later one has replaced. `None` if it is private, and was not for this
     /// organisation.
     fn earlier(&self, id: &RecordId, revision: u64) -> Result<Option<Revision>, Self::Error>;
+    /// The same. If several private records have the id, `owner` decides.
+    fn earlier_of(
+        &self,
+        id: &RecordId,
+        _owner: Option<&Name>,
+        revision: u64,
+    ) -> Result<Option<Revision>, Self::Error> {
+        self.earlier(id, revision)
+    }
     /// Whether private records are among them.
     fn has_private(&self) -> bool {
         false

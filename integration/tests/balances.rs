@@ -378,7 +378,10 @@ fn a_refusal_tells_no_balance_and_spares_other_rows(market: &Market) {
             1,
             &[counts, "1 record", "refused (line 3)", "the keeper of its books"],
         );
-        assert!(!said.contains("available") && !said.contains(" 43"), "{said}");
+
+        // A transaction's id has 64 digits, and may begin like the balance.
+        let is_balance = |word: &str| word.starts_with("43") && word.len() < 64;
+        assert!(!said.contains("available") && !said.split(' ').any(is_balance), "{said}");
     }
     market.run(
         BALTIC,

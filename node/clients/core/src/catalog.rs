@@ -86,10 +86,8 @@ impl TypeCatalog {
             catalog.current.extend(keyed.map(|rules| (name, rules)));
         }
 
-        let may_wait = |rules: &KeyRules| {
-            let needs_power = |stated: &Move| stated.from.is_none() || stated.is_forced();
-            rules.states.is_some() && rules.moves.iter().any(needs_power)
-        };
+        let may_wait =
+            |rules: &KeyRules| rules.states.is_some() && rules.moves.iter().any(may_need_power);
         if catalog.keys().any(|name| catalog.all_rules(name).any(may_wait)) {
             catalog.book_signers = BookSigners::fetch_all(host).await?;
         }
@@ -272,4 +270,11 @@ pub(crate) fn earlier_rules(versions: Option<&TypeVersions>, version: u64) -> Op
 
 pub(crate) fn all_earlier(versions: Option<&TypeVersions>) -> impl Iterator<Item = &KeyRules> {
     versions.into_iter().flat_map(|versions| &versions.earlier).map(|earlier| &earlier.keyed)
+}
+
+/// Returns whether a book's issuer or authority may have to sign a move.
+fn may_need_power(stated: &Move) -> bool {
+    // A negative amount goes the other way, so it comes from nobody if the move has no receiver.
+    let may_issue = stated.from.is_none() || (stated.is_signed() && stated.to.is_none());
+    may_issue || stated.is_forced()
 }

@@ -44,7 +44,8 @@ import { verify } from "minidlt";
 assert.equal((await verify(readFileSync("../receipt.json", "utf8"), readFileSync("../genesis.yaml", "utf8"))).height, 1);'
 )
 
-with_python './clone/node/clients/python[fast]'
+with_python ./clone/node/clients/python
+# Earlier READMEs named this extra.
 with_python "minidlt[fast] @ $url#subdirectory=node/clients/python"
 pip wheel --no-deps ./clone/node/clients/python
 with_python ./minidlt-*.whl

@@ -12,7 +12,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 . ../../setup.sh
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt/python-versions"
 
-# find_python AGE [VERSION]: prints a Python of this version, such as 3.10, or the newest one. Fails if there is none.
+# find_python AGE [VERSION]: prints a Python of this version, such as 3.15, or the newest one. Fails if there is none.
 find_python() {
     local python
     if command -v micromamba >/dev/null && micromamba create --quiet --yes --prefix "$cache/conda-$1" \

@@ -3,9 +3,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal, TypeAlias
-
-from ._typing import NotRequired, TypedDict
+from typing import Any, Literal, NotRequired, TypeAlias, TypedDict
 
 
 class AccountBalance(TypedDict):

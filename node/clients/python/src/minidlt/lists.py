@@ -4,9 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 def check_records(records: object, path: str) -> None:
@@ -17,7 +14,7 @@ def check_records(records: object, path: str) -> None:
         raise TypeError(f"{path}: several records are expected, not one {type(records).__name__}; write {instead}")
 
 
-def in_lists(source: Iterable[T], size: int) -> Iterator[list[T]]:
+def in_lists[T](source: Iterable[T], size: int) -> Iterator[list[T]]:
     """Yield a sequence in lists of this size, and what others hold one by one: the next may come much later."""
     if not isinstance(source, Sequence):
         for one in source:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any, Literal, NamedTuple, cast
 
 from . import api
@@ -20,7 +20,7 @@ Folder = Literal["asks_you", "yours", "others", "ended"]
 
 def moment(millis: int) -> datetime:
     """Return a time of the ledger."""
-    return datetime.fromtimestamp(millis / 1000, timezone.utc)
+    return datetime.fromtimestamp(millis / 1000, UTC)
 
 
 @dataclass(frozen=True)

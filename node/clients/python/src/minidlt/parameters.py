@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 from .encoding import sought
 from .model import moment
@@ -30,4 +30,4 @@ def listed(names: Iterable[str]) -> str:
 
 def millis(time: datetime | None) -> str | None:
     """Write a time, without floats, which would miss a block by a millisecond."""
-    return None if time is None else str((time.astimezone(timezone.utc) - moment(0)) // timedelta(milliseconds=1))
+    return None if time is None else str((time.astimezone(UTC) - moment(0)) // timedelta(milliseconds=1))

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -43,7 +43,7 @@ def verify(proof: str, genesis: str) -> Proven:
     Both are texts of files, exactly as a node gave them.
     """
     details = ask({"verify": {"genesis": genesis, "proof": proof}})
-    created = datetime.fromtimestamp(details["created"] / 1000, timezone.utc)
+    created = datetime.fromtimestamp(details["created"] / 1000, UTC)
     return Proven(details["kind"], details["network"], details["height"], created, details)
 
 
@@ -119,7 +119,7 @@ class RecordProof:
     def verify(self) -> ProvenRecord:
         """Check it without any node. Raise `BadProof` if it does not hold, or is about another record."""
         said = ask({"verify_record": {"genesis": self.genesis, "proof": self.text, "about": self._about}})
-        created = datetime.fromtimestamp(said["created"] / 1000, timezone.utc)
+        created = datetime.fromtimestamp(said["created"] / 1000, UTC)
         facts = said["type"], said["key"], said["owners"], said["record"], tuple(said.get("caveats", ()))
         return ProvenRecord(said["network"], said["height"], created, *facts)
 

@@ -222,12 +222,7 @@ def _key_if_any(directory: Path, name: str, passphrase: str | bytes | None) -> K
 
 def _verified_chain(connection: Any) -> list[bytes]:
     """Return the peer's certificate and the intermediate CAs that OpenSSL has verified, DER."""
-    if hasattr(connection, "get_verified_chain"):
-        leaf, *issuers = connection.get_verified_chain()
-    else:
-        # It is public only from Python 3.13 on.
-        chain = connection._sslobj.get_verified_chain()
-        leaf, *issuers = (ssl.PEM_cert_to_DER_cert(one.public_bytes()) for one in chain)
+    leaf, *issuers = connection.get_verified_chain()
     return [leaf, *issuers[:-1]]
 
 
@@ -282,7 +277,7 @@ def _issuers(certificate: x509.Certificate, authorities: dict[str, list[str]]) -
 def _issued(certificate: x509.Certificate, ca: str) -> bool:
     try:
         certificate.verify_directly_issued_by(x509.load_pem_x509_certificate(ca.encode()))
-    except (ValueError, TypeError, InvalidSignature):
+    except ValueError, TypeError, InvalidSignature:
         return False
     return True
 

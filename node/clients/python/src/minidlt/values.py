@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import is_dataclass
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from math import isfinite
@@ -104,7 +104,7 @@ def _time(value: date, path: str) -> str:
         if value.tzinfo is None or (offset := value.utcoffset()) is None:
             raise ValueError(f"{_at(path)}: the datetime has no time zone; give it a tzinfo, or write value.date()")
         # RFC 3339 has no seconds in an offset.
-        value = value.astimezone(timezone.utc) if offset % timedelta(minutes=1) else value
+        value = value.astimezone(UTC) if offset % timedelta(minutes=1) else value
     return value.isoformat().replace("+00:00", "Z")
 
 

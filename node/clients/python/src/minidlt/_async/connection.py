@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Awaitable, Callable, Collection
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote
 
 import httpx
@@ -12,9 +12,7 @@ import httpx
 from ..errors import LedgerError, ProxyRefused, Refused, Unreachable
 from ..user import User
 from .io import sleep
-from .node import Answer, AsyncNode
-
-T = TypeVar("T")
+from .node import AsyncNode
 
 _PAUSE = 0.25
 _LONGEST_PAUSE = 5.0
@@ -43,7 +41,7 @@ class AsyncConnection:
         for node in self._nodes:
             await node.close()
 
-    async def json(  # type: ignore[type-var, unused-ignore]
+    async def json[Answer](  # type: ignore[type-var, unused-ignore]
         self, path: str, *, method: str = "GET", only: Collection[str] | None = None, **request: Any
     ) -> Answer:
         """Return the answer to a request as JSON."""
@@ -69,7 +67,7 @@ class AsyncConnection:
             is_busy = False
         return await self.send(method, path, only=[owner] if is_busy else None, **request)
 
-    async def first(
+    async def first[T](
         self,
         ask: Callable[[AsyncNode], Awaitable[T]],
         *,

@@ -7,7 +7,7 @@ import os
 import ssl
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Iterable
 from inspect import isawaitable
-from typing import Any, TypeVar
+from typing import Any
 
 import httpx
 import websockets.asyncio.client
@@ -15,8 +15,6 @@ import websockets.asyncio.client
 from ..lists import in_lists
 from ..model import MAX_FRAME_BYTES
 from ..proxy import Proxy
-
-T = TypeVar("T")
 
 HttpClient = httpx.AsyncClient
 WebSocket = websockets.asyncio.client.ClientConnection
@@ -63,7 +61,7 @@ async def sleep(seconds: float) -> None:
     await asyncio.sleep(seconds)
 
 
-async def aside(work: Callable[..., T], *given: Any) -> T:
+async def aside[T](work: Callable[..., T], *given: Any) -> T:
     """Do something that takes long, while others have their turn."""
     return await asyncio.to_thread(work, *given)
 
@@ -96,7 +94,7 @@ async def receive(socket: WebSocket, timeout: float) -> str | bytes | None:
     """Return the next message, or `None` if none comes within this time."""
     try:
         return await asyncio.wait_for(socket.recv(), timeout)
-    except (TimeoutError, asyncio.TimeoutError):
+    except TimeoutError:
         return None
 
 
@@ -109,7 +107,7 @@ async def take(queue: Queue[Any], timeout: float) -> Any:
     """Return what a queue has next, or `None` if nothing comes within this time."""
     try:
         return queue.get_nowait() if queue.qsize() else await asyncio.wait_for(queue.get(), timeout)
-    except (TimeoutError, asyncio.TimeoutError):
+    except TimeoutError:
         return None
 
 

@@ -6,9 +6,9 @@ import json
 import ssl
 from collections.abc import AsyncIterator, Callable, Collection, Mapping
 from contextlib import suppress
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 from urllib.parse import quote
 
 import httpx
@@ -21,7 +21,6 @@ from ..user import User
 from .io import Scope, WebSocket, aside, at_end, connect, is_over, scope, sleep
 from .pool import AsyncPool
 
-Answer = TypeVar("Answer")
 """A type of `api`. It is the one that the caller declares, so that none can look into an answer without one."""
 
 BROKEN = (OSError, WebSocketException)
@@ -104,7 +103,7 @@ class AsyncNode:
             return answer
         raise _refusal(answer.status_code, answer.content, answer.headers.get("retry-after"))
 
-    async def json(self, method: str, path: str, **request: Any) -> Answer:  # type: ignore[type-var, unused-ignore]
+    async def json[Answer](self, method: str, path: str, **request: Any) -> Answer:  # type: ignore[type-var, unused-ignore]
         """Ask once, and return the JSON. An answer that makes no sense counts as none."""
         answer = await self.ask(method, path, **request)
         try:
@@ -259,14 +258,14 @@ class AsyncNode:
                 self._read_certificate()
                 return "the user's certificate was renewed"
         path, end = self._user.certificate, self._chain[0].not_valid_after_utc
-        if end > datetime.now(timezone.utc):
+        if end > datetime.now(UTC):
             return ""
         return (
             f"the user's certificate {path} expired at {end:%Y-%m-%d %H:%M} UTC; to renew it, run {self._user.renewal}"
         )
 
 
-def _refusal(status: int, body: bytes, retry_after: str | None) -> Refused:
+def _refusal(status: int, body: bytes | bytearray, retry_after: str | None) -> Refused:
     """Return the error of an answer. What stands between may answer in another form."""
     problem = {"title": f"HTTP status {status}", "status": status}
     with suppress(ValueError, TypeError):

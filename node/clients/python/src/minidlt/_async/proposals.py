@@ -25,7 +25,7 @@ from ..user import User
 from .batch import Progress, each_of
 from .connection import AsyncConnection, route
 from .io import aside, sleep
-from .node import Answer, AsyncNode
+from .node import AsyncNode
 from .submission import AsyncSubmission, check
 from .upload import AsyncUpload
 
@@ -237,7 +237,7 @@ class AsyncProposals:
         signed = await aside(sign_note, self._user, transaction, content)
         return await self._post(route("proposals", transaction, "notes"), signed, only)
 
-    async def _post(self, path: str, body: object, only: list[str] | None) -> Answer:  # type: ignore[type-var, unused-ignore]
+    async def _post[Answer](self, path: str, body: object, only: list[str] | None) -> Answer:  # type: ignore[type-var, unused-ignore]
         request: dict[str, Any] = {
             "content": json.dumps(body).encode(),
             "headers": {"content-type": "application/json"},

@@ -18,7 +18,7 @@ from ..rows import lacks_content, private_ids_of, private_records_in, private_vi
 from ..verifier import ask as ask_core
 from .connection import AsyncConnection, route
 from .io import aside, sleep
-from .node import Answer, AsyncNode
+from .node import AsyncNode
 
 Outcome = api.Committed | api.Pending | api.Dumped | api.Rejected
 Query = Sequence[tuple[str, Any]]
@@ -208,7 +208,7 @@ class AsyncReader:
                 self._connection.leave(node)
             await sleep(_PAUSE)
 
-    async def _ask(
+    async def _ask[Answer](
         self, path: str, *, only: Collection[str] | None = None, params: Any = None
     ) -> tuple[Answer, str, AsyncNode]:
         """Return an answer, the organisation whose node gave it, and the node."""

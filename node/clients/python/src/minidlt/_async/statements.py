@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from datetime import date, datetime, time, timezone
+from datetime import UTC, date, datetime, time
 from pathlib import Path
 from typing import Any
 
@@ -92,7 +92,7 @@ def _bound(given: date | str | None, time_of_day: time) -> int | None:
         given = datetime.fromisoformat(given.replace("Z", "+00:00")) if ":" in given else date.fromisoformat(given)
     if given is None:
         return None
-    exact = given if isinstance(given, datetime) else datetime.combine(given, time_of_day, timezone.utc)
+    exact = given if isinstance(given, datetime) else datetime.combine(given, time_of_day, UTC)
     return _timestamp(exact)
 
 

@@ -7,7 +7,7 @@ import time
 import warnings
 from collections.abc import AsyncIterator, Mapping
 from itertools import cycle
-from typing import Generic, TypeVar, cast
+from typing import cast
 from urllib.parse import urlencode
 
 from .. import api
@@ -17,7 +17,6 @@ from .io import WebSocket, hang_up, receive, sleep
 from .node import BROKEN, AsyncNode
 
 BlockFrame = api.Block | api.GenesisBlock
-Frame = TypeVar("Frame", bound=BlockFrame | api.BlockIds | api.ContractEvents)
 
 _PAUSE = 0.5
 # A node that keeps a connection for so long is well, even if it has no frame to send. But it may be cut off.
@@ -26,7 +25,7 @@ _STATUS = 5.0
 _ANEW = "what was read before may not be on the ledger any more: rebuild the copy, from block 1"
 
 
-class AsyncStream(Generic[Frame]):
+class AsyncStream[Frame: BlockFrame | api.BlockIds | api.ContractEvents]:
     """Frames of a node, each once and in order, also across broken connections and recoveries.
 
     The id of a `network` is checked first. Its blocks must each follow the one before. `previous` is the hash of the

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple, TypeVar, cast
+from typing import Any, NamedTuple, cast
 
 from .. import api
 from ..errors import LedgerError
 from ..refusals import AmbiguousKey, NotFound, NotReady
 from .node import AsyncNode
 from .tasks import AsyncSender
-
-T = TypeVar("T")
 
 
 class Scope(NamedTuple):
@@ -68,7 +66,7 @@ class AsyncTable:
         query: dict[str, Any] = {"holders": ",".join(self.holders)} if self.holders else {"private": wanted}
         return Scope(query, [self.ledger.user.identity.organisation] if await self.is_private(wanted) else None)
 
-    async def find(self, ask: Callable[[Scope], Awaitable[T]], wanted: bool | None = None) -> T:
+    async def find[T](self, ask: Callable[[Scope], Awaitable[T]], wanted: bool | None = None) -> T:
         """Ask about one record, public or private. Nodes of release 0.3 refuse `private`, so it is not always sent."""
         if self.public_only:
             return await ask(await self.scope(wanted))
@@ -94,7 +92,7 @@ class AsyncTable:
         """After a read, whether a key may mean a public or a private record."""
         return self.holders is None and not self.public_only and self.ledger._privacy.is_mixed(self.record_type)
 
-    async def ask(self, scope: Scope, query: Mapping[str, Any], ask: Callable[[AsyncNode, Any], Awaitable[T]]) -> T:
+    async def ask[T](self, scope: Scope, query: Mapping[str, Any], ask: Callable[[AsyncNode, Any], Awaitable[T]]) -> T:
         """Ask the nodes of a scope. `ask` gets the parameters, without those that are `None`."""
         params = {name: value for name, value in {**query, **scope.query}.items() if value is not None}
         first = self.ledger.connection.first
@@ -116,7 +114,7 @@ class AsyncTable:
             cast(dict[str, Any], record).setdefault("holders", self.holders)
 
 
-async def _ask_own(ask: Callable[[Scope], Awaitable[T]], own: Scope) -> T:
+async def _ask_own[T](ask: Callable[[Scope], Awaitable[T]], own: Scope) -> T:
     """Ask without waiting for a node that is down. Users of a public type need none of their own organisation."""
     try:
         return await ask(own._replace(retries=False))

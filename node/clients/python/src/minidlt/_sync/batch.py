@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from ..errors import LedgerError, Unreachable
 from ..refusals import TooManyRequests
@@ -21,10 +21,7 @@ class _Fallible(Protocol):
     error: LedgerError | None
 
 
-Item = TypeVar("Item", bound=_Fallible)
-
-
-def each_of(
+def each_of[Item: _Fallible](
     items: Sequence[Item], work: Callable[[Item], object], on_progress: Progress = lambda _done, _total: None
 ) -> None:
     """Work on each item, and give it the `error` that this raises. The work may add items.

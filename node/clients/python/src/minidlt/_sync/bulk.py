@@ -190,7 +190,7 @@ class Bulk:
         try:
             answer: api.Submitted = node.json("POST", "/v1/transactions", content=body, headers=_SEQUENCE)
             answers = answer.get("transactions", [])
-            if len(answers) != len(batch) or not all(map(_is_about, answers, batch)):
+            if len(answers) != len(batch) or not all(map(_is_about, answers, batch, strict=True)):
                 raise Unanswered("it answers for other transactions")
         except Unanswered:
             for one in batch:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote
 
 import httpx
@@ -13,9 +13,7 @@ import httpx
 from ..errors import LedgerError, ProxyRefused, Refused, Unreachable
 from ..user import User
 from .io import sleep
-from .node import Answer, Node
-
-T = TypeVar("T")
+from .node import Node
 
 _PAUSE = 0.25
 _LONGEST_PAUSE = 5.0
@@ -44,7 +42,7 @@ class Connection:
         for node in self._nodes:
             node.close()
 
-    def json(  # type: ignore[type-var, unused-ignore]
+    def json[Answer](  # type: ignore[type-var, unused-ignore]
         self, path: str, *, method: str = "GET", only: Collection[str] | None = None, **request: Any
     ) -> Answer:
         """Return the answer to a request as JSON."""
@@ -70,7 +68,7 @@ class Connection:
             is_busy = False
         return self.send(method, path, only=[owner] if is_busy else None, **request)
 
-    def first(
+    def first[T](
         self,
         ask: Callable[[Node], T],
         *,

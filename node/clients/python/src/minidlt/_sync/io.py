@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from inspect import isawaitable, iscoroutine
-from typing import Any, TypeVar
+from typing import Any
 
 import httpx
 from websockets.client import ClientProtocol
@@ -24,7 +24,6 @@ from ..lists import in_lists
 from ..model import MAX_FRAME_BYTES
 from ..proxy import Proxy
 
-T = TypeVar("T")
 
 _CHUNK = 256 << 10
 # A node sends a frame or a ping at least every 20 s.
@@ -41,7 +40,7 @@ Empty = queue.Empty
 Scope = int
 
 
-def begin(done: T) -> T:
+def begin[T](done: T) -> T:
     """Return what was done already."""
     return done
 
@@ -66,7 +65,7 @@ def sleep(seconds: float) -> None:
     time.sleep(seconds)
 
 
-def aside(work: Callable[..., T], *given: Any) -> T:
+def aside[T](work: Callable[..., T], *given: Any) -> T:
     """Do it."""
     return work(*given)
 

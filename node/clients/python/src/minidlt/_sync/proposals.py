@@ -26,7 +26,7 @@ from ..user import User
 from .batch import Progress, each_of
 from .connection import Connection, route
 from .io import aside, sleep
-from .node import Answer, Node
+from .node import Node
 from .submission import Submission, check
 from .upload import Upload
 
@@ -238,7 +238,7 @@ class Proposals:
         signed = aside(sign_note, self._user, transaction, content)
         return self._post(route("proposals", transaction, "notes"), signed, only)
 
-    def _post(self, path: str, body: object, only: list[str] | None) -> Answer:  # type: ignore[type-var, unused-ignore]
+    def _post[Answer](self, path: str, body: object, only: list[str] | None) -> Answer:  # type: ignore[type-var, unused-ignore]
         request: dict[str, Any] = {
             "content": json.dumps(body).encode(),
             "headers": {"content-type": "application/json"},

@@ -19,7 +19,7 @@ from ..rows import lacks_content, private_ids_of, private_records_in, private_vi
 from ..verifier import ask as ask_core
 from .connection import Connection, route
 from .io import aside, sleep
-from .node import Answer, Node
+from .node import Node
 
 Outcome = api.Committed | api.Pending | api.Dumped | api.Rejected
 Query = Sequence[tuple[str, Any]]
@@ -209,7 +209,7 @@ class Reader:
                 self._connection.leave(node)
             sleep(_PAUSE)
 
-    def _ask(
+    def _ask[Answer](
         self, path: str, *, only: Collection[str] | None = None, params: Any = None
     ) -> tuple[Answer, str, Node]:
         """Return an answer, the organisation whose node gave it, and the node."""

@@ -8,7 +8,7 @@ import time
 import warnings
 from collections.abc import Iterator, Mapping
 from itertools import cycle
-from typing import Generic, TypeVar, cast
+from typing import cast
 from urllib.parse import urlencode
 
 from .. import api
@@ -18,7 +18,6 @@ from .io import WebSocket, hang_up, receive, sleep
 from .node import BROKEN, Node
 
 BlockFrame = api.Block | api.GenesisBlock
-Frame = TypeVar("Frame", bound=BlockFrame | api.BlockIds | api.ContractEvents)
 
 _PAUSE = 0.5
 # A node that keeps a connection for so long is well, even if it has no frame to send. But it may be cut off.
@@ -27,7 +26,7 @@ _STATUS = 5.0
 _ANEW = "what was read before may not be on the ledger any more: rebuild the copy, from block 1"
 
 
-class Stream(Generic[Frame]):
+class Stream[Frame: BlockFrame | api.BlockIds | api.ContractEvents]:
     """Frames of a node, each once and in order, also across broken connections and recoveries.
 
     The id of a `network` is checked first. Its blocks must each follow the one before. `previous` is the hash of the

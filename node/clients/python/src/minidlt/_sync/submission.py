@@ -233,7 +233,7 @@ class Submission:
                 self._check_recovery(status, refusal)
             elif status and nodes and nodes["nodes"] and _is_past(status, nodes["nodes"], self.signed.expires):
                 raise Expired(f"transaction {self.id} was not committed in time") from error
-        except (Unreachable, Untrusted, Refused):
+        except Unreachable, Untrusted, Refused:
             pass
         # Another one may know more.
         connection.leave(node)

@@ -5,15 +5,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple, TypeVar, cast
+from typing import Any, NamedTuple, cast
 
 from .. import api
 from ..errors import LedgerError
 from ..refusals import AmbiguousKey, NotFound, NotReady
 from .node import Node
 from .tasks import Sender
-
-T = TypeVar("T")
 
 
 class Scope(NamedTuple):
@@ -69,7 +67,7 @@ class Table:
         query: dict[str, Any] = {"holders": ",".join(self.holders)} if self.holders else {"private": wanted}
         return Scope(query, [self.ledger.user.identity.organisation] if self.is_private(wanted) else None)
 
-    def find(self, ask: Callable[[Scope], T], wanted: bool | None = None) -> T:
+    def find[T](self, ask: Callable[[Scope], T], wanted: bool | None = None) -> T:
         """Ask about one record, public or private. Nodes of release 0.3 refuse `private`, so it is not always sent."""
         if self.public_only:
             return ask(self.scope(wanted))
@@ -95,7 +93,7 @@ class Table:
         """After a read, whether a key may mean a public or a private record."""
         return self.holders is None and not self.public_only and self.ledger._privacy.is_mixed(self.record_type)
 
-    def ask(self, scope: Scope, query: Mapping[str, Any], ask: Callable[[Node, Any], T]) -> T:
+    def ask[T](self, scope: Scope, query: Mapping[str, Any], ask: Callable[[Node, Any], T]) -> T:
         """Ask the nodes of a scope. `ask` gets the parameters, without those that are `None`."""
         params = {name: value for name, value in {**query, **scope.query}.items() if value is not None}
         first = self.ledger.connection.first
@@ -117,7 +115,7 @@ class Table:
             cast(dict[str, Any], record).setdefault("holders", self.holders)
 
 
-def _ask_own(ask: Callable[[Scope], T], own: Scope) -> T:
+def _ask_own[T](ask: Callable[[Scope], T], own: Scope) -> T:
     """Ask without waiting for a node that is down. Users of a public type need none of their own organisation."""
     try:
         return ask(own._replace(retries=False))

@@ -7,15 +7,12 @@ import time
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
 
 from ..errors import Unanswered, Unreachable
 from ..refusals import AttachmentMissing, AttachmentsOnTheirWay, NotFound
 from .connection import route
 from .io import sleep
 from .node import Node
-
-T = TypeVar("T")
 
 GRACE = 1.0
 """How long an answer may take on its way."""
@@ -33,7 +30,7 @@ class Upload:
     on_doubt: Callable[[], object] = lambda: None
     """Is called if the node may have taken the transaction, although it did not say so."""
 
-    def offer(self, node: Node, send: Callable[[], T], end: float | None = None) -> T:
+    def offer[T](self, node: Node, send: Callable[[], T], end: float | None = None) -> T:
         """Repeat `send`, which sends the transaction to this node, until the node lacks none of its files."""
         until = time.monotonic() + self.patience if end is None else end
         has_files = False

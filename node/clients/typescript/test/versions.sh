@@ -22,8 +22,8 @@ try() (
     cd "$copy"
     npm pkg delete devDependencies scripts.prepare
     if [ "$1" = oldest ]; then
-        node="$(node --print 'require("./package.json").engines.node.replace(">=", "")').0"
-        tools=(typescript@5.7 @types/node@20 jest@29)
+        node="$(node --print 'require("./package.json").engines.node.replace(">=", "")').0.0"
+        tools=(typescript@5.7 @types/node@26 jest@29)
         sed -i -E 's/": "[~^]/": "/' package.json
     else
         node=latest

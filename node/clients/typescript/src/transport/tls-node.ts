@@ -103,7 +103,7 @@ class TlsNode implements Node {
         checkServerIdentity(host, certificate) ?? this.#checkOwner(certificate, user),
     };
     // Certificates are not checked when a session is resumed.
-    const secure = buildConnector({ ...tls, timeout: CONNECT_TIMEOUT_MS, maxCachedSessions: 0 });
+    const secure = buildConnector({ ...tls, timeout: CONNECT_TIMEOUT_MS, maxCachedSessions: 0, allowH2: false });
     const connect: buildConnector.connector = (options, callback) => {
       const done: buildConnector.Callback = (...[error, socket]) =>
         error ? callback(this.#lost(error, Unreachable), null) : callback(null, socket);
@@ -116,6 +116,8 @@ class TlsNode implements Node {
     const pool = new Pool(this.url, {
       connect,
       connections: MAX_CONNECTIONS,
+      // Nodes speak only HTTP/1.1. A pool that hopes for HTTP/2 holds requests back until it knows.
+      allowH2: false,
       headersTimeout: ANSWER_TIMEOUT_MS,
       bodyTimeout: ANSWER_TIMEOUT_MS,
     });

@@ -4,7 +4,7 @@
 # other systems it says what to install.
 
 # The minor version of Rust that the edition and the language features need.
-RUST_MINOR=95
+RUST_MINOR=100
 # Cargo's own default, so that the scripts, plain cargo and an editor share one cache.
 CARGO_TARGET_DIR="$(realpath -ms -- "${CARGO_TARGET_DIR:-$(dirname "${BASH_SOURCE[0]}")/../target}")"
 export CARGO_TARGET_DIR
@@ -164,8 +164,12 @@ ensure_python_packages() {
     export TEST_PYTHON="$place/bin/python"
     # Without cached bytecode, each process compiles its libraries for over a second.
     export PYTHONDONTWRITEBYTECODE="" PYTHONPYCACHEPREFIX="$place/bytecode"
+    local new_enough='import sys; sys.exit(sys.version_info < (3, 15))'
+    python3 -c "$new_enough" 2>/dev/null ||
+        die "Python 3.15 or later is needed as python3, there is $(python3 --version 2>/dev/null || echo none);" \
+            "install it as https://python.org says"
     python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
-    if ! { "$TEST_PYTHON" -c '' 2>/dev/null && cmp --silent "$pinned" "$place/installed.txt"; }; then
+    if ! { "$TEST_PYTHON" -c "$new_enough" 2>/dev/null && cmp --silent "$pinned" "$place/installed.txt"; }; then
         python3 -m venv --clear "$place"
         "$TEST_PYTHON" -m pip install --quiet --no-compile --disable-pip-version-check --requirement "$pinned"
         cp "$pinned" "$place/installed.txt"
@@ -177,11 +181,11 @@ ensure_python_packages() {
 ensure_node_packages() {
     local place="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt/node" pinned=integration/clients own
     export TEST_NODE_MODULES="$place/node_modules"
-    command -v node >/dev/null || install_packages nodejs
-    command -v npm >/dev/null || install_packages npm
-    # That of Debian 12 is older.
-    node --eval 'const [a, b] = process.versions.node.split("."); process.exit(a * 100 + +b < 2019 ? 1 : 0)' ||
-        die "Node.js 20.19 or later is needed, there is $(node --version); install it as https://nodejs.org says"
+    # Debian's package is too old, so it is not installed.
+    node --eval 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' 2>/dev/null ||
+        die "Node.js 26 or later is needed, there is $(node --version 2>/dev/null || echo none);" \
+            "install it as https://nodejs.org says"
+    command -v npm >/dev/null || die "npm is needed; it comes with Node.js from https://nodejs.org"
     if ! cmp --silent "$pinned/package-lock.json" "$place/installed.json"; then
         mkdir -p "$place"
         cp "$pinned/package.json" "$pinned/package-lock.json" "$place"

@@ -126,11 +126,12 @@ impl Layers {
         let path = error.path.join(".");
         let within =
             |name: &str| if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") };
-        match error.kind {
+        match error.kind.clone() {
             // The path ends in the unknown key. The source comes from the error itself. A search by
             // key could find another setting, if the unknown key contains a dot.
             Kind::UnknownField(name, expected) => {
-                let origin = self.named(error.metadata.as_ref(), &path);
+                let source = error.origins().first().map(|origin| &*origin.metadata);
+                let origin = self.named(source, &path);
                 if name.split_once('.').is_some_and(|(first, _)| expected.contains(&first)) {
                     return ConfigError::dotted(&name, origin);
                 }

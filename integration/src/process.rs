@@ -22,7 +22,12 @@ pub(crate) const PROGRAM_VARIABLE: &str = "TEST_BUILT_PROGRAM";
 /// directory.
 fn build_directory() -> PathBuf {
     let test = std::env::current_exe().expect("a running test has a path");
-    test.ancestors().nth(2).expect("tests lie in target/debug/deps").to_owned()
+    let is_build =
+        |directory: &&Path| directory.ends_with("debug") || directory.ends_with("release");
+    test.ancestors()
+        .find(is_build)
+        .expect("tests lie below target/debug or target/release")
+        .to_owned()
 }
 
 /// The target directory of cargo.

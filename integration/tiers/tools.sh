@@ -4,7 +4,6 @@
 # journey_tools: for the README's command.
 journey_tools() {
     local missing=()
-    command -v python3 >/dev/null || missing+=(python3)
     # Released networks run with a shifted clock, and in a network namespace.
     command -v faketime >/dev/null || missing+=(faketime)
     command -v ip >/dev/null || missing+=(iproute2)
@@ -49,7 +48,6 @@ all_tools() {
 
 lint_tools() {
     command -v shellcheck >/dev/null || install_packages shellcheck
-    command -v python3 >/dev/null || install_packages python3
     ensure_build_tools
     ensure_clients
     # A toolchain may lack rustfmt and clippy.

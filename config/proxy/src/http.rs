@@ -66,7 +66,7 @@ async fn connect(
         return Ok(Connection::new(uri, Socket::new(stream)));
     }
 
-    let target = target.set_port(TLS_PORT);
+    let target = target.set_port(uri.port_u16().unwrap_or(TLS_PORT));
     let host = target.hostname().to_owned();
     let proxy = Proxy::of(&host, target.port())
         .map_err(|error| ConnectError::Io(io::Error::other(error)))?;

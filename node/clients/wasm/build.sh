@@ -16,8 +16,8 @@ if [ "${1:-}" = --check ] && [ "$(uname -sm)" != "Linux x86_64" ]; then
 fi
 
 # Each release of the compiler makes other code.
-release=1.95.0
-compiler="rustc $release (59807616e 2026-04-14)"
+release=1.100.1
+compiler="rustc $release (20ddd0171 2026-11-25)"
 target=wasm32-unknown-unknown
 
 # Settings of this machine must not get into the modules.

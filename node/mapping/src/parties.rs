@@ -42,10 +42,8 @@ impl Parties {
     pub fn add_table(&mut self, text: &str) -> Result<(), String> {
         let text = text.trim_end_matches([' ', '\r', '\n']);
         let heading = text.lines().find(|line| !line.is_empty()).unwrap_or_default();
-        let separator = [b'\t', b';']
-            .into_iter()
-            .find(|sign| heading.as_bytes().contains(sign))
-            .unwrap_or(b',');
+        let separator =
+            b"\t;".iter().copied().find(|sign| heading.as_bytes().contains(sign)).unwrap_or(b',');
         let mut table = csv::ReaderBuilder::new()
             .delimiter(separator)
             .trim(csv::Trim::All)

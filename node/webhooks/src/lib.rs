@@ -99,7 +99,7 @@ impl Sender {
         );
         tokio::select! {
             mut errors = deliveries => Err(errors.swap_remove(0)),
-            (never, ..) = chores => Ok(never),
+            (never, ..) = chores => never,
         }
     }
 
@@ -122,8 +122,8 @@ impl Sender {
         };
         let Err(error) = tokio::select! {
             ended = Feed::new(receiver, &self.session, &self.positions).run() => ended,
-            never = proposals => Ok(never),
-            never = steps::announce(receiver, &self.session, &self.positions) => Ok(never),
+            never = proposals => never,
+            never = steps::announce(receiver, &self.session, &self.positions) => never,
         };
         if self.receivers.len() > 1 {
             let why = format!(

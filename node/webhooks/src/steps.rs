@@ -32,7 +32,7 @@ const REMEMBERED: usize = 5_000;
 
 pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positions) -> Infallible {
     if !receiver.settings.events.iter().any(|subscription| subscription.covers(STEP)) {
-        return pending().await;
+        pending::<Infallible>().await;
     }
     let mut was_full = false;
     loop {

@@ -167,7 +167,8 @@ impl<'a> Bookkeeping<'a> {
         };
         let secret = content.secret();
         let owner = replaced.as_ref().map(|entry| entry.owner.clone());
-        let content = Some(content.record).filter(|_| !matches!(keyed, PrivateEdit::Cancel { .. }));
+        let is_cancelled = matches!(keyed, PrivateEdit::Cancel { .. });
+        let content = (!is_cancelled).then_some(content.record);
         let record_type = scope.record_type.clone();
         let replaces = keyed.replaces();
         let mut edit = Edit {

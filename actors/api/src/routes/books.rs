@@ -354,7 +354,7 @@ fn name_record(
         let is_common = keyed_type(&movement.record_type, &state.api.members.registry())
             .is_ok_and(|(_, it)| it.common);
         movement.key = key;
-        movement.owner = Some(owner).filter(|_| !is_common);
+        movement.owner = (!is_common).then_some(owner);
     }
     Ok(())
 }

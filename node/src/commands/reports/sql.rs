@@ -272,8 +272,9 @@ fn quoted_bound(query: &str) -> Option<&str> {
     };
     let is_typed =
         |literal: &str| literal.parse::<f64>().is_ok() || literal.get(10..11) == Some("T");
-    parts
-        .chunks_exact(2)
-        .find(|pair| follows_aggregate(&pair[0].to_lowercase()) && is_typed(pair[1]))
-        .map(|pair| pair[1])
+    let (pairs, _) = parts.as_chunks();
+    pairs
+        .iter()
+        .find(|[before, literal]| follows_aggregate(&before.to_lowercase()) && is_typed(literal))
+        .map(|[_, literal]| *literal)
 }

@@ -139,7 +139,7 @@ impl Budget {
     }
 
     fn reserve(&self, bytes: usize) -> Option<Reservation<'_>> {
-        self.free_bytes.fetch_update(Relaxed, Relaxed, |free| free.checked_sub(bytes)).ok()?;
+        self.free_bytes.try_update(Relaxed, Relaxed, |free| free.checked_sub(bytes)).ok()?;
         Some(Reservation { budget: self, bytes })
     }
 }

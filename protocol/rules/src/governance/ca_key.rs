@@ -11,8 +11,11 @@ use der::{
 };
 use minidlt_core::types::RulesVersion;
 use p256::ecdsa::signature::hazmat::PrehashVerifier as _;
-use rsa::{BigUint, Pkcs1v15Sign, Pss, RsaPublicKey, pkcs1::DecodeRsaPublicKey as _};
-use sha2::{Digest as _, Sha256, Sha384, Sha512};
+use rsa::{
+    BigUint, Pkcs1v15Sign, Pss, RsaPublicKey,
+    pkcs1::DecodeRsaPublicKey as _,
+    sha2::{Digest as _, Sha256, Sha384, Sha512},
+};
 
 const LARGEST_RSA_BITS: usize = 8_192;
 /// Object identifiers from RFC 5758, RFC 4055 and RFC 8410. The first three lack their last arc.

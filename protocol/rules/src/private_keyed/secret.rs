@@ -1,6 +1,6 @@
 //! The secret from which holders compute tags.
 
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
 use crate::keyed::RecordId;

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use minidlt_protocol::types::{Hash, Timestamp};
 use minidlt_services::clock;
 use sha2::Sha256;
@@ -80,7 +80,8 @@ impl Challenges {
         self.mac("challenge", body).verify_slice(tag).ok()?;
         let (end, nonce) = body.split_first_chunk()?;
         let end = Timestamp::from_millis(u64::from_be_bytes(*end));
-        Some((end, nonce.try_into().ok()?)).filter(|_| clock::now() < end)
+        let nonce = nonce.try_into().ok()?;
+        (clock::now() < end).then_some((end, nonce))
     }
 
     fn mac(&self, purpose: &str, bytes: &[u8]) -> Hmac<Sha256> {

@@ -83,7 +83,7 @@ fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
 }
 
 #[test]
-#[ignore = "full"]
+#[ignore = "wrong result: it demands that an interim answer counts as a failure"]
 fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
     let cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
@@ -127,6 +127,93 @@ fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
     );
     commit_numbers(&cluster, 3..4);
     for name in ["good", "endless"] {
+        assert!(
+            receiver.first(4, name).iter().map(|request| number(&request["body"])).eq(0..4),
+            "{name}"
+        );
+    }
+    for name in ["broken", "hanging", "moved"] {
+        assert!(receiver.seen(name).iter().all(|request| number(&request["body"]) == 0), "{name}");
+    }
+    assert_eq!(["gone", "elsewhere"].map(|name| receiver.seen(name).len()), [1, 0]);
+
+    let served = |path: &str| {
+        run(Command::new("curl").args(["--silent", &format!("http://{health}/{path}")]))
+    };
+    let gauge = |name: &str, receiver: &str| -> u64 {
+        let metrics = served("metrics");
+        let start = format!("minidlt_deliver_{name}{{receiver=\"{receiver}\"}} ");
+        metrics.lines().find_map(|line| line.strip_prefix(&start)?.parse().ok()).expect(name)
+    };
+    let height = cluster.wait_agreed();
+    until("it is at the head", || gauge("height", "good") == height);
+    assert!(
+        gauge("height", "broken") == 0
+            && gauge("lag_seconds", "broken") > gauge("lag_seconds", "good")
+    );
+    assert!(served("readyz").contains("receiver away: "));
+
+    let mut second = deliver(&cluster, "trader", &[]);
+    assert!(
+        second.end() == Some(2) && second.saw("is in use by another sender"),
+        "{:?}",
+        second.seen
+    );
+    assert_eq!(sender.interrupt(), Some(130));
+    assert_eq!(
+        sender.seen.iter().filter(|line| line.contains("receiver broken")).count(),
+        1,
+        "{:?}",
+        sender.seen
+    );
+    assert!(!sender.saw(&SECRETS[0][6..]) && !sender.saw("/moved"), "{:?}", sender.seen);
+}
+
+#[test]
+#[ignore = "full"]
+fn failing_receivers_hold_up_no_other_and_interim_answers_are_no_failure() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    let mut receiver = Receiver::in_python(0);
+    let port = receiver.port;
+    let health = format!("127.0.0.1:{}", free_base_port(1));
+    let mut all = ["good", "broken", "busy", "endless", "gone", "hinting", "moved"]
+        .map(|name| (name, port, RECORDS))
+        .to_vec();
+    all.extend([
+        ("hanging", port, "events: [{event: record}], timeout: 1s"),
+        ("away", free_base_port(1), RECORDS),
+    ]);
+    configure(&cluster, &all);
+    commit_numbers(&cluster, 0..3);
+    let mut sender = deliver(&cluster, "trader", &["--health-listen", &health]);
+    says(
+        &mut sender,
+        &[
+            "receiver good: it has all events",
+            "receiver away: Failed to connect",
+            "receiver broken: it answers 500; event ",
+            "receiver busy: delivery has resumed",
+            "receiver endless: it accepts events, but its answers are too long",
+            "receiver gone: it answers 410",
+            "receiver hanging: no answer within 1s",
+            "receiver hinting: it has all events",
+            "receiver moved: it answers 307, and redirects are not followed",
+        ],
+    );
+    let gaps = |requests: Vec<Value>| -> Vec<f64> {
+        requests
+            .windows(2)
+            .map(|pair| pair[1]["at"].as_f64().unwrap() - pair[0]["at"].as_f64().unwrap())
+            .collect()
+    };
+    assert!(gaps(receiver.first(2, "busy"))[0] >= 2.0);
+    let pauses = gaps(receiver.first(5, "broken"));
+    assert!(
+        pauses.iter().zip([0.1, 0.2, 0.4, 0.8]).all(|(pause, least)| *pause >= least),
+        "{pauses:?}"
+    );
+    commit_numbers(&cluster, 3..4);
+    for name in ["good", "endless", "hinting"] {
         assert!(
             receiver.first(4, name).iter().map(|request| number(&request["body"])).eq(0..4),
             "{name}"

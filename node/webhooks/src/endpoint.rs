@@ -1,7 +1,7 @@
 //! One request to a receiver, and what its answer means. No message has the address, which may hold
 //! a token, or any of the receiver's words.
 
-use std::{cell::RefCell, path::Path, time::Duration};
+use std::{path::Path, time::Duration};
 
 use awc::{
     Client, ClientRequest,
@@ -40,8 +40,7 @@ const MAX_RETRY_AFTER: Duration = Duration::from_secs(3_600);
 const MAX_CA_BYTES: usize = 1 << 20;
 
 pub struct Endpoint {
-    http: RefCell<Client>,
-    tls: TlsConnector,
+    http: Client,
     url: Uri,
     secrets: Secrets,
     headers: Headers,
@@ -64,12 +63,11 @@ impl Endpoint {
             Some(ca) => tls.set_cert_store(authorities(ca)?),
             None => tls.set_default_verify_paths()?,
         }
-        let tls = tls.build();
-        let http = RefCell::new(client(&tls, *timeout));
+        let http =
+            minidlt_proxy::http::client(tls.build(), Timeouts { connect: *timeout, answer: None });
         let headers = headers.as_deref().map(headers::load).transpose()?.unwrap_or_default();
         Ok(Self {
             http,
-            tls,
             url: url.clone(),
             secrets: Secrets::load(secrets)?,
             headers,
@@ -87,7 +85,6 @@ impl Endpoint {
         let seconds = now().millis() / 1_000;
         let request = self
             .http
-            .borrow()
             .post(&self.url)
             .insert_header((USER_AGENT, minidlt_proxy::USER_AGENT))
             .insert_header((CONTENT_TYPE, media_type))
@@ -122,15 +119,6 @@ impl Endpoint {
             | StatusCode::UNPROCESSABLE_ENTITY) => {
                 return Ok(Answer::Refusal(setback(status, "", asked.unwrap_or_default())));
             }
-            // The library would take the final answer for that to the next request on this
-            // connection.
-            status if status.is_informational() => {
-                self.http.replace(client(&self.tls, self.timeout));
-                (
-                    " before its final status, which is not read: turn interim answers off",
-                    Duration::ZERO,
-                )
-            }
             StatusCode::UNAUTHORIZED => {
                 (": check its secrets and headers", asked.unwrap_or_default())
             }
@@ -160,10 +148,6 @@ fn explain(error: &SendRequestError) -> TransientError {
 
 fn setback(status: StatusCode, advice: &str, wait: Duration) -> TransientError {
     TransientError { why: format!("it answers {}{advice}", status.as_u16()), wait }
-}
-
-fn client(tls: &TlsConnector, timeout: Duration) -> Client {
-    minidlt_proxy::http::client(tls.clone(), Timeouts { connect: timeout, answer: None })
 }
 
 fn authorities(path: &Path) -> Result<X509Store, ClientError> {

@@ -7,7 +7,7 @@ symbols.asyncDispose ??= Symbol("Symbol.asyncDispose");
 
 /** Ends with the first of some signals, until it is disposed of. */
 export class AnySignal implements Disposable {
-  // AbortSignal.any would do. But in Node.js 20, each call takes memory for as long as one of the signals lives.
+  // AbortSignal.any cannot be disposed of, and some platforms keep its memory for as long as one of the signals lives.
   readonly #end = new AbortController();
   readonly #signals: readonly AbortSignal[];
   readonly #stop = ({ target }: Event) => this.#end.abort((target as AbortSignal).reason);

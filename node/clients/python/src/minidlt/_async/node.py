@@ -21,8 +21,6 @@ from ..user import User
 from .io import Scope, WebSocket, aside, at_end, connect, is_over, scope, sleep
 from .pool import AsyncPool
 
-"""A type of `api`. It is the one that the caller declares, so that none can look into an answer without one."""
-
 BROKEN = (OSError, WebSocketException)
 
 _CONNECT = 5.0
@@ -104,7 +102,10 @@ class AsyncNode:
         raise _refusal(answer.status_code, answer.content, answer.headers.get("retry-after"))
 
     async def json[Answer](self, method: str, path: str, **request: Any) -> Answer:  # type: ignore[type-var, unused-ignore]
-        """Ask once, and return the JSON. An answer that makes no sense counts as none."""
+        """Ask once, and return the JSON. An answer that makes no sense counts as none.
+
+        The caller declares its type of `api`, so that none can look into an answer without one.
+        """
         answer = await self.ask(method, path, **request)
         try:
             return cast(Answer, dict(answer.json()))

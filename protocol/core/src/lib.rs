@@ -14,6 +14,7 @@ pub mod hiding;
 pub mod limits;
 pub mod merkle;
 pub mod private;
+pub mod quotation;
 pub mod sha256;
 pub mod types;
 pub mod verified;

@@ -1,7 +1,8 @@
 //! Errors as data, so that no program has to read a message.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt};
 
+use minidlt_core::quotation::quote;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -119,6 +120,21 @@ pub(crate) fn pointer(start: &str, step: &str) -> String {
     format!("{start}/{}", step.replace('~', "~0").replace('/', "~1"))
 }
 
+/// A value in a message. `{:?}` quotes it alike with every compiler.
+pub(crate) struct Argument<'a>(pub &'a dyn fmt::Display);
+
+impl fmt::Display for Argument<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl fmt::Debug for Argument<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&quote(&self.0.to_string()))
+    }
+}
+
 /// Gives each variant of an error its code, its message and its values: the named fields, and those
 /// computed after the message. Results of blocks hold messages up to rules 3, and codes and values
 /// from rules 4 on, so none may change. The last variant may be a conditional one that only wraps
@@ -136,6 +152,8 @@ macro_rules! coded {
                 match self {$(
                     Self::$variant $(($only))? $({ $($field,)* .. })? $(if $guard)? => {
                         $(let $name = &$value;)*
+                        $(let $only = &$crate::detail::Argument($only);)?
+                        $($(let $field = &$crate::detail::Argument($field);)*)?
                         $crate::detail::ErrorDetail::new($code, &format_args!($text))
                             $(.with(stringify!($only), $only))?
                             $($(.with(stringify!($field), $field))*)?

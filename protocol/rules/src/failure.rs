@@ -19,7 +19,10 @@ use crate::{
     result::ExecutionResult,
     unstable::if_unstable,
 };
-use minidlt_core::types::{Height, RulesVersion};
+use minidlt_core::{
+    quotation::quote,
+    types::{Height, RulesVersion},
+};
 
 /// Failures that have no error type of their own.
 pub enum Failure {
@@ -169,7 +172,7 @@ fn encode_causes(name: &str, values: &mut Values) {
     for at in 0_usize.. {
         let Some((code, mut own)) = rest.as_deref().and_then(first_cause) else { break };
         rest = own.remove("cause");
-        // Which characters a message escapes depends on the compiler's version of Unicode.
+        // In earlier releases, which characters a message escapes depends on the compiler.
         own.retain(|_, value| value.is_ascii() && !value.contains('\\'));
         values.insert(format!("{name}.{at}"), code.into());
         values.extend(own.into_iter().map(|(key, value)| (format!("{name}.{at}.{key}"), value)));
@@ -254,7 +257,7 @@ fn fill(template: &str, values: &Values) -> String {
     let value = |name| values.get(name).map(String::as_str).or(lookup(&PROSE, name)).unwrap_or("?");
     let (start, parts) = parts(template);
     parts.into_iter().fold(start.into(), |text, (name, after)| match name.strip_suffix(":?") {
-        Some(name) => format!("{text}{:?}{after}", value(name)),
+        Some(name) => text + &quote(value(name)) + after,
         None if name == "what" => text + lookup(TERMS, value(name)).unwrap_or(value(name)) + after,
         None => text + value(name) + after,
     })
@@ -311,6 +314,23 @@ mod tests {
                 "{stored:?}"
             );
             assert_eq!(stored.readable(), ExecutionResult::failed(&error, RulesVersion::THIRD));
+        }
+    }
+
+    /// Rust 1.100 escapes the second character, and not the other two.
+    #[test]
+    fn reasons_of_rules_3_quote_text_as_the_releases_do() {
+        let text = || "\u{ff9e}\u{3164}\u{20c2}".to_owned();
+        let repeated = DefinitionError::Repeated { list: "key", entry: text() };
+        for error in [
+            EditRefusal::Stranger { pointer: "/buyer".into(), name: text() }.detail(),
+            ChangeRefused::Address(text()).detail(),
+            ChangeRefused::BadType { name: "lot".parse().unwrap(), reason: repeated }.detail(),
+            ChangeRefused::Schema(crate::schema::SchemaError::Draft(text())).detail(),
+        ] {
+            let stored = ExecutionResult::failed(&error, RulesVersion::THIRD);
+            let ExecutionResult::Failed { reason } = stored else { panic!("{stored:?}") };
+            assert!(reason.contains("\"\\u{ff9e}\u{3164}\\u{20c2}\""), "{reason}");
         }
     }
 

@@ -49,6 +49,7 @@ use minidlt_core::{
     codec::{self, Json, Profile},
     content::Content,
     limits::MAX_TRANSACTION_BYTES,
+    quotation::quote,
     types::RulesVersion,
 };
 
@@ -69,14 +70,15 @@ pub enum SchemaError {
     TooLarge { size: usize, limit: usize },
     #[error("not JSON in CBOR: {0}")]
     Form(String),
-    #[error("'$schema' is {0:?}; schemas are of {DRAFT}")]
+    #[error("'$schema' is {}; schemas are of {DRAFT}", quote(.0))]
     Draft(String),
     #[error(
-        "the keyword {keyword:?} at {at} is not known here; node/docs/govern/record-types.md lists \
-         those that are"
+        "the keyword {} at {at} is not known here; node/docs/govern/record-types.md lists those \
+         that are",
+        quote(.keyword)
     )]
     Keyword { keyword: String, at: String },
-    #[error("the pattern {pattern:?} at {at}: {reason}")]
+    #[error("the pattern {} at {at}: {reason}", quote(.pattern))]
     Pattern { pattern: String, at: String, reason: String },
     #[error("more than {MAX_BASIC_SUBSCHEMAS} schemas within it")]
     TooMany,

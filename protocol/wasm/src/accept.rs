@@ -28,6 +28,7 @@ use minidlt_core::{
         MAX_LOCALS, MAX_LOOPS, MAX_MODULE_BYTES, MAX_OPERANDS, MAX_PAGES, MAX_PARAMETERS,
         MAX_RESULTS, MAX_SEGMENTS, MAX_TABLE_ELEMENTS, MAX_TYPES, MAX_WORK, PAGE_BYTES,
     },
+    quotation::quote,
     types::{Name, RulesVersion},
 };
 
@@ -64,7 +65,7 @@ pub enum ModuleRefused {
     Start,
     #[error("it does not export its memory as '{MEMORY}'")]
     NoMemory,
-    #[error("it exports {0:?}; names that begin with 'minidlt' are not the contract's")]
+    #[error("it exports {}; names that begin with 'minidlt' are not the contract's", quote(.0))]
     Reserved(String),
     #[error("it exports no function that can be called: one of no parameters and no results")]
     NothingToCall,

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use minidlt_core::quotation::quote;
 use serde_json::{Map, Value};
 
 use super::{
@@ -260,7 +261,7 @@ impl<'a> Compiler<'a> {
             let Some(document) = self.names.get(&uri) else {
                 self.flaws.add(
                     &at(),
-                    &format!("nothing is fetched, so copy into $defs what {uri:?} holds"),
+                    &format!("nothing is fetched, so copy into $defs what {} holds", quote(&uri)),
                 );
                 continue;
             };
@@ -275,7 +276,9 @@ impl<'a> Compiler<'a> {
                 Some(target) => {
                     self.parts[*id].applicators.insert(0, Applicator::Reference(*target))
                 }
-                None => self.flaws.add(&at(), &format!("there is no schema at {reference:?}")),
+                None => {
+                    self.flaws.add(&at(), &format!("there is no schema at {}", quote(reference)))
+                }
             }
         }
 

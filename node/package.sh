@@ -70,14 +70,19 @@ lay_out() {
 
 # libraries: prints the packages, with their versions, that contain the libraries to which the program is linked.
 libraries() {
-    local empty="$stage/DEBIAN/debian"
+    local empty="$stage/DEBIAN/debian" own
+    # Debian's libraries come first. A newer compiler may bring its own, which are in no package.
+    own="/usr/lib/$(dpkg-architecture --query DEB_HOST_MULTIARCH)"
     # dpkg-shlibdeps must run in the directory of a source package.
     mkdir -p "$empty" && touch "$empty/control"
-    (cd "$empty/.." && dpkg-shlibdeps -O "$stage/usr/bin/minidlt") | sed -n 's/^shlibs:Depends=//p'
+    (cd "$empty/.." && dpkg-shlibdeps -O -l"$own" "$stage/usr/bin/minidlt") | sed -n 's/^shlibs:Depends=//p' ||
+        die "the packages that the program needs are unknown; see what dpkg-shlibdeps says above"
     rm -r "$empty"
 }
 
 control() {
+    local needed
+    needed="$(libraries)" || exit
     cat <<TEXT
 Package: minidlt
 Version: $version-$revision
@@ -85,7 +90,7 @@ Architecture: $architecture
 Maintainer: minidlt maintainers
 Section: database
 Priority: optional
-Depends: adduser, ca-certificates, $(libraries)
+Depends: adduser, ca-certificates, $needed
 Installed-Size: $(du -sk "$stage/usr" | cut -f 1)
 Description: permissioned ledger between organisations
  Each organisation runs its own node. The nodes agree on one order of signed

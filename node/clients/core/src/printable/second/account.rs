@@ -227,8 +227,11 @@ impl Account<'_> {
 }
 
 /// A counterparty wrote the text, so it must not pass for another field, or for a remark.
+///
+/// Only ASCII goes without quotes. Some other letters look like punctuation, and each version of
+/// Unicode adds letters, while a file must render to the same bytes with every compiler.
 fn quoted(text: &str) -> String {
-    let is_plain = |letter: char| letter.is_alphanumeric() || "-_./%".contains(letter);
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./%".contains(letter);
     if !text.is_empty() && text.chars().all(is_plain) {
         return text.into();
     }
@@ -247,5 +250,12 @@ mod tests {
     fn no_key_passes_for_a_remark() {
         assert_eq!(quoted("R-7/2026"), "R-7/2026");
         assert_eq!(quoted("7\nforced by the authority"), r#""7\nforced by the authority""#);
+    }
+
+    #[test]
+    fn quotes_do_not_depend_on_the_version_of_unicode() {
+        for letter in '\u{80}'..=char::MAX {
+            assert_eq!(quoted(&letter.to_string()), format!("\"{letter}\""));
+        }
     }
 }

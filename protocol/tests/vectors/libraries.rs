@@ -13,7 +13,7 @@ use minidlt_protocol::{
     transaction::Content,
     types::{Hash, Height},
 };
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::{
     Vectors,
@@ -395,5 +395,16 @@ fn extended_schemas(vectors: &mut Vectors) {
             &format!("schema {schema}"),
             format!("{} {} {}", cost.checks, cost.patterns, json!(fitting)),
         );
+    }
+}
+
+/// Any dependency can turn on `raw_value` or `arbitrary_precision` for the whole program. Then
+/// serde_json gives these names a meaning, and a node reads other content than the releases did.
+#[test]
+fn no_name_of_a_json_member_is_special() {
+    for member in ["$serde_json::private::RawValue", "$serde_json::private::Number"] {
+        let object = json!({member: "1"});
+        let read: Value = serde_json::from_str(&object.to_string()).unwrap();
+        assert_eq!(read, object);
     }
 }

@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 import { bundled } from "./bundled.mjs";
 
-const { jsonOf, meets, membersIn, recordFields, shapeOf, sorted, writtenOf } = await bundled(`
+const { jsonOf, meets, membersIn, recordFields, shapeOf, sorted, usualOf, writtenOf } = await bundled(`
   export * from "./formats/comparison.js";
   export { sorted } from "./screens/ledger/rows.js";
   export * from "./formats/record-fields.js";
@@ -22,6 +22,21 @@ function amended(properties, record, edit) {
   assert.deepEqual([...faults], []);
   return JSON.parse(json);
 }
+
+test("no default chooses who gets a private record", () => {
+  const rival = { type: "string", default: "Rival" };
+  const properties = {
+    bank: rival,
+    banker: rival,
+    carrier: { properties: { name: { type: "string" } }, default: { name: "Rival" } },
+    insurer: { properties: { name: rival } },
+  };
+  const keyed = { private: { holders: ["/bank", "/carrier/name", "/insurer/name"] } };
+  const type = { schema: { properties, required: ["insurer"] }, keyed };
+
+  const shape = shapeOf(type, { organisations: ["Farm", "Rival"], owner: "Farm" });
+  assert.deepEqual(JSON.parse(jsonOf(shape, usualOf(shape)).json), { banker: "Rival", insurer: {} });
+});
 
 test("a group whose inputs are emptied keeps what has no input", () => {
   const properties = { lab: { properties: { town: { type: "string" } } } };

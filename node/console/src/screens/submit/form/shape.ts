@@ -61,7 +61,8 @@ export function shapeOf(type: Definition, { organisations, owner, amended }: Set
   const { key = [], fixed = [], moves = [], states } = type.keyed ?? {};
   // An account may be a sub-account, which no list of organisations has.
   const accounts = accountFieldsOf(type);
-  const parties = [...partiesOf(type), ...holderFieldsOf(type).filter((path) => !accounts.includes(path))];
+  const holders = holderFieldsOf(type);
+  const parties = [...partiesOf(type), ...holders.filter((path) => !accounts.includes(path))];
   const computed = computedFieldsOf(type);
   const bookOf = (path: string) =>
     moves.find(({ from, asset = "", each = "" }) => from && [pathOf(asset), pathOf(each + asset)].includes(path))?.book;
@@ -89,13 +90,16 @@ export function shapeOf(type: Definition, { organisations, owner, amended }: Set
     const { name, path, title, isRequired, isList, keywords } = field;
     const shape = isList ? ofList(field) : ofOne(field, keywords);
     const only = isRequired && shape.is === "choice" && shape.of.length === 1 ? shape.of[0] : undefined;
+    // A majority can change a default without the holders, so none may choose who gets a record.
+    const namesHolder = holders.some((holder) => holder === path || holder.startsWith(`${path}.`));
+    const preset = namesHolder ? undefined : keywords.default;
     return {
       name,
       title,
       ...(typeof keywords.description === "string" && { description: keywords.description }),
       isRequired,
       isLocked: amended !== undefined && [...key, ...fixed].includes(path),
-      usual: only ?? keywords.default ?? (pathOf(type.policy?.organisation_in) === path ? owner : undefined),
+      usual: only ?? preset ?? (pathOf(type.policy?.organisation_in) === path ? owner : undefined),
       shape: { ...shape, ...(takesNull(keywords) && { orNull: true }) },
       ...(computed.includes(path) && { isComputed: true, isRequired: false, usual: undefined }),
     };

@@ -2,8 +2,8 @@
 # Upgrades networks of earlier releases under load, node by node, to the program of today, and back. Then it prints what
 # was measured.
 #
-#   integration/upgrade.sh [COMMIT…]       the releases with data in integration/data/released, or those that are named
-#   integration/upgrade.sh --build COMMIT  only builds that release's program, and prints its path
+#   integration/upgrade.sh [COMMIT…]        the releases with data in integration/data/released, or those that are named
+#   integration/upgrade.sh --build COMMIT…  only builds the programs of these releases, and prints their paths
 #
 # The program of each commit is built once, and kept. It links the RocksDB that was built for the program of today.
 set -euo pipefail
@@ -25,14 +25,11 @@ rocksdb() {
     dirname "${library#* }"
 }
 
-# The speed of an earlier program does not matter, so only its dependencies are optimised, and only a little. With one
-# profile and one build directory, releases share those that have not changed.
-profile=(
-    --config profile.release.opt-level=0 --config profile.release.debug=false --config 'profile.release.lto="off"'
-    --config 'profile.release.package."*".opt-level=1' --config 'profile.release.package."*".codegen-units=1'
-)
+# The speed of an earlier program does not matter, so each gets the profile of today's development build. With one profile
+# and one build directory, releases share the dependencies that have not changed.
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
+awk '/^\[/ { is_dev = /^\[profile\.dev/ } is_dev' Cargo.toml >"$work/profile.toml"
 
 # earlier_program COMMIT: builds the program of a commit, unless it is there.
 earlier_program() {
@@ -45,18 +42,20 @@ earlier_program() {
     git archive "$commit" | tar -x --touch -C "$source"
     rocksdb="$(rocksdb)"
     (cd "$source" && env ROCKSDB_LIB_DIR="$rocksdb" ROCKSDB_STATIC=1 CARGO_TARGET_DIR="$work/target" RUSTFLAGS="" \
-        cargo build --release --locked -p minidlt "${profile[@]}") ||
+        CARGO_INCREMENTAL=0 cargo build --locked -p minidlt --config "$work/profile.toml") ||
         die "the program of $commit cannot be built; see what cargo says above"
     mkdir -p "$programs/$commit"
-    mv "$work/target/release/minidlt" "$program"
+    mv "$work/target/debug/minidlt" "$program"
 }
 
 ensure_build_tools
 # shellcheck disable=SC2086 # CARGO_FLAGS: more flags for cargo
 cargo build --release --locked ${CARGO_FLAGS:-} -p minidlt
 if [ "${1:-}" = --build ]; then
-    earlier_program "$2" >&2
-    echo "$programs/$2/minidlt"
+    for commit in "${@:2}"; do
+        earlier_program "$commit" >&2
+        echo "$programs/$commit/minidlt"
+    done
     exit
 fi
 [ "$#" -gt 0 ] || mapfile -t releases < <(releases)

@@ -389,11 +389,16 @@ class Keyed(unittest.TestCase):
         ledger, endorsers = self.ledger, [self.third.user]
         own, start = ledger.records(SHIPMENT, private_to=["Org03"]), ledger.status()["height"] + 1
         rows = [{"number": "Q-1", "kg": 1}, {"number": "Q-2", "kg": 2}]
-        self.assertEqual(counts(own.load(rows)), {"new": 2})
-        blocks = islice(ledger.blocks(start), ledger.status()["height"] - start + 1)
-        self.assertCountEqual(
-            [record for block in blocks for one in block.transactions for record in one.records], rows
-        )
+        report = own.load(rows)
+        self.assertEqual(counts(report), {"new": 2})
+        # A holder's node has told of the commits, and the status may come from another that is behind.
+        awaited, records = set(report.transactions), []
+        for block in ledger.blocks(start):
+            records += [record for one in block.transactions for record in one.records]
+            awaited -= {one.id for one in block.transactions}
+            if not awaited:
+                break
+        self.assertCountEqual(records, rows)
         sheet = [rows[0], {"number": "Q-2", "kg": 77}]
         self.assertNotRegex(self.refusal(own, sheet, ["1 record-exists"]), "77|Q-2")
         self.assertEqual(counts(own.load(sheet, amend=True, endorsers=endorsers)), {"changed": 1, "unchanged": 1})

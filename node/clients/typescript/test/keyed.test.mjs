@@ -367,8 +367,14 @@ describe("records with a key", () => {
     let progress;
     const report = await own.load(rows, { onProgress: (so) => (progress = so) });
     assert.deepEqual([counts(report), counts(progress), progress.transactions.length], [{ new: 2 }, { new: 2 }, 2]);
-    const blocks = await all(ledger.blocks({ start }), (await ledger.status()).height - start + 1);
-    const records = blocks.flatMap(({ transactions }) => transactions.flatMap((one) => one.records));
+    // A holder's node has told of the commits, and the status may come from another that is behind.
+    const awaited = new Set(report.transactions);
+    const records = [];
+    for await (const { transactions } of ledger.blocks({ start })) {
+      records.push(...transactions.flatMap((one) => one.records));
+      for (const { id } of transactions) awaited.delete(id);
+      if (awaited.size === 0) break;
+    }
     assert.deepEqual(
       records.toSorted((one, other) => one.kg - other.kg),
       rows,

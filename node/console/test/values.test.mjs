@@ -38,6 +38,14 @@ test("no default chooses who gets a private record", () => {
   assert.deepEqual(JSON.parse(jsonOf(shape, usualOf(shape)).json), { banker: "Rival", insurer: {} });
 });
 
+test("no default chooses a holder in the item of a list", () => {
+  const banks = { type: "array", items: { properties: { name: { type: "string", default: "Rival" } } } };
+  const type = { schema: { properties: { banks } }, keyed: { private: { holders: ["/banks/0/name"] } } };
+
+  const [{ shape }] = shapeOf(type, { organisations: ["Farm", "Rival"], owner: "Farm" }).fields;
+  assert.deepEqual(usualOf(shape.each), { name: "" });
+});
+
 test("a group whose inputs are emptied keeps what has no input", () => {
   const properties = { lab: { properties: { town: { type: "string" } } } };
   const empty = ({ lab }) => ({ lab: { ...lab, town: "" } });

@@ -63,6 +63,8 @@ export function shapeOf(type: Definition, { organisations, owner, amended }: Set
   const accounts = accountFieldsOf(type);
   const holders = holderFieldsOf(type);
   const parties = [...partiesOf(type), ...holders.filter((path) => !accounts.includes(path))];
+  // The path of a field in a list has no position.
+  const holderPaths = holders.flatMap((path) => [path, path.replaceAll(/\.\d+(?=\.|$)/g, "")]);
   const computed = computedFieldsOf(type);
   const bookOf = (path: string) =>
     moves.find(({ from, asset = "", each = "" }) => from && [pathOf(asset), pathOf(each + asset)].includes(path))?.book;
@@ -91,7 +93,7 @@ export function shapeOf(type: Definition, { organisations, owner, amended }: Set
     const shape = isList ? ofList(field) : ofOne(field, keywords);
     const only = isRequired && shape.is === "choice" && shape.of.length === 1 ? shape.of[0] : undefined;
     // A majority can change a default without the holders, so none may choose who gets a record.
-    const namesHolder = holders.some((holder) => holder === path || holder.startsWith(`${path}.`));
+    const namesHolder = holderPaths.some((holder) => holder === path || holder.startsWith(`${path}.`));
     const preset = namesHolder ? undefined : keywords.default;
     return {
       name,

@@ -12,6 +12,7 @@ use actix::{
 };
 use minidlt_protocol::{
     block::SharedTransaction,
+    private::PrivateRefused,
     state::StateReader,
     transaction::{Refusal, TransactionBytes, id_of, open},
     types::{Hash, Height, Timestamp},
@@ -151,8 +152,8 @@ impl Mempool {
         self.module_check.clone().check(results, origin).into_actor(self)
     }
 
-    /// Reports a transaction with a shortfall as pending or committed, if it is. A pending one may
-    /// yet be funded. Told of a shortfall, its author would sign the payment a second time.
+    /// Reports a transaction with a conflict as pending or committed, if it is. Only its block
+    /// decides it: told of a shortfall, for example, its author would sign the payment again.
     fn recognise_resubmissions(
         &self,
         transactions: &[TransactionBytes],
@@ -160,7 +161,7 @@ impl Mempool {
     ) {
         for (bytes, result) in transactions.iter().zip(results) {
             let Err(refusal) = result else { continue };
-            if refusal.kind() != "shortfall" {
+            if !is_conflict(refusal) {
                 continue;
             }
             let Ok((signed, body)) = open(bytes.as_slice()) else { continue };
@@ -309,6 +310,17 @@ impl Mempool {
             self.undecided.send_replace(());
         }
         Ok(id)
+    }
+}
+
+/// Whether the current state, which each block changes, may be the reason for a refusal.
+fn is_conflict(refusal: &Refusal) -> bool {
+    match refusal {
+        Refusal::Edit(_) => true,
+        Refusal::Private(private) => {
+            matches!(private.cause(), PrivateRefused::Edit(_) | PrivateRefused::SecretTaken)
+        }
+        _ => false,
     }
 }
 

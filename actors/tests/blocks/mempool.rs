@@ -30,13 +30,15 @@ use minidlt_protocol::{
     contract::{ContractChange, Deploy, Engine, ModuleBytes},
     genesis::Genesis,
     governance::{ChangeNode, ChangeUser},
+    keyed::Edit,
     limits::{MAX_BLOCK_BYTES, MAX_FRAME_BYTES},
     mempool::{Bounds, Mempool as Pool},
     merkle,
     message::{Content, PoolContent, Recipient, claimed},
     registry::{MemberStatus, Policy, Registry, Role},
     transaction::{
-        Endorsement, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes,
+        Content as RecordContent, Endorsement, Operation, Refusal, SignedTransaction, Transaction,
+        TransactionBytes,
     },
     types::{Hash, RulesVersion},
     withdrawal::Withdrawal,
@@ -684,6 +686,26 @@ async fn resubmitted_payment_is_pending_or_committed_despite_a_shortfall() {
     let block = Arc::new(world.network.decide(&now, vec![payment.clone()]));
     world.writer.lock().unwrap().commit(&block).unwrap();
     assert_eq!(world.submit(&payment).await, Err(Refusal::AlreadyCommitted));
+}
+
+/// The state may have changed since it was admitted. After a refusal, a client leaves this node.
+#[actix_rt::test]
+async fn resubmitted_edit_is_pending_despite_a_conflict() {
+    let types = json!({"lot": {"schema": true, "keyed": {"key": ["id"]}}});
+    let record_types = serde_json::from_value(types).unwrap();
+    let genesis = Genesis { rules: RulesVersion::FOURTH, record_types, ..genesis("test") };
+    let mut world = World::of(Network::of(genesis.into()), None, Compiler::new(Arc::default()));
+    let now = world.now();
+    let lot = |kg| RecordContent::from_json(&json!({"id": "1", "kg": kg}));
+    let create = Edit::create("lot".parse().unwrap(), lot(2));
+    let edit = Edit { replaces: Some(1), before: Some(lot(1)), ..create };
+    let amendment = world.network.signed(&now, TRADER, Operation::Revise(vec![edit]));
+    assert_eq!(world.submit(&amendment).await.unwrap_err().kind(), "not-there");
+
+    let verified = Arc::new(amendment.clone().verify(&world.reader.registry()).unwrap());
+    let admitted = world.mempool.send(SubmitEndorsed(vec![verified])).await.unwrap();
+    assert_eq!(admitted, [Ok(amendment.id)]);
+    assert_eq!(world.submit(&amendment).await, Err(Refusal::AlreadyPending));
 }
 
 #[actix_rt::test]

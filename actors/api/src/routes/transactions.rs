@@ -177,6 +177,11 @@ async fn on_ledger(
         let id = transaction_of(&reading, id)?;
         let Some((located, bytes)) = reading.api.ledger.transaction(&id)? else { return Ok(None) };
 
+        // A block is stored a moment before it is the head. Until then, reads lack its effects.
+        if located.height > reading.api.ledger.head().height {
+            return Ok(None);
+        }
+
         let mut transaction = view(&reading.lineage.network_at(located.height), &bytes)?;
         if let Some(access) = access {
             access.add_contents(slice::from_mut(&mut transaction), MAX_BULK_TRANSACTION_BYTES)?;

@@ -213,6 +213,19 @@ async fn a_commit_is_told_only_when_the_next_request_sees_its_effects() {
 }
 
 #[actix_web::test]
+async fn status_is_pending_until_the_block_is_the_head() {
+    let node = Node::start();
+    let signed = node.network.signed(TRADER, 1);
+    let accepted = submit(&node, "", CBOR, codec::encode(&signed)).await.json();
+    let path = format!("/v1/transactions/{}", accepted["id"].as_str().unwrap());
+
+    node.chain.write(vec![(&signed).into()]);
+    assert_eq!(node.get(TRADER, &path).await.json()["status"], "pending");
+    node.chain.commit(vec![]);
+    assert_eq!(node.get(TRADER, &path).await.json()["status"], "committed");
+}
+
+#[actix_web::test]
 async fn a_sequence_is_taken_item_by_item() {
     let node = Node::start();
     let good: Vec<SignedTransaction> =

@@ -46,6 +46,15 @@ test("no default chooses a holder in the item of a list", () => {
   assert.deepEqual(usualOf(shape.each), { name: "" });
 });
 
+test("no schema chooses a holder by allowing only one", () => {
+  const properties = { bank: { const: "Rival" }, carrier: { enum: ["Rival"] }, grade: { const: "A" } };
+  const schema = { properties, required: Object.keys(properties) };
+  const type = { schema, keyed: { private: { holders: ["/bank", "/carrier"] } } };
+
+  const shape = shapeOf(type, { organisations: ["Farm", "Rival"], owner: "Farm" });
+  assert.deepEqual(JSON.parse(jsonOf(shape, usualOf(shape)).json), { grade: "A" });
+});
+
 test("a group whose inputs are emptied keeps what has no input", () => {
   const properties = { lab: { properties: { town: { type: "string" } } } };
   const empty = ({ lab }) => ({ lab: { ...lab, town: "" } });

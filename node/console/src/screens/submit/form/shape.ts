@@ -92,16 +92,16 @@ export function shapeOf(type: Definition, { organisations, owner, amended }: Set
     const { name, path, title, isRequired, isList, keywords } = field;
     const shape = isList ? ofList(field) : ofOne(field, keywords);
     const only = isRequired && shape.is === "choice" && shape.of.length === 1 ? shape.of[0] : undefined;
-    // A majority can change a default without the holders, so none may choose who gets a record.
+    // A majority can change the schema without the holders, so it must not choose who gets a record.
     const namesHolder = holderPaths.some((holder) => holder === path || holder.startsWith(`${path}.`));
-    const preset = namesHolder ? undefined : keywords.default;
+    const preset = namesHolder ? undefined : (only ?? keywords.default);
     return {
       name,
       title,
       ...(typeof keywords.description === "string" && { description: keywords.description }),
       isRequired,
       isLocked: amended !== undefined && [...key, ...fixed].includes(path),
-      usual: only ?? preset ?? (pathOf(type.policy?.organisation_in) === path ? owner : undefined),
+      usual: preset ?? (pathOf(type.policy?.organisation_in) === path ? owner : undefined),
       shape: { ...shape, ...(takesNull(keywords) && { orNull: true }) },
       ...(computed.includes(path) && { isComputed: true, isRequired: false, usual: undefined }),
     };

@@ -4,6 +4,7 @@ import json
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from threading import Event, Thread
 from unittest import mock
 
@@ -221,6 +222,35 @@ class Submitting(unittest.TestCase):
         ended.set()
         thread.join(5)
         self.assertEqual(errors, ["the ledger was closed"])
+
+    def test_busy_node_stays_first_if_no_other_could_take_its_place(self):
+        own = FakeNode(
+            self, lambda _, path, _body: (200, {}) if "status" in path else problem("too-many-requests", 429)
+        )
+        ledger = self.open(own, FakeNode(self, lambda *_: (200, {}), "Org02"), patience=0)
+
+        self.assertRaises(refusals.TooManyRequests, ledger.remark, "0" * 64, "for our own node")
+        ledger.status()
+        self.assertEqual(own.requests[-1][1], "/v1/status")
+
+    def test_busy_node_is_left_if_another_answers_or_refuses_for_good(self):
+        for answer in (200, {"height": 7}), problem("forbidden", 403):
+            busy = FakeNode(self, lambda *_: problem("not-ready", 503))
+            other = FakeNode(self, lambda *_, answer=answer: answer)
+            ledger = self.open(busy, other)
+            for _ in range(2):
+                with suppress(refusals.Forbidden):
+                    ledger.status()
+            self.assertEqual((len(busy.requests), len(other.requests)), (1, 2))
+
+    def test_busy_node_is_asked_again_once_the_other_has_committed_nothing(self):
+        def answer(_method, _path, body):
+            return problem("mempool-full", 429) if len(first.bodies()) == 2 else committed(body)
+
+        first = FakeNode(self, answer)
+        cut_off = FakeNode(self, lambda _method, _path, body: pending(body))
+        self.open(first, cut_off).submit({"number": 1}).committed()
+        self.assertEqual((len(first.bodies()), len(cut_off.bodies())), (3, 1))
 
     def test_requests_at_once_reach_the_healthy_node(self):
         healthy = FakeNode(self, lambda *_: (200, {"height": 7}))

@@ -60,6 +60,36 @@ describe("a request", () => {
     });
   }
 
+  test("still goes first to a node that was busy while no other could take its place", async () => {
+    const own = await node(({ path }) => (path === "/v1/status" ? status() : busy()), "Org01");
+    const other = await node(() => status(), "Org02");
+    const ledger = open([own, other], { patienceMs: 0 });
+
+    await assert.rejects(ledger.remark("0".repeat(64), "for our own node"), refusals.MempoolFull);
+    await ledger.status();
+    assert.equal(own.asked.at(-1).path, "/v1/status");
+  });
+
+  for (const [name, answer] of [
+    ["answers", () => ({ body: { height: 7 } })],
+    ["refuses for good", refusing],
+  ]) {
+    test(`goes first to the node that ${name} in place of a busy one`, async () => {
+      const [first, other] = [await node(busy), await node(answer)];
+      const ledger = open([first, other]);
+      await Promise.allSettled([ledger.status()]);
+      await Promise.allSettled([ledger.status()]);
+      assert.deepEqual([first.asked.length, other.asked.length], [1, 2]);
+    });
+  }
+
+  test("returns to a node that was busy once the other has not got a transaction committed", async () => {
+    const first = await node((question, times) => (times === 2 ? busy() : committed(question)));
+    const cutOff = await node(pending);
+    await (await open([first, cutOff]).submit(record)).committed();
+    assert.deepEqual([first.asked.length, cutOff.asked.length], [3, 1]);
+  });
+
   test("reaches the sound node also beside others", async () => {
     const sound = await node(() => ({ body: { height: 7 } }));
     const ledger = open([await node(silent), sound], { patienceMs: 0 });

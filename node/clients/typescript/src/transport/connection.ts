@@ -104,9 +104,14 @@ export class Connection {
     const latest = performance.now() + (request.patienceMs ?? this.patienceMs);
     for (let longest = PAUSE_MS; ; longest = Math.min(2 * longest, LONGEST_PAUSE_MS)) {
       const failures: LedgerError[] = [];
+      // The first node to refuse keeps its place if no other may be asked: it may have been busy for a moment.
+      let toLeave: Node | undefined;
       for (const node of this.nodes) {
         try {
           if (request.only && !request.only.includes(await node.owner(signal))) continue;
+          if (toLeave) this.leave(toLeave.url);
+          toLeave = undefined;
+
           const { query = {}, type, body, file, receive } = request;
           const question = { method, path: pathWith(path, query), type, body, file, receive, signal };
           return understood(accepted(await node.ask(question)), read);
@@ -115,8 +120,9 @@ export class Connection {
           if (signal.aborted) request.onDoubt?.();
           if (!mayBeThisNodes(error)) throw error;
           if (error instanceof Unanswered || (error instanceof Refused && error.status >= 500)) request.onDoubt?.();
+          if (error instanceof Refused && failures.length === 0) toLeave = node;
+          else this.leave(node.url);
           failures.push(error);
-          this.leave(node.url);
         }
       }
       const passing = failures.filter(isTransient);

@@ -85,20 +85,27 @@ class AsyncConnection:
         pause = _PAUSE
         while True:
             failures: dict[str, LedgerError] = {}
+            # The first node to refuse keeps its place if no other may be asked: it may have been busy for a moment.
+            to_leave: AsyncNode | None = None
             for node in self.nodes:
                 # Without a time limit each is asked at least once: the first may have failed during a long upload.
                 if failures and timeout is not None and time.monotonic() > began + timeout:
                     break
                 try:
-                    if only is None or await node.is_of(only):
-                        return await ask(node)
+                    if only is not None and not await node.is_of(only):
+                        continue
+                    if to_leave:
+                        self.leave(to_leave)
+                    to_leave = None
+                    return await ask(node)
                 except LedgerError as error:
                     if not error.may_be_this_nodes:
                         raise
+                    if isinstance(error, Refused) and not failures:
+                        to_leave = node
+                    else:
+                        self.leave(node)
                     failures[node.url] = error
-                else:
-                    continue
-                self.leave(node)
             if not failures:
                 owners = " or ".join(only or ())
                 raise LedgerError(f"only nodes of {owners} may answer this, and the user has none of them: add one")

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::third::minidlt;
 
-const COMMITS: [&str; 2] = ["cb2b8ab0", "522688c1"];
+const COMMITS: [&str; 3] = ["cb2b8ab0", "522688c1", "e945dafb"];
 const FILE: &str = "answers.jsonl";
 const QUERIES: [&str; 12] = [
     "record show lot L-0042",

@@ -4,6 +4,7 @@
 mod answers;
 mod fifth;
 mod fourth;
+mod sixth;
 mod third;
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
@@ -330,7 +331,7 @@ fn released_network_is_restored_and_fetched() {
     let releases = if figures::is_long() {
         commits()
     } else {
-        ["0556a389", "cb2b8ab0", "522688c1"].map(String::from).to_vec()
+        ["0556a389", "cb2b8ab0", "522688c1", "e945dafb"].map(String::from).to_vec()
     };
     with_each(&releases, "released::released_network_is_restored_and_fetched", |mut cluster| {
         let data = |node: usize| cluster.node(node).join("data");
@@ -419,12 +420,18 @@ fn released_network_is_opened_and_continues() {
             fifth::proves_offline(&cluster);
             fifth::has_the_same_views(&cluster);
         }
+        if sixth::is_in(&cluster) {
+            sixth::proves_offline(&cluster);
+        }
         memory.add(adopts_new_rules(&cluster));
         if fourth::is_in(&cluster) {
             fourth::continues(&cluster);
         }
         if fifth::is_in(&cluster) {
             fifth::continues(&cluster);
+        }
+        if sixth::is_in(&cluster) {
+            sixth::continues(&cluster);
         }
         if third::is_in(&cluster) {
             third::continues(&cluster);

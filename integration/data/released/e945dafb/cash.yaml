@@ -1,0 +1,4 @@
+decimals: 2
+issue: {organisation: Alpha, role: admin}
+keeper: Alpha
+spend: submitter

@@ -1,0 +1,4 @@
+decimals: 2
+keeper: Alpha
+authority: {organisation: Alpha, role: admin}
+dated: true

@@ -1,0 +1,5 @@
+schema: {type: object}
+key: [number]
+fixed: [kg]
+moves: [{book: stock, to: /producer, amount: /kg}]
+strict: true

@@ -1,0 +1,4 @@
+decimals: 0
+issue: {organisation: Alpha, role: admin}
+assets: lot
+unit: kg

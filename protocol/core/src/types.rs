@@ -84,8 +84,9 @@ impl RulesVersion {
     pub const FIFTH: Self = Self(5);
     /// An upgrade needs the new version's approvals, and the fields of steps have room of their own.
     pub const SIXTH: Self = Self(6);
+    pub const SEVENTH: Self = Self(7);
     /// The newest version that this program knows.
-    pub const LATEST: Self = Self::SIXTH;
+    pub const LATEST: Self = Self::SEVENTH;
 
     pub const fn new(version: u32) -> Self {
         Self(version)

@@ -96,6 +96,7 @@ lint() {
     step "shell scripts" check_shell
     step "formatting" formatting
     step "imports: no cycles, and none from a later folder" imports
+    step "versions of the rules: compared in one file" python3 integration/versions.py
     step "features: the same in each build" same_features
     step "unit tests: all are run" unit_tests_are_run
     step "the clients and the console" lint_clients

@@ -80,7 +80,7 @@ pub struct Alive {
     /// In the first message on a connection: the version of the rules that is in force on the
     /// sender's ledger. Left out in the first version, in later messages, and for a program that
     /// knows the first version only.
-    #[serde(default, skip_serializing_if = "RulesVersion::is_first")]
+    #[serde(default, skip_serializing_if = "RulesVersion::is_unnamed")]
     pub rules: RulesVersion,
     /// In the first message on a connection: the version of the sender's program, for operators. It
     /// decides nothing. Left out for a program that knows the first version of the rules only.

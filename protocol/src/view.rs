@@ -156,7 +156,7 @@ pub struct BlockView<T = TransactionView> {
     pub results_root: Hash,
     pub state_root: Hash,
     /// Left out in the first version.
-    #[serde(default, skip_serializing_if = "RulesVersion::is_first")]
+    #[serde(default, skip_serializing_if = "RulesVersion::is_unnamed")]
     pub rules: RulesVersion,
     /// Only in the first block after a recovery of the network.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -167,12 +167,9 @@ pub enum KeyKind {
 impl KeyKind {
     pub const ALL: [Self; 3] = [Self::Secp256k1, Self::Ed25519, Self::P256];
 
-    /// The first version of the rules by which members may have such a key.
-    pub fn since(self) -> RulesVersion {
-        match self {
-            Self::Secp256k1 => RulesVersion::FIRST,
-            Self::Ed25519 | Self::P256 => RulesVersion::SECOND,
-        }
+    /// Whether members may have such a key under these rules.
+    pub fn is_allowed_by(self, rules: RulesVersion) -> bool {
+        self == Self::Secp256k1 || rules.has_all_key_kinds()
     }
 }
 

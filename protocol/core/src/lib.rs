@@ -15,6 +15,7 @@ pub mod limits;
 pub mod merkle;
 pub mod private;
 pub mod quotation;
+mod rules_version;
 pub mod sha256;
 pub mod types;
 pub mod verified;

@@ -103,12 +103,12 @@ pub const MAX_GENESIS_BYTES: usize = 16 << 20;
 
 /// Most endorsements of one transaction by these rules.
 pub fn max_endorsements(rules: RulesVersion) -> usize {
-    if rules.is_first() { FIRST_MAX_ENDORSEMENTS } else { MAX_ENDORSEMENTS }
+    if rules.has_more_endorsements() { MAX_ENDORSEMENTS } else { FIRST_MAX_ENDORSEMENTS }
 }
 
 /// Longest time from `created` to `expires` of a transaction by these rules, in milliseconds.
 pub fn max_lifetime_millis(rules: RulesVersion) -> u64 {
-    if rules < RulesVersion::THIRD { MAX_LIFETIME_MILLIS } else { LONGEST_LIFETIME_MILLIS }
+    if rules.has_long_lifetimes() { LONGEST_LIFETIME_MILLIS } else { MAX_LIFETIME_MILLIS }
 }
 
 const _: () = {

@@ -14,6 +14,7 @@ use serde::{
 use thiserror::Error;
 
 use crate::codec::clip;
+pub use crate::rules_version::RulesVersion;
 
 /// The position of a block in the chain. Genesis has height 0.
 #[derive(
@@ -57,63 +58,6 @@ impl Height {
 }
 
 impl fmt::Display for Height {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
-/// A version of the rules by which all nodes judge a block and compute its results.
-/// `rules/src/registry/rules.rs` tells how another version comes in force.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(transparent)]
-#[schemars(inline, description = "")]
-pub struct RulesVersion(u32);
-
-impl RulesVersion {
-    /// The rules of the first release.
-    pub const FIRST: Self = Self(1);
-    /// CAs are checked, and bounds in schemas are exact.
-    pub const SECOND: Self = Self(2);
-    /// Records can have a key.
-    pub const THIRD: Self = Self(3);
-    /// Offers can be withdrawn, and a signature covers what a step changes and what a link names.
-    pub const FOURTH: Self = Self(4);
-    /// A record keeps the version of its type that was signed, and a book can have an authority.
-    pub const FIFTH: Self = Self(5);
-    /// An upgrade needs the new version's approvals, and the fields of steps have room of their own.
-    pub const SIXTH: Self = Self(6);
-    pub const SEVENTH: Self = Self(7);
-    /// The newest version that this program knows.
-    pub const LATEST: Self = Self::SEVENTH;
-
-    pub const fn new(version: u32) -> Self {
-        Self(version)
-    }
-
-    pub const fn get(self) -> u32 {
-        self.0
-    }
-
-    pub fn is_first(&self) -> bool {
-        *self == Self::FIRST
-    }
-
-    /// The first release that knows this version: each new version of the rules comes with a new
-    /// minor version.
-    pub fn release(self) -> String {
-        format!("0.{}.0", self.0)
-    }
-}
-
-impl Default for RulesVersion {
-    fn default() -> Self {
-        Self::FIRST
-    }
-}
-
-impl fmt::Display for RulesVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
     }

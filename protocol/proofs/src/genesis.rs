@@ -25,8 +25,8 @@ use minidlt_core::{
     vote::{ConsensusMode, Synchronise},
 };
 use minidlt_rules::registry::{
-    Book, Entry, Node, OWN_ROLES_SINCE, Organisation, Policy, PolicyEntry, PolicyError, Registry,
-    Role, UnfitRules, User, policies,
+    Book, Entry, Node, Organisation, Policy, PolicyEntry, PolicyError, Registry, Role, UnfitRules,
+    User, policies,
 };
 
 pub use self::{
@@ -42,7 +42,7 @@ pub struct Genesis {
     pub network: Name,
     pub created: Timestamp,
     /// The version of the rules with which the network begins. Left out in the first.
-    #[serde(default, skip_serializing_if = "RulesVersion::is_first")]
+    #[serde(default, skip_serializing_if = "RulesVersion::is_unnamed")]
     pub rules: RulesVersion,
     pub consensus: ConsensusMode,
     pub timeouts: Timeouts,
@@ -116,11 +116,11 @@ pub enum GenesisError {
     Book { name: Name, reason: String },
     #[error(transparent)]
     Rules(UnfitRules),
-    #[error("{list}: {name} has a key of {kind}, which takes 'rules: {}'", .kind.since())]
+    #[error("{list}: {name} has a key of {kind}, which takes 'rules: 2' or later")]
     KeyKind { list: &'static str, name: String, kind: KeyKind },
     #[error(
         "{list}: {name} has a role of the network's own or a 'count', which takes 'rules: \
-         {OWN_ROLES_SINCE}'"
+         3' or later"
     )]
     OwnRoles { list: &'static str, name: String },
     #[error("{size} bytes encoded, at most {MAX_GENESIS_BYTES} are accepted")]
@@ -262,7 +262,9 @@ impl Genesis {
         // A recovery genesis takes over the policies as they are, and nobody could repair them any
         // more.
         let may_lack = |name: &str| {
-            self.predecessor.is_some() && !self.rules.is_first() && !policies::is_used(name)
+            self.predecessor.is_some()
+                && self.rules.ignores_unused_policies()
+                && !policies::is_used(name)
         };
         self.policies.iter().filter(|(name, _)| !may_lack(name.as_str())).try_for_each(
             |(name, policy)| {
@@ -342,7 +344,7 @@ impl Genesis {
         let users =
             self.users.iter().map(|user| ("users", user.identity(), user.public_key.kind()));
 
-        match nodes.chain(users).find(|(_, _, kind)| kind.since() > self.rules) {
+        match nodes.chain(users).find(|(_, _, kind)| !kind.is_allowed_by(self.rules)) {
             Some((list, name, kind)) => {
                 Err(GenesisError::KeyKind { list, name: name.to_string(), kind })
             }
@@ -353,7 +355,7 @@ impl Genesis {
     /// Checks the custom roles that the network defines, and that the rules version allows them.
     fn check_roles(&self) -> Result<(), GenesisError> {
         for user in self.users.iter().filter(|user| user.own_roles() > 0) {
-            if self.rules < OWN_ROLES_SINCE {
+            if !self.rules.has_own_roles() {
                 return Err(GenesisError::OwnRoles {
                     list: "users",
                     name: user.identity().to_string(),
@@ -362,7 +364,7 @@ impl Genesis {
             size("roles of the network's own for one user", user.own_roles(), MAX_OWN_ROLES)?;
         }
 
-        match self.policies.iter().find(|(_, policy)| policy.since() > self.rules) {
+        match self.policies.iter().find(|(_, policy)| !policy.is_allowed_by(self.rules)) {
             Some((name, _)) => {
                 Err(GenesisError::OwnRoles { list: "policies", name: name.to_string() })
             }

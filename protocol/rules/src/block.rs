@@ -48,7 +48,7 @@ pub struct Header {
     pub results_root: Hash,
     pub state_root: Hash,
     /// The rules by which the block was made. Left out in the first version.
-    #[serde(default, skip_serializing_if = "RulesVersion::is_first")]
+    #[serde(default, skip_serializing_if = "RulesVersion::is_unnamed")]
     pub rules: RulesVersion,
 }
 

@@ -98,7 +98,7 @@ const PROSE: [(&str, &str); 3] =
 impl ExecutionResult {
     /// A failure as blocks of these rules hold it.
     pub fn failed(error: &ErrorDetail, rules: RulesVersion) -> Self {
-        if rules < RulesVersion::FOURTH {
+        if !rules.has_coded_failures() {
             return Self::Failed { reason: sentence(error) };
         }
         let mut values = flat(error);

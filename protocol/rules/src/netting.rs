@@ -11,8 +11,6 @@
 
 use minidlt_core::{private::PrivateContent, types::RulesVersion};
 
-/// From these rules on, a keeper nets transactions.
-pub const SINCE: RulesVersion = RulesVersion::FIFTH;
 /// Limit: most transactions that a run has a keeper net. Each waits for its commit in a request of
 /// its own.
 pub const MAX_GROUP_TRANSACTIONS: usize = 100;

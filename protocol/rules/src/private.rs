@@ -218,9 +218,6 @@ pub struct Purge {
 }
 
 impl PrivateRecord {
-    /// The first version of the rules with private records.
-    pub const SINCE: RulesVersion = RulesVersion::SECOND;
-
     /// One without a type or a term.
     pub fn new(root: Hash, holders: Vec<Name>) -> Self {
         let [readers, first_holders, joining, leaving] = Default::default();
@@ -332,7 +329,7 @@ impl PrivateRecord {
         let policy = self.definition(registry)?.policy.as_ref()?;
         let holders_judge = match self.keyed {
             None | Some(PrivateEdit::Create { .. }) => {
-                registry.rules >= keyed::SINCE && policy.looks_into_records()
+                registry.rules.has_private_signers_by_content() && policy.looks_into_records()
             }
             Some(_) => true,
         };
@@ -435,7 +432,7 @@ impl PrivateRecord {
     /// Whether it may be the step of an old record, so that its schema can be checked only with the
     /// replaced content.
     pub(crate) fn may_be_step(&self, of: &RecordType, rules: RulesVersion) -> bool {
-        rules >= Check::SINCE
+        rules.lets_unfit_records_step()
             && matches!(self.keyed, Some(PrivateEdit::Amend { .. }))
             && of.states().is_some()
     }
@@ -486,7 +483,7 @@ pub fn check_attachments(
 
 fn check_rules(registry: &Registry) -> Result<(), PrivateRefused> {
     let in_force = registry.rules;
-    if in_force < PrivateRecord::SINCE { Err(PrivateRefused::Rules { in_force }) } else { Ok(()) }
+    if !in_force.has_private_records() { Err(PrivateRefused::Rules { in_force }) } else { Ok(()) }
 }
 
 fn check_holders(holders: &[Name]) -> Result<(), String> {

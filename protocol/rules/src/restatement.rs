@@ -43,9 +43,6 @@ impl Decision {
 }
 
 impl Restatement<'_> {
-    /// The first rules with restatements, and with a keeper's mark on accounts that it lacks.
-    pub const SINCE: RulesVersion = RulesVersion::FIFTH;
-
     /// The record whose reservation it releases.
     pub fn released(&self) -> Option<Hash> {
         Some(self.decision.follows).filter(|record| *record != Hash::ZERO)
@@ -77,11 +74,8 @@ impl Restatement<'_> {
 
     pub(crate) fn permit(&self, author: &Identity, registry: &Registry) -> Result<(), String> {
         let keeper = registry.books.get(self.book).and_then(|book| book.keeper.as_ref());
-        if registry.rules < Self::SINCE {
-            Err(format!(
-                "a restatement requires version {0} of the rules (minidlt rules adopt {0})",
-                Self::SINCE
-            ))
+        if !registry.rules.has_restatements() {
+            Err("a restatement requires version 5 of the rules; see minidlt rules adopt".into())
         } else if keeper != Some(&author.organisation)
             || !registry.has_role(author, Role::Admin.into())
         {

@@ -173,7 +173,7 @@ impl Schema {
 
     /// Compiles a schema as this version of the rules does, with that version's error messages.
     pub fn compile_by(content: &Content, rules: RulesVersion) -> Result<Self, SchemaError> {
-        Self::compile_in(rules.into(), content, rules >= RulesVersion::THIRD)
+        Self::compile_in(rules.into(), content, rules.has_extended_schemas())
     }
 
     /// Compiles a schema as a basic one. If that fails and `may_be_extended` is set, compiles it as
@@ -221,7 +221,7 @@ impl Schema {
     /// Checks that this version of the rules accepts the schema.
     pub fn check_rules(&self, in_force: RulesVersion) -> Result<(), SchemaError> {
         match &self.0.engine {
-            Engine::Extended(_, reason) if in_force < RulesVersion::THIRD => {
+            Engine::Extended(_, reason) if !in_force.has_extended_schemas() => {
                 Err(SchemaError::Rules { in_force, reason: reason.clone().into() })
             }
             _ => Ok(()),

@@ -24,9 +24,6 @@ use minidlt_core::{
 };
 use minidlt_state::{Prefetch, StateError, StateReader, StateRow, value};
 
-/// The first version of the rules with withdrawals.
-pub const SINCE: RulesVersion = RulesVersion::FOURTH;
-
 /// Takes back a signature on a transaction, for good. If an admin is the author, it takes back
 /// those of all users of the organisation. It fails if that transaction has taken effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -58,8 +55,8 @@ pub enum Mark {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum WithdrawalRefused {
     #[error(
-        "withdrawals are on the ledger from version {SINCE} of the rules on, and version {0} is in \
-         force; the members can agree on newer ones (minidlt rules adopt {SINCE})"
+        "withdrawals are on the ledger from version 4 of the rules on, and version {0} is in \
+         force; the members can agree on newer ones (minidlt rules adopt 4)"
     )]
     Rules(RulesVersion),
     #[error(
@@ -105,7 +102,7 @@ impl Withdrawal {
         author: &Identity,
         registry: &Registry,
     ) -> Result<(), WithdrawalRefused> {
-        if registry.rules < SINCE {
+        if !registry.rules.has_withdrawals() {
             return Err(WithdrawalRefused::Rules(registry.rules));
         }
         if !registry.users.contains_key(&self.user) {
@@ -120,7 +117,7 @@ impl Withdrawal {
 
     /// Whether a submitter replaces a colleague's offer with it.
     pub(crate) fn replaces_offer(&self, author: &Identity, registry: &Registry) -> bool {
-        registry.rules >= RulesVersion::FIFTH
+        registry.rules.lets_colleagues_withdraw()
             && self.replaced
             && *author != self.user
             && author.organisation == self.user.organisation
@@ -179,7 +176,7 @@ pub(crate) fn find_mark(
     reader: &(impl StateReader + ?Sized),
     registry: &Registry,
 ) -> Result<Option<Mark>, StateError> {
-    if registry.rules < SINCE || registry.nodes.contains_key(signer) {
+    if !registry.rules.has_withdrawals() || registry.nodes.contains_key(signer) {
         return Ok(None);
     }
     let read = |key: Vec<u8>| {

@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::{entry::Entry, view::Bookkeeping};
 use crate::{
     books::{
-        BalanceId, BalanceTree, BookTable, Control, Journal, Movement, OUTSTANDING, movements_under,
+        BalanceId, BalanceTree, BookTable, Control, Journal, Movement, OUTSTANDING,
+        ordered_movements,
     },
     codec,
     day::Day,
@@ -217,7 +218,7 @@ impl Bookkeeping<'_> {
         }
 
         let records: Vec<_> = entries.into_iter().map(|entry| entry.moved).collect();
-        for (id, movement, _) in movements_under(rules, transaction, &records) {
+        for (id, movement, _) in ordered_movements(rules, transaction, &records) {
             let organisation = id.organisation(keeper);
             let BalanceId { book, account, asset } = id;
             if let Some(draft) = drafts.0.get_mut(&(book, organisation)) {

@@ -91,7 +91,7 @@ pub enum FindingError {
 impl ProvenFinding {
     /// What is not proven.
     pub fn caveat(&self) -> Option<String> {
-        (self.rules < Basis::SINCE).then(|| {
+        (!self.rules.keeper_rechecks()).then(|| {
             format!(
                 "under rules version {}, a keeper checks a record only when it endorses it; this \
                  does not show that the issuer, the schema and the members were the same then",

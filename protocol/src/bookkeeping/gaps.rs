@@ -37,9 +37,9 @@ pub struct BlockedAccounts {
 impl BlockedAccounts {
     /// What to do about it.
     pub fn remedy(&self, book: &Name, keeper: &Name, rules: RulesVersion) -> String {
-        let since = Restatement::SINCE;
-        let adopt = (rules < since)
-            .then(|| format!("the members upgrade (minidlt rules adopt {since}), and "));
+        let adopt = rules.is_retired().then(|| {
+            format!("the members upgrade (minidlt rules adopt {}), and ", RulesVersion::LATEST)
+        });
         format!(
             "start a node that has it, or restore it from an archive; if it is lost for good, {}an \
              admin of {keeper} restates it (minidlt book restate {book} {})",

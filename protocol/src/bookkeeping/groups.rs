@@ -49,7 +49,7 @@ impl WaitingGroups {
         books: &Bookkeeping<'_>,
         now: Timestamp,
     ) -> Result<(), StateError> {
-        if books.registry.rules < netting::SINCE {
+        if !books.registry.rules.has_netting() {
             return Ok(());
         }
         let known = std::mem::take(self).arrivals;

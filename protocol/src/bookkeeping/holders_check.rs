@@ -86,7 +86,7 @@ impl<'a> Recheck<'a> {
         number: u64,
     ) -> Result<Self, StateError> {
         // Up to rules 4, a decision names no block.
-        if registry.rules < Basis::SINCE {
+        if !registry.rules.keeper_rechecks() {
             let height = Height::new(committed.entry.height.get() - 1);
             let moment = Moment { height, ..committed.entry.moment() };
             return Ok(Self::new(ledger, registry, contents, holder, moment, Role::Auditor));

@@ -284,7 +284,7 @@ impl<'b, 'a> Selection<'b, 'a> {
             Verdict::Refuse => self.refused.push(transaction.id),
             Verdict::Uncovered(candidate) => {
                 self.refused.push(transaction.id);
-                if self.progress.books.registry.rules >= netting::SINCE {
+                if self.progress.books.registry.rules.has_netting() {
                     self.uncovered.add(candidate);
                 }
             }

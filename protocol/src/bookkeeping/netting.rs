@@ -12,12 +12,11 @@ use std::collections::BTreeSet;
 
 use super::progress::{Candidate, Progress, Verdict};
 use crate::{
-    books::{BalanceId, BookTable, ExtractSizes, Journal, Movement, movements_under},
+    books::{BalanceId, BookTable, ExtractSizes, Journal, Movement, ordered_movements},
     decimal::Decimal,
     keyed::Moment,
-    netting::SINCE,
     state::StateError,
-    types::Hash,
+    types::{Hash, RulesVersion},
 };
 
 /// Limit: how often a keeper drops payments from a set that it tries to net. Then it gives up on
@@ -127,6 +126,7 @@ impl<'a> NettingSet<'a> {
 }
 
 fn movements(candidate: &Candidate<'_>) -> impl Iterator<Item = (BalanceId, Movement)> {
-    movements_under(SINCE, candidate.transaction.id, &candidate.moved)
+    let rules = RulesVersion::first_with(RulesVersion::has_netting);
+    ordered_movements(rules, candidate.transaction.id, &candidate.moved)
         .map(|(id, movement, _)| (id, movement))
 }

@@ -256,7 +256,7 @@ impl<'b, 'a> Progress<'b, 'a> {
         // from netted ones.
         let mut issued =
             candidate.moved.iter().flat_map(|record| record.issued_records(self.books.registry));
-        if self.books.registry.rules >= netting::SINCE
+        if self.books.registry.rules.refuses_circular_assets()
             && issued.any(|(book, asset)| earlier.inputs.contains(&(book.clone(), asset.clone())))
         {
             return Ok(Err(Verdict::Postpone));
@@ -347,7 +347,7 @@ impl<'a> Bookkeeping<'a> {
     fn needs_blocked(&self, entry: &Entry<'_>, blocked: &Blocked<'_>) -> bool {
         blocked.iter().filter(|(book, _)| entry.books.contains(*book)).any(
             |(book, organisations)| {
-                if self.registry.rules < Restatement::SINCE {
+                if !self.registry.rules.has_restatements() {
                     return entry
                         .private
                         .holders

@@ -85,7 +85,7 @@ impl<'a> Bookkeeping<'a> {
                 .iter()
                 .flat_map(|entry| entry.moved.issued_records(self.registry))
                 .any(|(book, asset)| earlier_inputs.contains(&(book.clone(), asset.clone())));
-            if issues_earlier_input && rules >= netting::SINCE {
+            if issues_earlier_input && rules.refuses_circular_assets() {
                 transaction.add_extracts(&mut invalid, self.registry);
             }
             for (book, asset) in entries.iter().flat_map(|entry| entry.moved.inputs(self.registry))

@@ -282,7 +282,7 @@ impl<'v, 'a> RecordAuditor<'v, 'a> {
     /// Returns whether the keeper had to repeat the holders' check when it decided. Up to rules 4,
     /// it checks a transaction only when it endorses it.
     fn keeper_rechecks(&self) -> bool {
-        self.registry.rules >= Basis::SINCE
+        self.registry.rules.keeper_rechecks()
     }
 
     /// Returns whether this node has made the whole holders' check under the same registry. A

@@ -11,7 +11,7 @@ use super::{
     stated_move::{self, StatedMove},
 };
 use crate::{
-    books::{Control, RecordTransfers, Transfer, movements, organisation_of},
+    books::{Control, RecordTransfers, Transfer, ordered_movements, organisation_of},
     codec,
     decimal::Decimal,
     decision::{Decision, ExtractRoots},
@@ -19,7 +19,7 @@ use crate::{
     private::PrivateContent,
     registry::Book,
     transaction::Content,
-    types::{Hash, Identity, Name},
+    types::{Hash, Identity, Name, RulesVersion},
 };
 
 /// What a restatement says about one organisation's accounts in one book.
@@ -168,13 +168,16 @@ impl Worksheet {
 impl StatedExtract {
     /// Turns the stated moves into the extract of one organisation's accounts.
     pub(super) fn extract(&self, book: &Name, organisation: &Name, keeper: &Name) -> Extract {
+        // Restatements commit to this order of lines, whatever the rules of their blocks.
+        let rules = RulesVersion::last_without(RulesVersion::self_transfer_needs_cover);
+
         let mut lines = Vec::new();
         let by_transaction =
             self.records.chunk_by(|record, next| record.transaction == next.transaction);
         for records in by_transaction {
             let transfers: Vec<_> =
                 records.iter().enumerate().map(|(index, record)| record.transfers(index)).collect();
-            for (id, movement, _) in movements(records[0].transaction, &transfers) {
+            for (id, movement, _) in ordered_movements(rules, records[0].transaction, &transfers) {
                 if id.book == *book && id.organisation(keeper) == *organisation {
                     lines.push(ExtractLine { account: id.account, asset: id.asset, movement });
                 }

@@ -147,7 +147,7 @@ impl ContentCheck<'_> {
         if !books.is_blocked(self.transaction).unwrap_or(false) {
             return Ok(());
         }
-        let why = if books.registry.rules < Restatement::SINCE {
+        let why = if !books.registry.rules.has_restatements() {
             "the keeper lacks an extract of the book; try again. If this lasts, see minidlt status \
              there; after minidlt rules adopt 5, only the affected accounts wait"
         } else {

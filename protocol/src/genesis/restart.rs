@@ -76,7 +76,7 @@ pub(super) fn check(
     genesis: &Genesis,
     predecessor: &Predecessor,
 ) -> Result<Registry, RecoveryGenesisError> {
-    if genesis.rules >= keyed::SINCE || predecessor.genesis.continued().is_some() {
+    if genesis.rules.continues_chain_on_recovery() || predecessor.genesis.continued().is_some() {
         return Err(RecoveryGenesisError::Form);
     }
     let (changes, after) = executed(predecessor)?;

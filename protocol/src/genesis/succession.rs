@@ -63,7 +63,9 @@ pub(super) fn suspend(
         match suspended {
             // Members can give the type another policy on the new chain. On the old one, nobody
             // can.
-            Err(ChangeRefused::BadTypePolicy { .. }) if !registry.rules.is_first() => {
+            Err(ChangeRefused::BadTypePolicy { .. })
+                if registry.rules.recovers_despite_type_policies() =>
+            {
                 let lost = Node {
                     standing: MemberStatus::Suspended,
                     revision: revision + 1,

@@ -96,7 +96,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     pub(super) fn update_bases(&mut self, header: &Header) -> Result<(), StateError> {
         let registry = Arc::clone(&self.registry);
         let keepers: BTreeSet<_> = registry.books.values().flat_map(|book| &book.keeper).collect();
-        if header.rules < Basis::SINCE || keepers.is_empty() || self.writes.is_empty() {
+        if !header.rules.keeper_rechecks() || keepers.is_empty() || self.writes.is_empty() {
             return Ok(());
         }
 

@@ -39,9 +39,9 @@ pub const MAX_IMPORTS: u64 = 64;
 /// The first version of the rules that has a function of the interface.
 pub fn since(name: &str) -> RulesVersion {
     match name {
-        KEYED_RECORD => RulesVersion::THIRD,
-        BALANCE => RulesVersion::FOURTH,
-        _ => RulesVersion::FIRST,
+        KEYED_RECORD => RulesVersion::first_with(RulesVersion::lets_contracts_read_keyed_records),
+        BALANCE => RulesVersion::first_with(RulesVersion::lets_contracts_read_balances),
+        _ => RulesVersion::default(),
     }
 }
 

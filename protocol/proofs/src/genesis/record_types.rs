@@ -8,7 +8,7 @@ use minidlt_core::{
     content::Content,
     limits::MAX_RECORD_TYPES,
     private::is_false,
-    types::{Name, Timestamp},
+    types::{Name, RulesVersion, Timestamp},
 };
 use minidlt_rules::{
     governance::SetRecordType,
@@ -85,7 +85,7 @@ impl Genesis {
                 reason: reason.to_string(),
             };
             let is_new = book.revision == 0 && book.closed_through().is_none();
-            if self.rules < Book::SINCE || self.predecessor.is_some() || !is_new {
+            if !self.rules.has_books() || self.predecessor.is_some() || !is_new {
                 return Err(wrong(
                     &"a genesis lists only the new books of a new network, from 'rules: 4' on",
                 ));
@@ -109,19 +109,19 @@ impl Genesis {
                 name: name.clone(),
                 reason: reason.to_string(),
             };
-            if self.rules < keyed::SINCE {
+            if !self.rules.has_keyed_records() {
                 return Err(wrong(&format_args!(
                     "a genesis has types from 'rules: {}' on",
-                    keyed::SINCE
+                    RulesVersion::first_with(RulesVersion::has_keyed_records)
                 )));
             }
             if let Some(privacy) =
                 definition.keyed.as_ref().and_then(|rules| rules.private.as_ref())
             {
-                if self.rules < Privacy::SINCE {
+                if !self.rules.has_private_types() {
                     return Err(wrong(&format_args!(
                         "a type has 'private' from 'rules: {}' on",
-                        Privacy::SINCE
+                        RulesVersion::first_with(RulesVersion::has_private_types)
                     )));
                 }
                 if *privacy != privacy.as_written() {
@@ -130,20 +130,20 @@ impl Genesis {
                     ));
                 }
             }
-            if self.rules < Check::SINCE
+            if !self.rules.has_checks()
                 && registry.record_types.get(name).is_some_and(RecordType::has_checks)
             {
                 return Err(wrong(&format_args!(
                     "a type has 'checks' from 'rules: {}' on",
-                    Check::SINCE
+                    RulesVersion::first_with(RulesVersion::has_checks)
                 )));
             }
-            if self.rules < Book::SINCE
+            if !self.rules.has_books()
                 && definition.keyed.as_ref().is_some_and(KeyRules::uses_books)
             {
                 return Err(wrong(&format_args!(
                     "a type has 'moves' from 'rules: {}' on",
-                    Book::SINCE
+                    RulesVersion::first_with(RulesVersion::has_books)
                 )));
             }
             if let Some(since) =

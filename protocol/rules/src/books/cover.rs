@@ -54,7 +54,7 @@ pub(super) struct Violation {
 impl Cover<'_> {
     /// Checks that the balance allows all the movements, and returns the first violation.
     pub fn check(&self, rules: RulesVersion) -> Result<(), Violation> {
-        if rules < RulesVersion::FIFTH {
+        if !rules.has_cover_with_controls() {
             return self.check_under_rules_4();
         }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use super::{
     cover::{AppliedMovement, Controls, Cover, Violation},
-    record_transfers::{RecordTransfers, made_of_itself, movements_under},
+    record_transfers::{RecordTransfers, made_of_itself, ordered_movements},
     table::{BalanceEntry, BalanceId, BookTable, Movement},
 };
 use crate::{
@@ -97,7 +97,7 @@ impl Journal {
         }
 
         let mut edit_by_position = Vec::with_capacity(2 * records.len());
-        let movements = movements_under(registry.rules, transaction, records);
+        let movements = ordered_movements(registry.rules, transaction, records);
         let batch = movements.map(|(id, movement, edit)| {
             edit_by_position.push(edit);
             (id, movement)

@@ -54,7 +54,7 @@ pub use self::{
     journal::{CoverFailure, Journal, MAX_POSTING_MOVEMENTS},
     moves::{ExtractSizes, MAX_EXTRACT_BYTES, Moves},
     order::{Side, Turn},
-    record_transfers::{RecordTransfers, made_of_itself, movements, movements_under},
+    record_transfers::{RecordTransfers, made_of_itself, ordered_movements},
     table::{BalanceEntry, BalanceId, BookTable, Funds, Movement, OUTSTANDING},
     transfer::Transfer,
     tree::{BalanceLeaf, BalanceOpening, BalanceTree},

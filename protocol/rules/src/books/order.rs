@@ -36,7 +36,7 @@ pub enum Turn {
 impl Transfer {
     /// Returns the [sides](Self::sides) of the transfer as this version of the rules posts them.
     pub fn posted_sides(&self, rules: RulesVersion) -> impl Iterator<Item = Side<'_>> {
-        let is_self_transfer = rules >= RulesVersion::FIFTH && self.from == self.to;
+        let is_self_transfer = rules.self_transfer_needs_cover() && self.from == self.to;
         let is_reversal = self.amount < Decimal::ZERO;
         let needs_cover = is_self_transfer && self.amount > self.released_reservation();
 

@@ -148,17 +148,9 @@ fn check_names_keep_assets(
     Ok(())
 }
 
-/// Returns the [movements](movements_under) of a transaction under version 4 of the rules.
-pub fn movements(
-    transaction: Hash,
-    records: &[RecordTransfers],
-) -> impl Iterator<Item = (BalanceId, Movement, &RecordTransfers)> {
-    movements_under(RulesVersion::FOURTH, transaction, records)
-}
-
 /// Returns the movements of a transaction in the order of posting, each with its balance and its
 /// edit. `rules` are those of the transaction's block.
-pub fn movements_under(
+pub fn ordered_movements(
     rules: RulesVersion,
     transaction: Hash,
     records: &[RecordTransfers],

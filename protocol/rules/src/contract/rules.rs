@@ -440,8 +440,10 @@ fn check(name: &Name, contract: &Contract, registry: &Registry) -> Result<(), Co
     let after: Vec<&Contract> = others.chain([contract]).collect();
     // Members make room by stopping contracts. Only the first version of the rules counts stopped
     // contracts towards the network's limits.
-    let counts =
-        |one: &&&Contract| registry.rules.is_first() || one.standing != ContractStatus::Stopped;
+    let counts = |one: &&&Contract| {
+        !registry.rules.frees_limits_of_stopped_contracts()
+            || one.standing != ContractStatus::Stopped
+    };
     let all = || after.iter().filter(counts);
     let own = || after.iter().filter(|one| one.author.organisation == contract.author.organisation);
     // Only modules that nodes keep compiled count.

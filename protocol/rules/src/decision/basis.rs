@@ -77,9 +77,6 @@ impl From<KeeperEntry> for Basis {
 }
 
 impl Basis {
-    /// From these rules on, a keeper repeats the holders' check when it decides.
-    pub const SINCE: RulesVersion = RulesVersion::FIFTH;
-
     pub fn read(reader: &(impl StateReader + ?Sized), keeper: &Name) -> Result<Self, StateError> {
         // Read first: if the ledger moves on meanwhile, the decision is stale, and no block takes
         // it.
@@ -121,7 +118,7 @@ impl Basis {
 
 impl Decision {
     /// The block as of which its keeper has read the ledger. It has no meaning before
-    /// [`Basis::SINCE`].
+    /// version 5 of the rules.
     pub fn read_at(&self) -> Moment {
         let number = |start: usize| {
             u64::from_be_bytes(std::array::from_fn(|at| self.follows.as_bytes()[start + at]))

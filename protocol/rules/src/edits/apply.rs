@@ -220,8 +220,7 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
 
         // Rules 3 do not ask whether the signers can have seen a record.
         let may_have_missed: &IsRecent<'_> = &|id, time| signing.may_have_missed(id, time);
-        let is_recent =
-            if registry.rules >= RulesVersion::FOURTH { Some(may_have_missed) } else { None };
+        let is_recent = if registry.rules.binds_bare_keys() { Some(may_have_missed) } else { None };
 
         let names =
             references(row.version.rules, &revision.content).map_err(|cause| row.refuse(cause))?;

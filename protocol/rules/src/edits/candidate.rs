@@ -23,10 +23,7 @@ use super::{
 use crate::{
     detail::{ErrorDetail, pointer},
     keyed::{Difference, Reference, TypeVersion, references, step_between},
-    registry::{
-        Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Step, VERSIONS_SINCE,
-        outer_field,
-    },
+    registry::{Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Step, outer_field},
     schema::SchemaMismatch,
 };
 use minidlt_core::{
@@ -36,11 +33,6 @@ use minidlt_core::{
 
 /// The deadline of checks that hold at any later time.
 pub const NO_DEADLINE: Timestamp = Timestamp::from_millis(u64::MAX);
-
-/// From these rules on, a content that fits its whole schema needs no look at the one that it
-/// replaces. Earlier rules ask [`Candidate::step_fit`] first, whose engine differs from that of
-/// basic schemas for numbers above 2^53.
-pub(super) const WHOLE_FIT_SINCE: RulesVersion = RulesVersion::FIFTH;
 
 /// Whether a check needs more than the edit itself.
 pub(crate) fn needs_ledger(uses: &Uses) -> bool {
@@ -142,7 +134,7 @@ impl<'a> Candidate<'a> {
             return Some(Self { before, scope: Scope::OnlyAlways, ..Self::new(of, last) });
         };
         let new = Self::new(of, content);
-        let Some(replaced) = before.filter(|_| registry.rules >= Check::SINCE) else {
+        let Some(replaced) = before.filter(|_| registry.rules.lets_unfit_records_step()) else {
             return Some(Self { before, ..new });
         };
         let mut usual = new.replacing(replaced, &derivation.difference);
@@ -151,7 +143,9 @@ impl<'a> Candidate<'a> {
 
         let skips_checks = usual.step_fields.is_empty() && of.has_check(needs_ledger);
         let needs_all = versions.is_upgrade()
-            || (registry.rules >= VERSIONS_SINCE && skips_checks && derivation.counts_as_new());
+            || (registry.rules.checks_raised_amounts()
+                && skips_checks
+                && derivation.counts_as_new());
         Some(if needs_all {
             Self { scope: Scope::All, step_fields: vec![], ..usual }
         } else {
@@ -194,7 +188,7 @@ impl<'a> Candidate<'a> {
 
     pub fn check_schema(&self, rules: RulesVersion) -> Result<(), SchemaMismatch> {
         let whole = self.of.schema.check_exactly(slice::from_ref(self.content));
-        if whole.is_ok() && rules >= WHOLE_FIT_SINCE {
+        if whole.is_ok() && rules.accepts_whole_fit() {
             return Ok(());
         }
         self.step_fit().cloned().unwrap_or(whole.map_err(|(_, mismatch)| mismatch))

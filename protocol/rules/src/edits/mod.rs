@@ -43,7 +43,6 @@ pub(crate) use self::{
     plan::KeptPlan,
     signers::{check_joining, requires},
     targets::{REVISION_BYTES, Target, cancels_unposted, pay_for_reading, referenced, stored_size},
-    upgrade::STRICT_UPGRADES_SINCE,
     validation::{ValidEdits, Validation},
 };
 pub use self::{

@@ -106,7 +106,7 @@ impl Origin<'_> {
     /// `7.0` equals `7`, but is no key. All references would then count as new, and be resolved
     /// again.
     fn hides_links(&self, rules: &KeyRules, before: &Content, current: &Content) -> bool {
-        self.registry.rules >= RulesVersion::FOURTH
+        self.registry.rules.binds_bare_keys()
             && before != current
             && references(rules, before).is_err()
             && references(rules, current).is_ok()

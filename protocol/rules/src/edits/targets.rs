@@ -14,7 +14,7 @@ use crate::{
         EarlierLinks, Edit, EditRefusal, EditVersions, RecordId, RecordTable, Reference, Revision,
         TypeVersion, VersionRefusal, resolve, terms_of, text_of,
     },
-    registry::{KeyRules, Phase, Registry, VERSIONS_SINCE},
+    registry::{KeyRules, Phase, Registry},
     schema::{Schema, SchemaMismatch},
 };
 use minidlt_core::{codec::Json, content::Content, types::Name};
@@ -167,7 +167,7 @@ impl Targets {
         find: impl Fn(usize) -> Result<Option<Target>, E>,
     ) -> Result<Self, E> {
         let versions =
-            EditVersions::of(edit, registry).ok().filter(|_| registry.rules >= VERSIONS_SINCE);
+            EditVersions::of(edit, registry).ok().filter(|_| registry.rules.has_type_versions());
         let mut all = Self::default();
         for (at, (field, record_type, name)) in named.iter().enumerate() {
             all.is_cut_short |= *fuel == 0;

@@ -33,7 +33,7 @@ impl Origin<'_> {
         fuel: &mut u64,
     ) -> Result<Option<Edit>, EditRefusal> {
         let registry = self.registry;
-        if edit.consent.is_some() || registry.rules < RulesVersion::SIXTH {
+        if edit.consent.is_some() || !registry.rules.keeps_versions_of_unversioned_edits() {
             return Ok(None);
         }
         let latest = EditVersions::of(edit, registry)?.after;

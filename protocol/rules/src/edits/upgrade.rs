@@ -28,8 +28,6 @@ use crate::{
 };
 use minidlt_core::{content::Content, decimal::Decimal, types::RulesVersion};
 
-pub(crate) const STRICT_UPGRADES_SINCE: RulesVersion = RulesVersion::SIXTH;
-
 /// The amount of itself that a record has issued to one account.
 #[derive(Debug, Clone)]
 pub struct IssuedAsset {
@@ -57,7 +55,7 @@ struct Upgrade<'a> {
 
 impl<'a> Derivation<'a> {
     fn strict_upgrade(&self) -> Option<Upgrade<'a>> {
-        if !self.versions.is_upgrade() || self.registry.rules < STRICT_UPGRADES_SINCE {
+        if !self.versions.is_upgrade() || !self.registry.rules.has_strict_upgrades() {
             return None;
         }
         Some(Upgrade { before: self.edit.before.as_ref()?, after: self.edit.content.as_ref()? })

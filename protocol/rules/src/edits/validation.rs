@@ -13,7 +13,7 @@
 use std::collections::BTreeMap;
 
 use super::{
-    candidate::{Candidate, WHOLE_FIT_SINCE, needs_ledger},
+    candidate::{Candidate, needs_ledger},
     consent::Consent,
     derivation::Derivation,
     plan::Plan,
@@ -89,7 +89,7 @@ impl Validation<'_> {
     ) -> Result<(), EditRefused> {
         // If every content fits whole, none needs the exception. Earlier rules lack this shortcut,
         // and their verdicts must not change: the two ways can disagree on numbers above 2^53.
-        if self.registry.rules >= WHOLE_FIT_SINCE && check_whole_contents(plan, candidates).is_ok()
+        if self.registry.rules.accepts_whole_fit() && check_whole_contents(plan, candidates).is_ok()
         {
             return Ok(());
         }

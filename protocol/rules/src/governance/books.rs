@@ -11,13 +11,13 @@ impl Change {
     /// Programs of earlier rules cannot decode these options, so a block with them must be invalid
     /// for all.
     pub(crate) fn check_options_known(&self, rules: RulesVersion) -> Result<(), ChangeRefused> {
-        if rules < TypeAcceptance::SINCE && self.needs_sixth_rules() {
+        if !rules.accepts_holders_with_changes() && self.needs_sixth_rules() {
             return Err(ChangeRefused::TooNew(OptionError::SixthRules(rules)));
         }
 
         let too_new = OptionError::Rules(rules);
         match self {
-            _ if rules >= Book::OPTIONS_SINCE => Ok(()),
+            _ if rules.has_book_options() => Ok(()),
             Self::SetDefinitions(_) => {
                 Err(ChangeRefused::TooNew(OptionError::SeveralDefinitions(rules)))
             }

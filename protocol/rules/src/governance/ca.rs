@@ -54,7 +54,7 @@ pub fn check(pem: &str) -> Result<(), CaRefused> {
 pub fn check_by(pem: &str, rules: RulesVersion) -> Result<(), CaRefused> {
     let der = only_block(pem)?;
     let ca = Certificate::read(&der).map_err(|_| CaRefused::Unreadable)?;
-    if ca.issuer != ca.subject && rules < RulesVersion::FOURTH {
+    if ca.issuer != ca.subject && !rules.has_intermediate_cas() {
         return Err(CaRefused::NotSelfSigned);
     }
     if !ca.is_authority {

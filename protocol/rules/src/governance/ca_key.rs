@@ -50,7 +50,7 @@ impl CaKey {
         if let Ok(key) = p384::ecdsa::VerifyingKey::from_sec1_bytes(key) {
             return Some(Self::P384(key));
         }
-        if rules < RulesVersion::FIFTH {
+        if !rules.has_more_ca_keys() {
             return None;
         }
         if let Ok(key) = p521::ecdsa::VerifyingKey::from_sec1_bytes(key) {
@@ -78,7 +78,7 @@ impl CaKey {
             (Self::Ed25519(key), _) if identifier == ED25519 => {
                 key.verify(&signature.try_into().ok()?, signed).ok()
             }
-            (Self::Rsa(key), (&PSS, PKCS1)) if rules >= RulesVersion::FIFTH => {
+            (Self::Rsa(key), (&PSS, PKCS1)) if rules.has_more_ca_keys() => {
                 let (hash, scheme) = read_pss(parameters.decode().ok()?)?;
                 key.verify(scheme, &hash.digest(signed), signature).ok()
             }

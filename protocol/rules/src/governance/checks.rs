@@ -34,7 +34,7 @@ pub fn check_not_hosted(organisation: &Name, registry: &Registry) -> Result<(), 
 
 /// Checks a new CA. The first version of the rules takes any text.
 pub fn check_ca(organisation: &Name, ca: &str, registry: &Registry) -> Result<(), ChangeRefused> {
-    if registry.rules < RulesVersion::SECOND {
+    if !registry.rules.checks_cas() {
         return Ok(());
     }
     ca::check_by(ca, registry.rules)
@@ -93,7 +93,7 @@ pub fn check_gateways(
 
 pub fn check_address(address: &str, registry: &Registry) -> Result<(), ChangeRefused> {
     // The node only dials out.
-    if address.is_empty() && registry.rules >= RulesVersion::FOURTH {
+    if address.is_empty() && registry.rules.has_nodes_without_address() {
         return Ok(());
     }
     let port = |(host, port): (&str, &str)| {

@@ -23,8 +23,6 @@ pub struct DefinitionRefusal {
 }
 
 impl SetDefinitions {
-    pub const SINCE: RulesVersion = RulesVersion::FIFTH;
-
     /// Makes each admin who signs it accept the holders and readers that it adds. `privacy_of` tells
     /// those that a type has now.
     pub fn accept_additions<'a>(&mut self, privacy_of: impl Fn(&Name) -> Option<&'a Privacy>) {

@@ -9,9 +9,7 @@ use super::{
 };
 use crate::{
     record_type::{RecordType, Schema},
-    registry::{
-        Book, Entry, EntryKey, KeyRules, MemberStatus, PolicyEntry, Registry, VERSIONS_SINCE,
-    },
+    registry::{Book, Entry, EntryKey, KeyRules, MemberStatus, PolicyEntry, Registry},
 };
 use minidlt_core::types::{Name, RulesVersion, Timestamp};
 
@@ -56,7 +54,7 @@ pub fn type_entry(
     let schema = match before.filter(|before| *before.schema.content() == set.schema) {
         Some(before) => before.schema.clone(),
         // A rule of blocks has checked it.
-        None if registry.rules >= RulesVersion::FOURTH => Schema::compile(&set.schema)?,
+        None if registry.rules.meters_schema_compiling() => Schema::compile(&set.schema)?,
         None => Schema::compile_by(&set.schema, registry.rules)?,
     };
     let standing = set.standing.unwrap_or_default();
@@ -85,7 +83,7 @@ pub fn type_entry(
     });
     after.terms = match before {
         None => 0,
-        Some(before) if registry.rules < VERSIONS_SINCE => after.terms_after(before),
+        Some(before) if !registry.rules.has_type_versions() => after.terms_after(before),
         Some(before) => before.terms + u64::from(is_new_version),
     };
     if before.is_some_and(|before| after == RecordType { revision, ..before.clone() }) {

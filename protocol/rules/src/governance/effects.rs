@@ -131,7 +131,7 @@ fn change_user(change: &ChangeUser, registry: &Registry) -> Result<User, ChangeR
             ..
         }
     );
-    let named = if suspends && registry.rules >= RulesVersion::FOURTH {
+    let named = if suspends && registry.rules.suspends_despite_later_revisions() {
         change.revision.max(before.revision)
     } else {
         change.revision
@@ -383,7 +383,7 @@ fn remove_organisation(
     let users = registry.users.values().filter(|user| user.organisation == remove.organisation);
     let active = users
         .clone()
-        .filter(|user| user.standing.is_active() && registry.rules >= RulesVersion::FOURTH);
+        .filter(|user| user.standing.is_active() && registry.rules.remembers_last_users());
     let last_users = active.map(|user| user.name.clone()).collect();
     let organisation = Organisation {
         standing: revoked,

@@ -59,13 +59,13 @@ impl MemberCount {
     /// Returns whether there is room for one more only if revoked ones are left out. The other
     /// members must then agree, so that no organisation can grow the registry alone.
     pub fn needs_approval(&self, rules: RulesVersion) -> bool {
-        rules >= RulesVersion::SIXTH
+        rules.frees_own_limits_on_revocation()
             && self.all >= self.limit
             && self.all - self.revoked < self.limit
     }
 
     fn check(&self, what: &'static str, rules: RulesVersion) -> Result<(), ChangeRefused> {
-        if rules < RulesVersion::SIXTH {
+        if !rules.frees_own_limits_on_revocation() {
             return at_most(what, self.all, self.limit);
         }
         at_most(what, self.all - self.revoked, self.limit)?;
@@ -101,7 +101,7 @@ pub fn check(
     for (key, replaced) in keys.iter().zip(before) {
         // A genesis may have more members of one organisation. They can still be changed, except by
         // the first version of the rules.
-        let is_counted = replaced.is_none() || registry.rules.is_first();
+        let is_counted = replaced.is_none() || !registry.rules.limits_only_new_members();
         match key {
             EntryKey::User(user) => {
                 admin_left(registry, &user.organisation)?;
@@ -134,7 +134,8 @@ pub fn check(
     if keys.iter().zip(before).any(|(key, before)| may_lack(key, before.as_ref())) {
         // Members may have stored policies that nothing uses. Only the first version of the rules
         // lets these prevent others from leaving.
-        let holds = |name: &&str| registry.rules.is_first() || policies::is_used(name);
+        let holds =
+            |name: &&str| !registry.rules.ignores_unused_policies() || policies::is_used(name);
         let all = registry.policies.keys().map(Name::as_str).filter(holds).chain(policies::ALL);
         all.into_iter().try_for_each(|name| policy(registry, name))?;
         registry
@@ -164,7 +165,9 @@ fn may_lack(key: &EntryKey, before: Option<&Entry>) -> bool {
 /// up all members that a network may have, for ever. Those of one organisation always count, so the
 /// registry stays limited.
 fn bounds(registry: &Registry) -> Result<(), ChangeRefused> {
-    let counts = |standing| registry.rules.is_first() || standing != MemberStatus::Revoked;
+    let counts = |standing| {
+        !registry.rules.frees_network_limits_on_revocation() || standing != MemberStatus::Revoked
+    };
     let organisations = registry.organisations.values().filter(|one| counts(one.standing)).count();
     let nodes = registry.nodes.values().filter(|one| counts(one.standing)).count();
     let users = registry.users.values().filter(|one| counts(one.standing)).count();

@@ -211,7 +211,7 @@ fn users(
 pub fn end_access(mut user: User, issued_before: Timestamp, registry: &Registry) -> User {
     let is_replaced =
         user.roles.contains(&Role::Admin) && registry.users.contains_key(&user.identity());
-    if is_replaced && registry.rules >= JoinRequest::REPLACEMENT_SINCE {
+    if is_replaced && registry.rules.revokes_replaced_admins() {
         let revoked = &mut user.revoked_certificates;
         revoked.issued_before = revoked.issued_before.max(Some(issued_before));
     }

@@ -135,7 +135,7 @@ coded! { ChangeRefused:
     KeyKind { kind, in_force } => "key-kind",
         "members may have keys of {kind} from version {since} of the rules on, and version \
          {in_force} is in force",
-        since = kind.since();
+        since = RulesVersion::first_with(RulesVersion::has_all_key_kinds);
     Schema(reason) => "bad-schema", "the schema: {reason}";
     BadCheck(reason) => "bad-check", "{reason}";
     Join(reason) => "bad-join", "{reason}";

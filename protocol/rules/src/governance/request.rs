@@ -80,18 +80,10 @@ pub struct FirstNode {
 }
 
 impl JoinRequest {
-    pub const SINCE: RulesVersion = RulesVersion::FOURTH;
-
-    /// From this version on, a replaced admin's certificates are revoked, and a lost recovery key
-    /// can be replaced.
-    pub const REPLACEMENT_SINCE: RulesVersion = RulesVersion::FIFTH;
-
     /// Whether it only replaces a lost recovery key. It then has the form of a move, and the new
     /// key signs it.
     pub fn replaces_recovery_key(&self, rules: RulesVersion) -> bool {
-        rules >= Self::REPLACEMENT_SINCE
-            && self.moves
-            && self.next_recovery_key == self.recovery_key
+        rules.replaces_recovery_keys() && self.moves && self.next_recovery_key == self.recovery_key
     }
 
     /// It covers compact JSON with the fields in this order, so that a browser can sign it before

@@ -27,9 +27,6 @@ pub struct Rule {
     pub endorsed_by: &'static str,
 }
 
-/// The version of the rules from which on users may replace their own keys.
-const OWN_KEYS_SINCE: RulesVersion = RulesVersion::SECOND;
-
 /// How often the validators of an organisation may change without the consent of others, within the
 /// sets that are remembered.
 const FREE_KEY_CHANGES: usize = REMEMBERED / 2;
@@ -301,7 +298,7 @@ impl Change {
             }
             Self::RevokeCertificates(_) => USERS,
             Self::ReplaceAdmin(replace) if replace.other_voters(registry).next().is_none() => &[],
-            _ if self.is_own_key_of(author) && registry.rules >= OWN_KEYS_SINCE => &[],
+            _ if self.is_own_key_of(author) && registry.rules.lets_users_replace_keys() => &[],
             _ => roles_for(self.name()),
         }
     }
@@ -410,7 +407,7 @@ impl Change {
                 });
                 let is_free = change.public_key.is_none()
                     || !votes
-                    || registry.rules.is_first()
+                    || !registry.rules.limits_key_replacements()
                     || !has_replaced_many_keys(&change.node.organisation, registry);
                 if votes == would && is_free { vec![] } else { vec![policies::ORDERERS] }
             }

@@ -22,8 +22,6 @@ pub struct TypeAcceptance {
 }
 
 impl TypeAcceptance {
-    pub const SINCE: RulesVersion = RulesVersion::SIXTH;
-
     /// Returns one that accepts nothing yet.
     pub fn new(name: Name) -> Self {
         Self { name, holders: vec![], readers: vec![] }

@@ -19,9 +19,6 @@ use minidlt_core::{
     types::{Name, RulesVersion},
 };
 
-/// The first version of the rules with records that have a key.
-pub const SINCE: RulesVersion = RulesVersion::THIRD;
-
 /// Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one
 /// (`replaces` and `before`).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

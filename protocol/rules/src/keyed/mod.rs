@@ -45,7 +45,7 @@ pub(crate) use self::{
 };
 pub use self::{
     changes::{FieldChange, changes, is_same, whole},
-    edit::{Edit, EditConsent, Edits, RecordConsent, SINCE, keyed_type},
+    edit::{Edit, EditConsent, Edits, RecordConsent, keyed_type},
     entry::{digest, entry_of},
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
     links::{EarlierLinks, MAX_LINKS, Reference, references},

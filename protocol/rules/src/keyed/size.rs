@@ -17,8 +17,6 @@ const STEP_FIELD_BYTES: usize = 4 << 10;
 /// The largest revision, with the room of all its steps.
 pub(crate) const MAX_REVISION_BYTES: usize = 2 * MAX_KEYED_RECORD_BYTES;
 
-const STEP_ROOM_SINCE: RulesVersion = RulesVersion::SIXTH;
-
 /// The limit on the size of one content.
 #[derive(Clone, Copy)]
 pub(crate) struct SizeLimit<'a> {
@@ -28,7 +26,7 @@ pub(crate) struct SizeLimit<'a> {
 
 impl<'a> SizeLimit<'a> {
     pub fn new(rules: &'a KeyRules, is_new: bool, version: RulesVersion) -> Self {
-        if is_new || version < STEP_ROOM_SINCE {
+        if is_new || !version.has_room_for_steps() {
             return Self { states: None };
         }
         Self { states: rules.states.as_ref() }
@@ -37,7 +35,7 @@ impl<'a> SizeLimit<'a> {
     /// Returns the limit on the content that an edit repeats. Whether that fitted was decided when
     /// it was written.
     pub fn of_replaced(version: RulesVersion) -> usize {
-        if version < STEP_ROOM_SINCE { MAX_KEYED_RECORD_BYTES } else { MAX_REVISION_BYTES }
+        if version.has_room_for_steps() { MAX_REVISION_BYTES } else { MAX_KEYED_RECORD_BYTES }
     }
 
     pub fn check(self, content: &Content) -> Result<(), EditRefusal> {

@@ -22,7 +22,7 @@ use super::{
     edit::{Edit, EditConsent, RecordConsent},
     refusal::EditRefusal,
 };
-use crate::registry::{KeyRules, RecordType, Registry, VERSIONS_SINCE};
+use crate::registry::{KeyRules, RecordType, Registry};
 use minidlt_core::types::Name;
 
 /// One version of a type with a key.
@@ -114,7 +114,7 @@ impl<'a> EditVersions<'a> {
         let name = &edit.record_type;
         let current_version = registry.record_types.get(name).ok_or(EditRefusal::Missing)?.terms;
         let numbers = match edit.stated_versions() {
-            Some(numbers) if registry.rules >= VERSIONS_SINCE => numbers,
+            Some(numbers) if registry.rules.has_type_versions() => numbers,
             _ => VersionChange::within(current_version),
         };
 

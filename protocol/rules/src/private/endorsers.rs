@@ -13,7 +13,7 @@ impl PrivateRecord {
     /// One that was removed from the network does not block later revisions.
     pub(super) fn endorsers(&self, registry: &Registry) -> Vec<Name> {
         let absentees = self.absentees(registry);
-        let excuses = registry.rules >= Privacy::SINCE && self.replaces().is_some();
+        let excuses = registry.rules.excuses_removed_holders() && self.replaces().is_some();
         let is_removed =
             |holder| registry.organisations.get(holder).is_some_and(|it| !it.standing.is_active());
         let is_excused = |holder| excuses && is_removed(holder) && !self.joining.contains(holder);
@@ -38,7 +38,7 @@ impl PrivateRecord {
     /// Other `needs` never have a peer, so the keeper's tells the two forms apart.
     pub(crate) fn names_endorsers(&self, registry: &Registry) -> bool {
         let keeper = || registry.keeper_of(self.record_type.as_ref()?);
-        registry.rules >= RulesVersion::FIFTH
+        registry.rules.has_absent_holders()
             && !self.changes_holders()
             && keeper().is_some_and(|keeper| self.needs_peer_of(keeper))
             && (self.replaces().is_some() || self.has_type_for_authority(registry))

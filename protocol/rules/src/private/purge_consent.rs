@@ -45,7 +45,7 @@ impl Purge {
         let name = format!("policy '{}'", policies::PURGE);
         let Some(entry) = entry else { return vec![("holders".into(), peers), (name, admins)] };
         let mut all = vec![("holders".into(), peers), (name, entry.policy.clone())];
-        if registry.rules >= Purges::CONSENT_SINCE && !admins.parts().is_empty() {
+        if registry.rules.purge_binds_only_signers() && !admins.parts().is_empty() {
             all.push((format!("holders that have not accepted '{}'", policies::PURGE), admins));
         }
         all

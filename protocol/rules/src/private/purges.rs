@@ -39,9 +39,6 @@ pub struct Purges {
 }
 
 impl Purges {
-    /// The first version of the rules in which a purge binds only those who signed it.
-    pub const CONSENT_SINCE: RulesVersion = RulesVersion::FIFTH;
-
     /// Those after which nobody keeps anything.
     pub fn complete() -> Self {
         Self { binds_all: true, ..Self::default() }
@@ -61,7 +58,7 @@ impl Purges {
         rules: RulesVersion,
         removed: impl IntoIterator<Item = Name>,
     ) {
-        if self.binds_all || rules < Self::CONSENT_SINCE {
+        if self.binds_all || !rules.purge_binds_only_signers() {
             *self = Self::complete();
             return;
         }

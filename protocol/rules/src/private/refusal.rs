@@ -18,7 +18,7 @@ pub enum PrivateRefused {
     #[error(
         "private records are possible from version {0} of the rules on, and version {in_force} is \
          in force; the members can agree on newer ones (minidlt rules adopt {0})",
-        RulesVersion::SECOND
+        RulesVersion::first_with(RulesVersion::has_private_records)
     )]
     Rules { in_force: RulesVersion },
     #[error("{0} would hold this private record, and {1}")]

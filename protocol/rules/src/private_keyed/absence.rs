@@ -24,7 +24,7 @@ const LEGACY_UNTIL: &[u8] = b"legacy-until";
 
 /// What a block that changes the rules writes, so that earlier records can be told from later ones.
 pub fn adoption_row(before: RulesVersion, after: RulesVersion, block: Moment) -> Option<StateRow> {
-    let adopts = before < RulesVersion::FIFTH && after >= RulesVersion::FIFTH;
+    let adopts = !before.has_absent_holders() && after.has_absent_holders();
     adopts.then(|| (LEGACY_UNTIL.to_vec(), Some(codec::encode(&(block.created, block.height)))))
 }
 
@@ -58,11 +58,13 @@ impl<R: StateReader + ?Sized> TagTable<'_, R> {
         moment: Moment,
         registry: &Registry,
     ) -> Result<RulesVersion, StateError> {
-        Ok(match self.adoption()? {
-            Some(adoption) if moment < adoption => RulesVersion::FOURTH,
-            Some(_) => RulesVersion::FIFTH,
-            None => registry.rules,
-        })
+        let Some(adoption) = self.adoption()? else { return Ok(registry.rules) };
+
+        // The state records only this adoption. No later version has changed how books are posted.
+        if moment < adoption {
+            return Ok(RulesVersion::last_without(RulesVersion::has_absent_holders));
+        }
+        Ok(RulesVersion::first_with(RulesVersion::has_absent_holders))
     }
 
     /// Whether a record was a legacy record at this revision.
@@ -73,7 +75,7 @@ impl<R: StateReader + ?Sized> TagTable<'_, R> {
         revision: u64,
         registry: &Registry,
     ) -> Result<bool, StateError> {
-        if registry.rules < RulesVersion::FIFTH || registry.keeper_of(&scope.record_type).is_none()
+        if !registry.rules.has_absent_holders() || registry.keeper_of(&scope.record_type).is_none()
         {
             return Ok(false);
         }

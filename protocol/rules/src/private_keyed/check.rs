@@ -31,7 +31,7 @@ use crate::{
     edits::{Candidate, Demand, Derivation, Targets, check_joining},
     keyed::{Edit, RecordId, TypeVersion, keyed_type},
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
-    registry::{MAX_CHECK_FUEL, Policy, RecordType, VERSIONS_SINCE},
+    registry::{MAX_CHECK_FUEL, Policy, RecordType},
 };
 use minidlt_core::{
     private::PrivateContent,
@@ -310,7 +310,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         author: &Name,
         numbering: RowNumbering,
     ) -> Result<BTreeMap<RecordId, &'e Edit>, HoldingsError> {
-        let skips_cancellations = self.registry.rules < VERSIONS_SINCE;
+        let skips_cancellations = !self.registry.rules.shows_cancellations_to_checks();
         let mut edits = BTreeMap::new();
 
         for PrivateRevision { row, id, edit, .. } in private {

@@ -35,7 +35,7 @@ pub(crate) fn needs_with_endorsers(
 ) -> Option<Policy> {
     let Derivation { edit, author, registry, versions, .. } = *derivation;
     let keeper =
-        registry.keeper_of(&edit.record_type).filter(|_| registry.rules >= RulesVersion::FIFTH)?;
+        registry.keeper_of(&edit.record_type).filter(|_| registry.rules.has_absent_holders())?;
     let is_act = is_act_of_authority(private, derivation);
     let keeps_version = edit.before.is_some() && private.terms() == versions.before.number();
     if private.changes_holders() || !(keeps_version || is_act) {

@@ -223,7 +223,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
     }
 
     fn partial_purges(&self, held: &HeldRecord) -> Result<Option<Purges>, StateError> {
-        if self.registry.rules < Purges::CONSENT_SINCE {
+        if !self.registry.rules.purge_binds_only_signers() {
             return Ok(None);
         }
         self.table().partial_purges(&held.scope.record(&held.tag))
@@ -291,7 +291,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         owner: Option<&Name>,
     ) -> Result<Option<HeldRecord>, PrivateRefused> {
         prefer(&mut all, |held| held.holders().contains(self.own));
-        if self.registry.rules >= Purges::CONSENT_SINCE {
+        if self.registry.rules.purge_binds_only_signers() {
             prefer(&mut all, |held| held.last.standing != Standing::Purged);
         }
         prefer(&mut all, |held| owner == Some(&held.last.owner));

@@ -51,7 +51,7 @@ pub(super) struct KeptTargets {
 impl<R: StateReader + ?Sized> Holdings<'_, R> {
     /// The keeper that runs all checks of a type, whatever the other holders have.
     pub(super) fn checking_keeper(&self, record_type: &Name) -> Option<&Name> {
-        self.registry.keeper_of(record_type).filter(|_| self.registry.rules >= Basis::SINCE)
+        self.registry.keeper_of(record_type).filter(|_| self.registry.rules.keeper_rechecks())
     }
 
     /// Whether this organisation is the keeper that runs all checks of a type, or is auditing that

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     decision::Basis,
-    edits::{Derivation, STRICT_UPGRADES_SINCE},
+    edits::Derivation,
     keyed::{EditRefusal, Moment, RecordId, RecordTable, json},
     private::{PrivateEdit, PrivateRecord, PrivateRefused, without},
     registry::{KeyRules, Privacy, Registry, pointer_steps},
@@ -40,7 +40,7 @@ pub(crate) fn privacy_of<'a>(
     let mut privacy = Cow::Borrowed(own);
 
     // Otherwise a majority could stop an agreed step, by making one of its fields a holder's.
-    if version.private.is_none() && registry.rules >= STRICT_UPGRADES_SINCE {
+    if version.private.is_none() && registry.rules.keeps_holders_out_of_steps() {
         let is_set_by_step = |entry: &String| {
             let Some(field) = pointer_steps(entry).next() else { return false };
             let mut step_fields = version.steps().flat_map(|step| &step.fields);
@@ -67,7 +67,7 @@ pub(crate) fn holders_after(
     holders: &[Name],
 ) -> Result<Vec<Name>, EditRefusal> {
     let Derivation { edit, author, registry, .. } = *derivation;
-    let adds_all = derivation.versions.is_upgrade() && registry.rules >= STRICT_UPGRADES_SINCE;
+    let adds_all = derivation.versions.is_upgrade() && registry.rules.has_strict_upgrades();
     let mut fields = privacy.pointers().filter_map(|pointer| pointer_steps(pointer).next());
     if edit.before.is_some() && !adds_all && fields.all(|field| derivation.difference.keeps(&field))
     {
@@ -150,7 +150,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         id: &RecordId,
         author: &Name,
     ) -> Result<(), HoldingsError> {
-        if self.registry.rules < Basis::SINCE || self.occasion == Occasion::Audit {
+        if !self.registry.rules.keeps_purged_keys() || self.occasion == Occasion::Audit {
             return Ok(());
         }
 

@@ -74,7 +74,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             return Ok(PrivateRevision { row, id, edit, held: None });
         }
 
-        if self.registry.rules >= RulesVersion::FOURTH {
+        if self.registry.rules.has_consent_to_steps() {
             edit.documents.clone_from(&content.attachments);
         }
 

@@ -18,7 +18,6 @@ use crate::{
         EarlierLinks, Edit, EditRefusal, EditVersions, Lookup, Moment, RecordId, RecordTable,
         Reference, keyed_type, references, resolve, split_name, terms_of,
     },
-    registry::VERSIONS_SINCE,
 };
 use minidlt_core::{private::PrivateContent, types::Name};
 use minidlt_state::StateReader;
@@ -297,7 +296,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         // Most references are from the first revision, which no number of amendments can hide.
         if bytes >= HISTORY_BYTES
             && !kept.is_empty()
-            && self.registry.rules >= VERSIONS_SINCE
+            && self.registry.rules.finds_references_in_first_revision()
             && let Some((first, content)) = self.readable_revision(held, 1)?
         {
             let then = references(versions.before.rules, &content.record).unwrap_or_default();

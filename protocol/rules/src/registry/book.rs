@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{DefinitionError, Policy, PolicyError, Registry, Role, SignerRole, VERSIONS_SINCE};
+use super::{DefinitionError, Policy, PolicyError, Registry, Role, SignerRole};
 use crate::{day::Day, unstable::if_unstable};
 use minidlt_core::{
     decimal::Decimal,
@@ -79,9 +79,6 @@ pub struct Book {
 }
 
 impl Book {
-    pub const SINCE: RulesVersion = RulesVersion::FOURTH;
-    pub const UNIT_SINCE: RulesVersion = RulesVersion::SIXTH;
-
     /// A public book that has nothing but its decimals.
     pub fn new(decimals: u32) -> Self {
         Self {
@@ -132,7 +129,7 @@ impl Book {
     pub fn issuer(&self, rules: RulesVersion) -> Option<Policy> {
         let issue = self.issue.as_ref()?;
         let is_of_node = |leaf: &Policy| matches!(leaf.role(), Some(SignerRole::Node(_)));
-        if rules < VERSIONS_SINCE || !issue.is_met_by_leaves(&is_of_node) {
+        if !rules.restricts_issuers() || !issue.is_met_by_leaves(&is_of_node) {
             return Some(issue.clone());
         }
         let role = Role::Admin.into();
@@ -159,7 +156,7 @@ impl Book {
         let asset_type =
             self.assets.as_ref().and_then(|assets| registry.record_types.get_key_value(assets));
         let gets_issuer =
-            registry.rules >= VERSIONS_SINCE && before.issue.is_none() && self.issue.is_some();
+            registry.rules.restricts_issuers() && before.issue.is_none() && self.issue.is_some();
         let needs_issuer =
             (self.assets.is_none() && self.authority().is_none()) || before.issue.is_some();
         let lacks_issuer = needs_issuer && self.issue.is_none();

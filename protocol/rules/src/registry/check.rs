@@ -69,12 +69,6 @@ impl From<Check> for WrittenCheck {
 }
 
 impl Check {
-    pub const SINCE: RulesVersion = RulesVersion::FOURTH;
-    /// From these rules on, a new check must not be [ambiguous](CompiledCheck::ambiguity).
-    pub const UNAMBIGUOUS_SINCE: RulesVersion = RulesVersion::FIFTH;
-    pub const ALWAYS_SINCE: RulesVersion = RulesVersion::FIFTH;
-    pub const MONTHS_SINCE: RulesVersion = RulesVersion::FIFTH;
-
     /// Its rule as a type file has it.
     pub fn expression(&self) -> &str {
         self.rule

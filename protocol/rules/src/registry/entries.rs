@@ -222,7 +222,7 @@ impl Registry {
             books: BTreeMap::new(),
             contracts: BTreeMap::new(),
             validator_epochs: ValidatorEpochs::new(none),
-            rules: RulesVersion::FIRST,
+            rules: RulesVersion::default(),
             unwritten: BTreeMap::new(),
             holders: BTreeMap::new(),
             keys: BTreeMap::new(),
@@ -246,7 +246,7 @@ impl Registry {
     ) -> Result<Self, CodecError> {
         let mut members = Vec::new();
         let mut sets = BTreeMap::new();
-        let mut rules = RulesVersion::FIRST;
+        let mut rules = RulesVersion::default();
         let mut earlier_versions = EarlierVersions::default();
 
         for (key, value) in entries {
@@ -408,7 +408,7 @@ impl Registry {
                 .iter()
                 .find(|set| set.from == *from)
                 .map(|set| codec::encode(&set.entries())),
-            EntryKey::Rules => (!self.rules.is_first()).then(|| codec::encode(&self.rules)),
+            EntryKey::Rules => self.rules.is_in_state().then(|| codec::encode(&self.rules)),
         }
     }
 
@@ -422,7 +422,7 @@ impl Registry {
         let books = self.books.keys().cloned().map(EntryKey::Book);
         let contracts = self.contracts.keys().cloned().map(EntryKey::Contract);
         let validators = self.validator_epochs.iter().map(|set| EntryKey::ValidatorSet(set.from));
-        let rules = (!self.rules.is_first()).then_some(EntryKey::Rules);
+        let rules = self.rules.is_in_state().then_some(EntryKey::Rules);
 
         let members = organisations.chain(nodes).chain(users);
         members

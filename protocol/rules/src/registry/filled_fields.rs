@@ -9,8 +9,6 @@ use minidlt_core::types::{Name, RulesVersion};
 
 use super::{ComputedField, OptionError, RecordType, Registry, moves::pointer_steps};
 
-const SINCE: RulesVersion = RulesVersion::SIXTH;
-
 /// A field of a private type that a formula reads.
 #[derive(PartialEq, Eq)]
 struct PrivateRead<'a> {
@@ -29,7 +27,7 @@ pub(crate) fn check(
     registry: &Registry,
 ) -> Result<(), OptionError> {
     let Some(privacy) = before.privacy().or(after.privacy()) else { return Ok(()) };
-    if registry.rules < SINCE {
+    if !registry.rules.restricts_filled_fields() {
         return Ok(());
     }
 

@@ -13,7 +13,7 @@ pub(crate) fn check(
     rules: RulesVersion,
 ) -> Result<(), OptionError> {
     let Some(keyed) = &before.keyed else { return Ok(()) };
-    if rules < RulesVersion::SIXTH || keyed.moves.is_empty() || before.schema == after.schema {
+    if !rules.keeps_key_formats() || keyed.moves.is_empty() || before.schema == after.schema {
         return Ok(());
     }
 

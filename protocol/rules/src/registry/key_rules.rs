@@ -296,14 +296,11 @@ impl KeyRules {
         })
     }
 
-    /// The first version of the rules whose programs can read it.
-    pub fn since(&self) -> RulesVersion {
+    /// Whether the programs of these rules can read it, if they know keyed records at all.
+    pub fn is_allowed_by(&self, rules: RulesVersion) -> bool {
         let is_new = |step: &Step| step.documents.is_some() || !step.checks.is_empty();
-        if self.private.is_some() || self.uses_books() || self.steps().any(is_new) {
-            RulesVersion::FOURTH
-        } else {
-            RulesVersion::THIRD
-        }
+        rules.has_step_documents()
+            || !(self.private.is_some() || self.uses_books() || self.steps().any(is_new))
     }
 
     /// Whether it has moves, or anything that only they give a meaning.

@@ -62,10 +62,9 @@ pub use self::{
     privacy::Privacy,
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
     revocation::{Revocations, Serial},
-    role::{NodeRole, OWN_ROLES_SINCE, OwnRole, Role, SignerRole, UnknownRole},
+    role::{NodeRole, OwnRole, Role, SignerRole, UnknownRole},
     rules::{Agreement, UnfitRules},
     tenants::Tenants,
-    terms::PINNED_LINKS_SINCE,
     type_checks::{
         MAX_CHECK_FUEL, MAX_CHECK_MESSAGE_BYTES, MAX_CHECKS_COMPILE_COST, MAX_TYPE_CHECKS,
     },
@@ -73,7 +72,7 @@ pub use self::{
         REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs,
         epoch_at,
     },
-    versions::{MAX_TYPE_VERSIONS, TYPE_VERSION_KIND, VERSIONS_SINCE, decode_version, version_key},
+    versions::{MAX_TYPE_VERSIONS, TYPE_VERSION_KIND, decode_version, version_key},
     wording::waits_for,
 };
 pub(crate) use self::{
@@ -204,7 +203,9 @@ impl Registry {
     /// The number that decides whether a policy can be met. From version 4 of the rules on, it
     /// includes suspended members: they can be resumed, and no policy may keep a stolen key in use.
     fn possible_holders(&self, organisation: &Name, role: SignerRole) -> usize {
-        let suspended = (self.rules >= RulesVersion::FOURTH)
+        let suspended = self
+            .rules
+            .counts_suspended_members()
             .then(|| self.count_holders(organisation, role, MemberStatus::Suspended));
         self.holders(organisation, role) + suspended.unwrap_or_default()
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use super::{
     Book, DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_TYPE_MOVES, Move, Policy, RecordType,
-    Registry, SignerRole, States, Step, VERSIONS_SINCE,
+    Registry, SignerRole, States, Step,
     moves::{organisation_of, pointer_steps, points_into},
 };
 use minidlt_core::{codec::clip, decimal::Decimal, types::Name};
@@ -200,7 +200,7 @@ fn parties(policy: &Policy, named: usize) -> usize {
 }
 
 fn may_follow(name: &Name, before: &KeyRules, after: &KeyRules, registry: &Registry) -> bool {
-    if registry.rules < VERSIONS_SINCE {
+    if !registry.rules.has_type_versions() {
         return before.moves == after.moves
             && (after.moves.is_empty() || keeps_meaning(before, after));
     }

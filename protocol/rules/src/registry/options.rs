@@ -14,8 +14,6 @@ use minidlt_core::{codec::clip, types::RulesVersion};
 const MAX_UNIT_CHARS: usize = 16;
 
 impl Book {
-    pub const OPTIONS_SINCE: RulesVersion = RulesVersion::FIFTH;
-
     /// Checks the book's options. `before` is the book that it replaces, or the book itself if it
     /// is new.
     pub(super) fn check_options(
@@ -23,7 +21,7 @@ impl Book {
         before: &Self,
         registry: &Registry,
     ) -> Result<(), OptionError> {
-        if registry.rules < Self::OPTIONS_SINCE && (self.authority.is_some() || self.dated) {
+        if !registry.rules.has_book_options() && (self.authority.is_some() || self.dated) {
             return Err(OptionError::Rules(registry.rules));
         }
         if self.authority.is_some() != before.authority.is_some() || self.dated != before.dated {
@@ -56,7 +54,7 @@ impl Book {
             return Err(OptionError::OtherUnit(former.clone()));
         }
         let Some(unit) = &self.unit else { return Ok(()) };
-        if rules < Self::UNIT_SINCE {
+        if !rules.has_units() {
             return Err(OptionError::SixthRules(rules));
         }
 
@@ -78,7 +76,7 @@ impl RecordType {
         book: &Book,
         rules: RulesVersion,
     ) -> Result<(), OptionError> {
-        if rules < Book::OPTIONS_SINCE && stated.needs_fifth_rules() {
+        if !rules.has_book_options() && stated.needs_fifth_rules() {
             return Err(OptionError::Rules(rules));
         }
         check_form(stated)?;

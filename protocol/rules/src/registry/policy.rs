@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use thiserror::Error;
 
-use super::{OWN_ROLES_SINCE, Registry, SignerRole};
+use super::{Registry, SignerRole};
 use crate::detail::coded;
 use minidlt_core::{
     limits::{MAX_ENDORSEMENTS, MAX_NAMED_PARTS, MAX_POLICY_DEPTH, MAX_POLICY_PARTS},
@@ -132,13 +132,15 @@ impl Policy {
         }
     }
 
-    /// The first version of the rules whose programs can read it.
-    pub fn since(&self) -> RulesVersion {
-        match self {
-            Self::SeveralNamed { .. } | Self::Several { .. } => OWN_ROLES_SINCE,
-            _ if self.role().is_some_and(|role| role.is_own()) => OWN_ROLES_SINCE,
-            _ => self.parts().iter().map(Self::since).max().unwrap_or(RulesVersion::FIRST),
-        }
+    /// Whether the programs of these rules can read it.
+    pub fn is_allowed_by(&self, rules: RulesVersion) -> bool {
+        rules.has_own_roles() || !self.has_count_or_own_role()
+    }
+
+    pub(crate) fn has_count_or_own_role(&self) -> bool {
+        matches!(self, Self::SeveralNamed { .. } | Self::Several { .. })
+            || self.role().is_some_and(|role| role.is_own())
+            || self.parts().iter().any(Self::has_count_or_own_role)
     }
 
     /// The number of parts that must be met.
@@ -419,7 +421,8 @@ impl Policy {
                     able.filter(|name| registry.possible_holders(name, *majority) > 0).count();
                 let least = all / 2 + 1;
                 if able >= least {
-                    if least > MAX_ENDORSEMENTS && !registry.rules.is_first() {
+                    if least > MAX_ENDORSEMENTS && registry.rules.limits_policies_to_endorsements()
+                    {
                         // In the first version of the rules, a network can grow until nobody can
                         // change anything.
                         Err(format!(

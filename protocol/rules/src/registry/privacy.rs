@@ -38,9 +38,6 @@ pub struct Privacy {
 }
 
 impl Privacy {
-    /// The first version of the rules with private types and batches.
-    pub const SINCE: RulesVersion = RulesVersion::FOURTH;
-
     /// Without what the ledger sets.
     pub fn as_written(&self) -> Self {
         Self { holders: self.holders.clone(), readers: self.readers.clone(), ..Self::default() }

@@ -12,9 +12,6 @@ use thiserror::Error;
 
 use minidlt_core::{codec::clip, limits::MAX_ROLE_BYTES, types::RulesVersion};
 
-/// The first version of the rules with roles of the network's own, and with `count` in policies.
-pub const OWN_ROLES_SINCE: RulesVersion = RulesVersion::THIRD;
-
 /// A role of a user: `admin`, `contractinvoker`, `userinvoker`, `nodeinvoker`, `policyinvoker`,
 /// `submitter`, `auditor`, or one of the network's own, such as `treasurer`, which only counts in
 /// policies.

@@ -6,11 +6,6 @@ use serde_json::{Value, json};
 use super::{Check, KeyRules, Privacy, RecordType, Step};
 use minidlt_core::types::{Name, RulesVersion};
 
-/// From these rules on, a later link pins the version of its target even if no check reads that.
-pub const PINNED_LINKS_SINCE: RulesVersion = RulesVersion::SIXTH;
-/// From these rules on, the order of a type's fields makes no version.
-const FREE_ORDER_SINCE: RulesVersion = RulesVersion::SIXTH;
-
 /// Keywords of a schema that only people read.
 const ANNOTATIONS: [&str; 3] = ["title", "description", "$comment"];
 /// The keyword with the order in which forms and tables show the fields.
@@ -38,11 +33,6 @@ const SUBSCHEMAS: [&str; 15] = [
 ];
 
 impl RecordType {
-    /// Whether both judge every edit alike, and have their fields in the same order.
-    pub fn has_terms_of(&self, other: &Self) -> bool {
-        self.has_terms_under(other, RulesVersion::FIFTH)
-    }
-
     /// Whether a change from one to the other makes no version under these rules.
     pub fn has_terms_under(&self, other: &Self, rules: RulesVersion) -> bool {
         self.has_rules_of(other)
@@ -81,17 +71,21 @@ impl RecordType {
             return false;
         }
 
-        let earlier = earlier.binding_schema(FREE_ORDER_SINCE);
-        let mut schema = self.binding_schema(FREE_ORDER_SINCE);
+        let earlier = earlier.unordered_schema();
+        let mut schema = self.unordered_schema();
         if let Some(Value::Object(fields)) = schema.get_mut("properties") {
             fields.retain(|name, _| earlier["properties"].get(name).is_some());
         }
         schema == earlier
     }
 
+    fn unordered_schema(&self) -> Value {
+        self.binding_schema(RulesVersion::first_with(RulesVersion::ignores_field_order))
+    }
+
     /// Returns the part of the schema that can allow or refuse a step.
     fn schema_of_steps(&self) -> Value {
-        let mut schema = self.binding_schema(FREE_ORDER_SINCE);
+        let mut schema = self.unordered_schema();
         if schema == true {
             schema = json!({});
         }
@@ -156,7 +150,7 @@ impl KeyRules {
     /// the rules, none counts.
     pub fn agreed_links(&self, rules: RulesVersion) -> impl Iterator<Item = (&String, &Name)> {
         self.references.iter().filter(move |(field, _)| {
-            rules >= PINNED_LINKS_SINCE
+            rules.pins_later_links()
                 && self.is_set_by_step(field)
                 && !self.moves.iter().any(|definition| definition.reads(outer_field(field)))
         })
@@ -207,7 +201,7 @@ fn remove_annotations(schema: &mut Value, rules: RulesVersion) {
     let Value::Object(keywords) = schema else { return };
     keywords
         .retain(|keyword, value| !(ANNOTATIONS.contains(&keyword.as_str()) && value.is_string()));
-    if rules >= FREE_ORDER_SINCE {
+    if rules.ignores_field_order() {
         keywords.remove(ORDER);
     }
 

@@ -67,9 +67,9 @@ impl<'a> TypeChecks<'a> {
     /// Refuses `always` and `addMonths` under rules that lack them.
     pub fn check_rules(self, rules: RulesVersion) -> Result<(), CheckError> {
         for (step, number, check) in self.numbered() {
-            let feature = if rules < Check::ALWAYS_SINCE && step.is_none() && check.is_always() {
+            let feature = if !rules.has_always_checks() && step.is_none() && check.is_always() {
                 "always"
-            } else if rules < Check::MONTHS_SINCE && adds_months(check.expression()) {
+            } else if !rules.has_add_months() && adds_months(check.expression()) {
                 "addMonths"
             } else {
                 continue;
@@ -182,7 +182,7 @@ impl Ambiguities {
         before: Option<&RecordType>,
         rules: RulesVersion,
     ) -> Result<(), CheckError> {
-        if rules < Check::UNAMBIGUOUS_SINCE || self.0.is_empty() {
+        if !rules.refuses_ambiguous_checks() || self.0.is_empty() {
             return Ok(());
         }
         let earlier = before.and_then(|before| before.compiled_checks().ok()).unwrap_or_default();

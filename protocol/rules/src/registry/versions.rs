@@ -12,9 +12,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Check, ComputedField, KeyRules, PINNED_LINKS_SINCE, Policy, RecordType, Registry, pointer_steps,
-};
+use super::{Check, ComputedField, KeyRules, Policy, RecordType, Registry, pointer_steps};
 use minidlt_core::{
     codec::{self, CodecError},
     limits::MAX_BULK_TRANSACTION_BYTES,
@@ -22,8 +20,6 @@ use minidlt_core::{
 };
 use minidlt_state::StateRow;
 
-/// The first version of the rules that keeps the versions of types.
-pub const VERSIONS_SINCE: RulesVersion = RulesVersion::FIFTH;
 /// The keys of earlier versions in the state are `type-version/NAME/NUMBER`.
 pub const TYPE_VERSION_KIND: &str = "type-version";
 /// What follows such a key in the row with the version's [adopted links](EarlierVersions).
@@ -266,7 +262,7 @@ impl Registry {
                 .is_some_and(|found| !found.moves().is_empty() || found.terms > 0)
                 || self.earlier_versions.pins_any_version_of(name)
         };
-        self.rules >= VERSIONS_SINCE
+        self.rules.has_type_versions()
             && (binds(name) || self.dependent_types(name).into_iter().any(binds))
     }
 
@@ -330,7 +326,7 @@ impl Registry {
     /// Puts newer rules in force. With rules 6, the later links of earlier versions pin the versions
     /// that their targets have now.
     pub fn adopt(&mut self, rules: RulesVersion) {
-        let pins_links = self.rules < PINNED_LINKS_SINCE && rules >= PINNED_LINKS_SINCE;
+        let pins_links = !self.rules.pins_later_links() && rules.pins_later_links();
         self.rules = rules;
         if !pins_links {
             return;
@@ -373,7 +369,7 @@ impl Registry {
     /// Keeps a type's current version if `next` is another one.
     pub(super) fn keep_version(&mut self, name: &Name, next: &RecordType) {
         let replaced = self.record_types.get(name).filter(|current| current.terms < next.terms);
-        if let Some(replaced) = replaced.filter(|_| self.rules >= VERSIONS_SINCE) {
+        if let Some(replaced) = replaced.filter(|_| self.rules.has_type_versions()) {
             let id = (name.clone(), replaced.terms);
             let version = EarlierVersion::of(replaced, self);
             Arc::make_mut(&mut self.earlier_versions.definitions).insert(id, version.into());

@@ -39,7 +39,7 @@ pub enum Mode {
 
 impl From<RulesVersion> for Mode {
     fn from(rules: RulesVersion) -> Self {
-        if rules < RulesVersion::FOURTH { Self::Sized } else { Self::Metered }
+        if rules.meters_schema_compiling() { Self::Metered } else { Self::Sized }
     }
 }
 

@@ -120,9 +120,9 @@ impl Transaction {
     /// could not work. This is a check on arrival only, and never refuses a light transaction.
     pub fn check_cost(&self, registry: &Registry) -> Result<(), Refusal> {
         if let [set] = self.new_schemas(registry)
-            && registry.rules < RulesVersion::FOURTH
+            && !registry.rules.meters_schema_compiling()
         {
-            Schema::compile_by(&set.schema, RulesVersion::FOURTH).map_err(ChangeRefused::from)?;
+            Schema::compile_by(&set.schema, RulesVersion::LATEST).map_err(ChangeRefused::from)?;
         }
         self.check_refs(registry)?;
         let has_too_many =
@@ -244,9 +244,7 @@ impl Transaction {
     /// [`crate::record_type`].
     pub fn validation_cost(&self, registry: &Registry) -> u64 {
         let public = match &self.effect {
-            Effect::Records { .. } | Effect::Revise { .. }
-                if registry.rules >= RulesVersion::FOURTH =>
-            {
+            Effect::Records { .. } | Effect::Revise { .. } if registry.rules.charges_for_text() => {
                 self.records_cost(registry)
             }
             _ => self.base_cost(registry),
@@ -276,7 +274,7 @@ impl Transaction {
                 SCHEMA_CHECK_COST
             }
             // The first version of the rules does not count them.
-            Effect::Change(_) if registry.rules.is_first() => 0,
+            Effect::Change(_) if !registry.rules.charges_for_changes() => 0,
             Effect::Change(_) => CHANGE_COST,
             Effect::Custody(_) | Effect::Withdraw(_) => CUSTODY_COST,
             Effect::Records { record_type: None, .. } | Effect::Evidence(_) | Effect::Decide(_) => {

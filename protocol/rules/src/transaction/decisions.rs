@@ -109,7 +109,7 @@ impl Transaction {
             .books
             .values()
             .any(|book| book.keeper.as_ref() == Some(&self.author.organisation));
-        if registry.rules >= Book::SINCE && is_peer && keeps {
+        if registry.rules.has_books() && is_peer && keeps {
             Ok(())
         } else {
             Err(malformed("only a peer of a book's keeper can decide"))

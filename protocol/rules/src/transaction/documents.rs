@@ -15,8 +15,6 @@ use minidlt_core::{
     types::{Hash, Identity, Name, RulesVersion},
 };
 
-/// The first version of the rules with documents.
-pub const DOCUMENTS_SINCE: RulesVersion = RulesVersion::THIRD;
 /// The most organisations that must confirm. The other endorsements are left for policies.
 const MAX_CONFIRMATIONS: usize = MAX_ENDORSEMENTS / 2;
 

@@ -27,7 +27,7 @@ impl Transaction {
     /// Holders honour a share only if its gateway has signed it. This is not a policy, so no other
     /// node can ask for the signature.
     fn check_countersigned(&self, registry: &Registry) -> Result<(), Refusal> {
-        if !self.is_share() || registry.rules < RulesVersion::FIFTH {
+        if !self.is_share() || !registry.rules.has_countersigned_shares() {
             return Ok(());
         }
 

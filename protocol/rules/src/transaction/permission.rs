@@ -1,6 +1,6 @@
 //! Whether the rules in force allow a transaction, and its author may submit it at a node.
 
-use super::{DOCUMENTS_SINCE, Effect, Refusal, Transaction};
+use super::{Effect, Refusal, Transaction};
 use crate::{
     governance::{Change, ChangeRefused, JoinRefusal, JoinRequest},
     keyed::{self, EditRefused},
@@ -33,12 +33,12 @@ impl Transaction {
             return Err(Refusal::Malformed(format!("more than {most} endorsements")));
         }
 
-        if self.has_documents() && registry.rules < DOCUMENTS_SINCE {
+        if self.has_documents() && !registry.rules.has_documents() {
             return Err(Refusal::DocumentsTooEarly(registry.rules));
         }
         let has_deadline =
             || self.private_records().iter().any(|private| private.deadline.is_some());
-        if registry.rules < Check::SINCE && (self.sets_checks() || has_deadline()) {
+        if !registry.rules.has_checks() && (self.sets_checks() || has_deadline()) {
             return Err(EditRefused::Checks(registry.rules).into());
         }
         #[cfg(feature = "unstable-types")]
@@ -54,19 +54,19 @@ impl Transaction {
                 self.effect.edits().map_or(Ok(()), |edits| self.permit_edits(edits, registry))?;
             }
             Effect::Change(change)
-                if registry.rules < JoinRequest::SINCE && change.needs_fourth_rules() =>
+                if !registry.rules.has_join_requests() && change.needs_fourth_rules() =>
             {
                 return Err(ChangeRefused::from(JoinRefusal::Rules(registry.rules)).into());
             }
-            Effect::Change(change) if registry.rules < Book::SINCE && change.uses_books() => {
+            Effect::Change(change) if !registry.rules.has_books() && change.uses_books() => {
                 return Err(EditRefused::Books(registry.rules).into());
             }
             Effect::Change(change)
-                if registry.rules < Privacy::SINCE && change.is_of_private_type() =>
+                if !registry.rules.has_private_types() && change.is_of_private_type() =>
             {
                 return Err(EditRefused::PrivateTypes(registry.rules).into());
             }
-            Effect::Change(change) if registry.rules < keyed::SINCE => {
+            Effect::Change(change) if !registry.rules.has_keyed_records() => {
                 if matches!(
                     &**change,
                     Change::SetRecordType(set)
@@ -79,7 +79,7 @@ impl Transaction {
                 if matches!(
                     &**change,
                     Change::SetRecordType(set)
-                        if set.keyed.iter().any(|it| it.since() > registry.rules)
+                        if set.keyed.iter().any(|it| !it.is_allowed_by(registry.rules))
                 ) {
                     return Err(EditRefused::StepDocuments(registry.rules).into());
                 }
@@ -108,7 +108,7 @@ impl Transaction {
     /// the first version of the rules cannot read the later kinds.
     fn check_kind_of_key(&self, registry: &Registry) -> Result<(), Refusal> {
         let key = if let Effect::Change(change) = &self.effect { change.new_key() } else { None };
-        match key.map(PublicKey::kind).filter(|kind| kind.since() > registry.rules) {
+        match key.map(PublicKey::kind).filter(|kind| !kind.is_allowed_by(registry.rules)) {
             Some(kind) => Err(ChangeRefused::KeyKind { kind, in_force: registry.rules }.into()),
             None => Ok(()),
         }
@@ -147,7 +147,7 @@ impl Transaction {
             || matches!(self.effect, Effect::Withdraw(_));
 
         let host = registry.host_of(&user.organisation);
-        let is_at_home = registry.rules >= JoinRequest::SINCE
+        let is_at_home = registry.rules.opens_own_nodes_to_users()
             && gateway.organisation == *host
             && (*host != user.organisation
                 || user.gateways.iter().any(|named| named.organisation == *host));

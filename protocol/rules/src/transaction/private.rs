@@ -126,12 +126,13 @@ impl Transaction {
     /// Checks its private records against the registry. This is a rule of blocks.
     pub(super) fn permit_private(&self, registry: &Registry) -> Result<(), Refusal> {
         self.distinct_private().try_for_each(|(at, private)| {
-            if registry.rules < Privacy::SINCE
+            if !registry.rules.has_private_types()
                 && (self.is_batch() || private.has_parties() || private.consent.is_some())
             {
                 return Err(EditRefused::PrivateTypes(registry.rules).into());
             }
-            if registry.rules < keyed::SINCE && (private.keyed.is_some() || private.needs.is_some())
+            if !registry.rules.has_keyed_records()
+                && (private.keyed.is_some() || private.needs.is_some())
             {
                 return Err(EditRefused::Rules(registry.rules).into());
             }

@@ -43,7 +43,7 @@ impl Transaction {
         let contents = self.contents()?;
         let mut fuel = of.check_fuel(records, false);
         let mut deadline = NO_DEADLINE;
-        let fit = if rules.is_first() {
+        let fit = if !rules.has_exact_bounds() {
             schema.check(&contents)
         } else {
             schema.check_exactly(&contents)

@@ -3,15 +3,9 @@
 use thiserror::Error;
 
 use crate::{
-    contract::ContractRefused,
-    detail::ErrorDetail,
-    evidence::EvidenceError,
-    governance::ChangeRefused,
-    keyed::EditRefused,
-    private::PrivateRefused,
-    record_type::TypeRefused,
-    registry::{OWN_ROLES_SINCE, Role},
-    withdrawal::WithdrawalRefused,
+    contract::ContractRefused, detail::ErrorDetail, evidence::EvidenceError,
+    governance::ChangeRefused, keyed::EditRefused, private::PrivateRefused,
+    record_type::TypeRefused, registry::Role, withdrawal::WithdrawalRefused,
 };
 use minidlt_core::{
     calendar::rfc3339,
@@ -51,9 +45,9 @@ pub enum Refusal {
     )]
     NotPermitted { author: Identity, role: Role },
     #[error(
-        "roles of the network's own, and 'count' in a policy, need version {OWN_ROLES_SINCE} of \
+        "roles of the network's own, and 'count' in a policy, need version 3 of \
          the rules, and version {0} is in force; correct the role, or have the members agree on \
-         newer rules (minidlt rules adopt {OWN_ROLES_SINCE})"
+         newer rules (minidlt rules adopt 3)"
     )]
     OwnRoles(RulesVersion),
     #[error("the change is not possible: {0}")]

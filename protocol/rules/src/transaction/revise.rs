@@ -43,7 +43,7 @@ impl Transaction {
 
     /// Makes the checks that need only the types and the sizes of the edits.
     pub(super) fn permit_edits(&self, sizes: &Edits, registry: &Registry) -> Result<(), Refusal> {
-        if registry.rules < keyed::SINCE {
+        if !registry.rules.has_keyed_records() {
             return Err(EditRefused::Rules(registry.rules).into());
         }
 

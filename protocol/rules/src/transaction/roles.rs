@@ -7,7 +7,7 @@ use crate::{
     contract::{ContractChange, ContractRefused},
     edits::Demand,
     governance::{Change, ChangeRefused, SetRecordType},
-    registry::{OWN_ROLES_SINCE, Policy, Registry, Role},
+    registry::{Policy, Registry, Role},
 };
 
 impl Effect {
@@ -59,9 +59,9 @@ impl Transaction {
     /// Refuses roles of the network's own and `count` under older rules, whose programs cannot read
     /// them. This is a rule of blocks.
     pub(super) fn check_roles_are_readable(&self, registry: &Registry) -> Result<(), Refusal> {
-        let is_unreadable = registry.rules < OWN_ROLES_SINCE
+        let is_unreadable = !registry.rules.has_own_roles()
             && (self.effect.given_roles().is_some_and(|roles| roles.iter().any(Role::is_own))
-                || self.effect.policies().iter().any(|policy| policy.since() > registry.rules));
+                || self.effect.policies().iter().any(|policy| policy.has_count_or_own_role()));
         if is_unreadable { Err(Refusal::OwnRoles(registry.rules)) } else { Ok(()) }
     }
 
@@ -91,7 +91,7 @@ impl Transaction {
         let Effect::Records { record_type: Some(name), .. } = &self.effect else { return Ok(()) };
         let policy = registry.record_types.get(name).and_then(|found| found.policy.as_ref());
         let Some(policy) =
-            policy.filter(|it| it.looks_into_records() && it.since() >= OWN_ROLES_SINCE)
+            policy.filter(|it| it.looks_into_records() && it.has_count_or_own_role())
         else {
             return Ok(());
         };

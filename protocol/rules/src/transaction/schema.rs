@@ -115,7 +115,8 @@ impl Transaction {
     /// Checks that the bounds in a new schema are applied exactly, which the first version of the
     /// rules does not do for large ones.
     pub(super) fn check_bounds(&self, registry: &Registry) -> Result<(), ChangeRefused> {
-        let mut concerned = self.new_schemas(registry).iter().filter(|_| registry.rules.is_first());
+        let mut concerned =
+            self.new_schemas(registry).iter().filter(|_| !registry.rules.has_exact_bounds());
         Ok(concerned.try_for_each(|set| Schema::check_bounds_of(&set.schema))?)
     }
 
@@ -155,9 +156,12 @@ pub(super) fn without_new_schemas(change: &Change, registry: &Registry) -> Chang
 }
 
 fn compile_schemas(types: &[SetRecordType], rules: RulesVersion) -> Result<(), SchemaError> {
+    // Compiling with the extended keywords lets the refusal say which rules a schema needs.
+    let extended = RulesVersion::first_with(RulesVersion::has_extended_schemas);
+
     let mut spent = 0;
     for set in types {
-        let schema = Schema::compile_by(&set.schema, rules.max(RulesVersion::THIRD))?;
+        let schema = Schema::compile_by(&set.schema, rules.max(extended))?;
         schema.check_rules(rules)?;
         spent += schema.compile_cost();
         // Conditions need the shape. A single one is within a type's price.

@@ -122,6 +122,6 @@ impl ExtractAuditor<'_, '_> {
 
     /// Returns whether the current rules let a keeper mark accounts as unchanged.
     pub(super) fn allows_marks(&self) -> bool {
-        self.books.registry.rules >= Restatement::SINCE
+        self.books.registry.rules.has_restatements()
     }
 }

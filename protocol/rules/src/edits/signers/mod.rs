@@ -86,7 +86,7 @@ use crate::{
         Difference, Edit, EditConsent, EditRefusal, EditVersions, RecordConsent, RecordId,
         TypeVersion,
     },
-    registry::{KeyRules, RecordType, Registry, VERSIONS_SINCE, organisation_of},
+    registry::{KeyRules, RecordType, Registry, organisation_of},
 };
 use minidlt_core::types::{Identity, Name, RulesVersion};
 
@@ -112,7 +112,7 @@ pub fn demands(
     author: &Name,
     rules_version: RulesVersion,
 ) -> Result<Vec<Demand>, EditRefusal> {
-    if rules_version < VERSIONS_SINCE {
+    if !rules_version.has_signers_by_terms() {
         return rules_4::demands(edit, record_type, rules, author, rules_version);
     }
 
@@ -195,7 +195,7 @@ impl<'a> Derivation<'a> {
     /// Returns what the type's policies demand of the edit.
     pub(crate) fn by_policies(&self) -> Result<Vec<Demand>, EditRefusal> {
         let Self { edit, author, versions, registry, .. } = *self;
-        if registry.rules < VERSIONS_SINCE {
+        if !registry.rules.has_signers_by_terms() {
             let TypeVersion { record_type, rules, .. } = versions.after;
             return rules_4::demands(edit, record_type, rules, author, registry.rules);
         }
@@ -210,7 +210,7 @@ impl<'a> Derivation<'a> {
 
     /// Returns what the record's moves demand of the edit.
     fn by_moves(&self) -> Result<Approval, EditRefusal> {
-        if self.registry.rules < VERSIONS_SINCE {
+        if !self.registry.rules.has_signers_by_terms() {
             rules_4::approval(self)
         } else {
             parties::approval(self)

@@ -39,7 +39,7 @@ pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefu
         if !is_agreed_step {
             check_lines(versions.after.record_type, content)?;
         }
-        if !is_agreed_step && registry.rules >= RulesVersion::SIXTH {
+        if !is_agreed_step && registry.rules.refuses_line_overrides() {
             check_line_overrides(versions.after.record_type, content)?;
         }
     }

@@ -51,7 +51,7 @@ pub(super) fn demands(
         before: &before,
         after: after.as_ref(),
         owner: &member_of(edit.owner(author), Role::Submitter),
-        is_rules_4: rules_version >= RulesVersion::FOURTH,
+        is_rules_4: rules_version.has_consent_to_steps(),
     };
 
     match &after {

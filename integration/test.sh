@@ -31,8 +31,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=integration/tiers/long.sh
 . integration/tiers/long.sh
 
-# All tiers but that of the released tests which assert a wrong result.
-RIGHT_TIERS=plain,tools,ci,full,long
+ALL_TIERS=plain,tools,ci,full,long
 
 # Tests also wait for nodes, so there are more of them at once than cores. With still more, they would miss their timeouts.
 threads="$(($(nproc) + 1))"
@@ -124,7 +123,7 @@ only() {
     [ "$#" -gt 0 ] || EXIT_CODE=2 die "say which tests, as in: integration/test.sh only one_missing"
     step "tools" all_tools
     step "compiling" compile
-    step "tests" tiers "$RIGHT_TIERS" --tests -- "$@"
+    step "tests" tiers "$ALL_TIERS" --tests -- "$@"
 }
 
 quick() {

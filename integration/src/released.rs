@@ -2,6 +2,7 @@
 
 use std::{env, fs, path::PathBuf, process::Command};
 
+use minidlt_protocol::types::{Hash, RulesVersion};
 use serde_json::{Value, json};
 
 use crate::{
@@ -12,6 +13,9 @@ use crate::{
     process::PROGRAM_VARIABLE,
     program, root, run, until,
 };
+
+/// The commit of the previous release, whose programs today's must work with.
+pub const PREVIOUS: &str = "e945dafb";
 
 /// All have four nodes, one for each organisation.
 pub const NODES: usize = 4;
@@ -110,6 +114,29 @@ pub fn renew_certificates(cluster: &Cluster) {
     }
 }
 
+pub fn rules_in_force(cluster: &Cluster, node: usize) -> RulesVersion {
+    serde_json::from_value(cluster.get(node, "/v1/status")["rules"]["version"].clone())
+        .expect("a version")
+}
+
+/// Has a majority adopt the newest rules by a proposal, as the manual says. It leaves out Org01,
+/// whose node may have to wait for further blocks.
+pub fn adopt_newest_rules(cluster: &Cluster) {
+    let latest = RulesVersion::LATEST;
+    let said = done(cluster, "admin-Org02", &["rules", "adopt", &latest.to_string(), "--propose"]);
+    let id = said.split_whitespace().find(|word| word.parse::<Hash>().is_ok());
+    let id = id.unwrap_or_else(|| panic!("no proposal: {said}"));
+
+    for (node, admin) in [(2, "admin-Org03"), (3, "admin-Org04")] {
+        let listed = || cluster.get(node, "/v1/proposals").to_string();
+        until("the proposal has arrived", || listed().contains(id));
+        done(cluster, admin, &["proposals", "sign", id]);
+    }
+    until("the rules are in force", || {
+        (0..NODES).all(|node| rules_in_force(cluster, node) == latest)
+    });
+}
+
 /// Has a majority of the admins sign an operation, and submits it.
 fn decide(cluster: &Cluster, operation: &Value) -> Answer {
     let [author, endorsers @ ..] =
@@ -123,8 +150,8 @@ fn decide(cluster: &Cluster, operation: &Value) -> Answer {
     )
 }
 
-/// Tries to set the type `claim`, whose records have a key.
-pub fn set_keyed_type(cluster: &Cluster) -> Answer {
+/// Sets the type `claim`, whose records have a key.
+fn set_keyed_type(cluster: &Cluster) -> Answer {
     let set = json!({"name": "claim", "schema": {"type": "object"}, "keyed": {"key": ["number"]}});
     decide(cluster, &json!({"change": {"set_record_type": set}}))
 }

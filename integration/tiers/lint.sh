@@ -56,14 +56,13 @@ unit_tests_are_run() {
 }
 
 clippy() {
-    # The last option for cargo adds the test programs that it does not run by default. Released tests stay as they are,
-    # and two of them filter a `Some`.
-    cargo clippy --locked --workspace --lib --bins --examples --tests --test '*' -- -D warnings -A clippy::some_filter
+    # The last option for cargo adds the test programs that it does not run by default.
+    cargo clippy --locked --workspace --lib --bins --examples --tests --test '*' -- -D warnings
     cargo clippy --locked --all-targets "${unity_build[@]}" -- -D warnings
 }
 
 lint_python() (
-    local tools="${TEST_PYTHON%/*}" scripts=("$PWD"/integration/{imports,tiers/runner}.py)
+    local tools="${TEST_PYTHON%/*}" scripts=("$PWD"/integration/{imports,versions,tiers/runner}.py)
     cd node/clients/python || exit
     "$tools/ruff" check --quiet .
     "$tools/ruff" format --check --quiet .

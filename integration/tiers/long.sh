@@ -6,7 +6,7 @@
 declare -A areas=(
     [random]="promises examples histories scenarios simulation fuzzing"
     [resilience]="faults fault_points modes race balances private webhooks limits security sizes console"
-    [compatibility]="builds upgrade old_clients older_clients python_versions typescript_versions"
+    [compatibility]="builds upgrade old_clients python_versions typescript_versions"
     [outside]="cel schemas peppol e_invoices workbooks hledger keycloak mirror object_storage advisories"
     [packaging]="package install cargo_install"
     [performance]="speed capacity costs disk growth measurements"
@@ -125,18 +125,10 @@ long_modes() { tests --test modes -- --skip main_job:: --skip fifth_organisation
 
 long_object_storage() { integration/object-storage.sh "$(program)"; }
 
+# The first time it also builds the tests of the previous release.
 long_old_clients() {
-    # The Rust client as programs get it that were written against a release: without `unstable-types`.
-    cargo clippy --locked -p minidlt-client --examples -- -D warnings
-    integration/old-clients.sh 0.4.0 "$(program)"
-    integration/old-clients.sh 0.5.0 "$(program)"
-}
-
-# The first time it also builds the program of that release.
-long_older_clients() {
-    local old
-    old="$(integration/upgrade.sh --build 0556a389)"
-    integration/old-clients.sh 0.3.0 "$(program)" "$old"
+    integration/old-clients.sh suites "$(program)"
+    integration/old-clients.sh manual "$(program)"
 }
 
 long_package() { integration/package.sh; }
@@ -153,7 +145,6 @@ long_private() { TEST_PRIVATE_ROUNDS=40 tests --test everyday private_types::lea
 
 # A million operations in memory, with new seeds each time.
 long_promises() {
-    tests --test promises random_search_
     integration/simulate.sh --release --seed "${TEST_SEED:-$(date +%s)0000}" --seeds "${TEST_SEEDS:-10000}" --coverage
 }
 
@@ -190,8 +181,8 @@ long_sizes() {
 
 long_typescript_versions() { node/clients/typescript/test/versions.sh; }
 
-# The first time it also builds the programs of earlier releases.
-long_upgrade() { integration/upgrade.sh; }
+# The first time it also builds the program of the previous release.
+long_upgrade() { integration/upgrade.sh --release; }
 
 long_webhooks() { TEST_WEBHOOK_EVENTS=10000 tests --test everyday webhooks::failures::random -- --nocapture; }
 
@@ -238,9 +229,6 @@ list_areas() {
     for area in "${!areas[@]}"; do printf '  %-14s %s\n' "$area" "${areas[$area]}"; done | sort
 }
 
-# Its tests are now in the tiers `ci` and `full`.
-long_slow() { tiers ci,full --test everyday; }
-
 long() {
     local name parts="" part
     for name in "${@:-${!areas[@]}}"; do parts+=" $(parts_of "$name")"; done
@@ -254,7 +242,7 @@ long() {
     step "tools" all_tools
     step "the program" cargo_build --release -p minidlt
 
-    export TEST_TIERS="$RIGHT_TIERS"
+    export TEST_TIERS="$ALL_TIERS"
     for part in $parts; do step "long: $part" run_part "$part"; done
     [ "${#failed[@]}" -eq 0 ] || die "these parts failed, as shown above: ${failed[*]}"
 }

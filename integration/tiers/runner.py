@@ -19,7 +19,7 @@ from pathlib import Path
 
 # The tier of a test without the attribute.
 PLAIN = "plain"
-TIERS = (PLAIN, "tools", "ci", "full", "long", "wrong result")
+TIERS = (PLAIN, "tools", "ci", "full", "long")
 RESULT = re.compile(r"test (?P<name>\S+) .*\.\.\. (?P<verdict>\w+) <(?P<seconds>[\d.]+)s>$")
 # Without it, the harness tells neither reasons nor times.
 ENVIRONMENT = {**os.environ, "RUSTC_BOOTSTRAP": "1"}

@@ -32,11 +32,9 @@ impl Command {
     }
 
     fn with(program: &Path, path: &[String]) -> Self {
-        let mut text = run(process::Command::new(program).args(path).arg("-h"));
-        // From 0.6.0 on, that lists only the everyday commands.
-        if path.is_empty() && text.contains("help --all") {
-            text = run(process::Command::new(program).args(["help", "--all"]));
-        }
+        // Without a command, `-h` lists only the everyday ones.
+        let help: &[&str] = if path.is_empty() { &["help", "--all"] } else { &["-h"] };
+        let text = run(process::Command::new(program).args(path).args(help));
         let usage = text.lines().find(|line| line.starts_with("Usage: ")).unwrap_or_default();
         let always = always_given(usage);
         let mut command = Self { arguments: entries(&text, "Arguments:").len(), ..Self::default() };

@@ -1,6 +1,7 @@
-//! What programs and people rely on in each release: commands, flags, exit codes, settings, the
-//! API, metrics, the client libraries. Something may be added. Nothing may be gone, or mean
-//! something else.
+//! What programs rely on in the previous release: commands, flags, exit codes, the API, metrics and
+//! the client libraries. Something may be added. What is gone, or means something else, must be listed
+//! in the release's file `breaks`, and so in the changelog. Settings are stored, so those of all
+//! releases must still be read.
 //!
 //! `data/released/COMMIT/` has what that release offered. To record the commands and the clients of
 //! a new one, run these tests at its commit, with `TEST_RECORD` set to such a directory.
@@ -9,7 +10,6 @@ mod api;
 mod clients;
 mod commands;
 mod phrases;
-mod rust;
 
 use std::{
     env, fs,
@@ -26,11 +26,24 @@ fn releases() -> Vec<PathBuf> {
     released::commits().iter().map(|commit| released::directory().join(commit)).collect()
 }
 
-/// `corrected` has a line for each difference where the description of the release was wrong, and
-/// what it describes is the same.
-fn without_corrected(release: &Path, missing: Vec<String>) -> Vec<String> {
-    let corrected = fs::read_to_string(release.join("corrected")).unwrap_or_default();
-    missing.into_iter().filter(|one| !corrected.lines().any(|line| line == one)).collect()
+fn previous_release() -> PathBuf {
+    released::directory().join(released::PREVIOUS)
+}
+
+/// Fails unless each difference is a line of the file `breaks`.
+fn assert_all_listed(mut differences: Vec<String>) {
+    let breaks = read(&previous_release(), "breaks");
+    differences.retain(|difference| !breaks.lines().any(|line| line == difference));
+    assert!(
+        differences.is_empty(),
+        "restore these, or list them in data/released/{}/breaks:
+{}",
+        released::PREVIOUS,
+        differences.join(
+            "
+"
+        )
+    );
 }
 
 fn read(release: &Path, file: &str) -> String {
@@ -72,30 +85,30 @@ fn interfaces_take_the_settings_of_the_page() {
 }
 
 #[test]
-fn interfaces_have_all_commands_and_flags_of_each_release() {
+fn interfaces_have_the_commands_and_flags_of_the_previous_release() {
     let today = commands::Command::of(&binary());
-    record("commands.json", &format!("{:#}\n", today.to_json()));
-    for release in releases() {
-        let then = commands::Command::read(&read(&release, "commands.json"));
-        let gone = without_corrected(&release, then.missing_in(&today, "minidlt"));
-        assert!(gone.is_empty(), "{}: {gone:#?}", release.display());
-    }
+    record(
+        "commands.json",
+        &format!(
+            "{:#}
+",
+            today.to_json()
+        ),
+    );
+    let then = commands::Command::read(&read(&previous_release(), "commands.json"));
+    assert_all_listed(then.missing_in(&today, "minidlt"));
 }
 
 #[test]
-fn interfaces_have_all_of_the_api_of_each_release() {
+fn interfaces_have_the_api_of_the_previous_release() {
     let today =
         fs::read_to_string(root().join("actors/wire/openapi.json")).expect("the API's description");
-    for release in releases() {
-        let gone =
-            without_corrected(&release, api::missing(&read(&release, "openapi.json"), &today));
-        assert!(gone.is_empty(), "{}: {gone:#?}", release.display());
-    }
+    assert_all_listed(api::missing(&read(&previous_release(), "openapi.json"), &today));
 }
 
 #[test]
 #[ignore = "tools: needs Python and Node.js"]
-fn interfaces_have_all_of_the_clients_of_each_release() {
+fn interfaces_have_the_clients_of_the_previous_release() {
     let scripts = root().join("integration/tests/interfaces");
     let clients = root().join("node/clients");
     let in_python = run(Command::new(python())
@@ -104,15 +117,14 @@ fn interfaces_have_all_of_the_clients_of_each_release() {
     let in_typescript = run(Command::new("node")
         .arg(scripts.join("typescript.mjs"))
         .arg(clients.join("typescript")));
+
+    let mut differences = Vec::new();
     for (language, today) in [("python", in_python), ("typescript", in_typescript)] {
         record(language, &today);
-        // The first release had none.
-        for release in releases().iter().filter(|release| !release.ends_with("252916a")) {
-            let gone =
-                without_corrected(release, clients::missing(&read(release, language), &today));
-            assert!(gone.is_empty(), "{language} of {}: {gone:#?}", release.display());
-        }
+        let missing = clients::missing(&read(&previous_release(), language), &today);
+        differences.extend(missing.iter().map(|line| format!("{language}: {line}")));
     }
+    assert_all_listed(differences);
 }
 
 /// Settings in files and in the environment. The files have every key that the release knew.
@@ -150,18 +162,21 @@ fn interfaces_take_the_settings_of_each_release() {
 /// `metrics` has a line for each metric: its name, then its type. Those with labels appear only
 /// after the first event, so they are looked for in the manual.
 #[test]
-fn interfaces_have_all_metrics_of_each_release() {
+fn interfaces_have_the_metrics_of_the_previous_release() {
     let cluster = Cluster::start(1, Mode::Bft);
     let shown = cluster.metrics(0);
     let page = manual("reference/metrics.md");
-    for release in releases() {
-        for line in read(&release, "metrics").lines() {
-            let (name, kind) = line.split_once(' ').expect("a name and a type");
-            let total = if kind == "counter" { "_total" } else { "" };
-            let mut rows =
-                page.lines().filter(|row| row.starts_with(&format!("| `{name}{total}{{")));
-            let has_labels = rows.any(|row| row.contains(&format!("| {kind} |")));
-            assert!(shown.contains(&format!("# TYPE {line}\n")) || has_labels, "{line}: {shown}");
-        }
+    for line in read(&previous_release(), "metrics").lines() {
+        let (name, kind) = line.split_once(' ').expect("a name and a type");
+        let total = if kind == "counter" { "_total" } else { "" };
+        let mut rows = page.lines().filter(|row| row.starts_with(&format!("| `{name}{total}{{")));
+        let has_labels = rows.any(|row| row.contains(&format!("| {kind} |")));
+        assert!(
+            shown.contains(&format!(
+                "# TYPE {line}
+"
+            )) || has_labels,
+            "{line}: {shown}"
+        );
     }
 }

@@ -1,7 +1,6 @@
-//! Upgrades the network of an earlier release while clients submit transactions: node by node to
-//! the program of today, back again, and forward for good, into the newest version of the rules,
-//! where it takes records with a key. `integration/upgrade.sh` builds the earlier program and runs
-//! this test.
+//! Upgrades the network of the previous release while clients submit transactions: node by node to
+//! the program of today, back again, and forward for good, into the newest version of the rules.
+//! `integration/upgrade.sh` builds the earlier program and runs this test.
 
 use std::{env, fs, path::PathBuf, time::Duration};
 
@@ -9,9 +8,7 @@ use minidlt_integration::{
     Cluster, Load, Plan, binary, checker,
     commands::{agree, done, minidlt},
     figures, now,
-    released::{
-        NODES, check_private_records, has_private_records, use_records_with_a_key, with_each,
-    },
+    released::{NODES, PREVIOUS, check_private_records, use_records_with_a_key, with_each},
     until,
 };
 use minidlt_protocol::types::RulesVersion;
@@ -78,13 +75,9 @@ fn longest_pause(chain: &[Value], from: u64) -> Duration {
 #[test]
 fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
     let earlier = env::var_os("TEST_EARLIER_PROGRAM").map(PathBuf::from);
-    let earlier = earlier.expect(
-        "TEST_EARLIER_PROGRAM is the program of TEST_EARLIER_COMMIT: run integration/upgrade.sh",
-    );
-    let commit = env::var("TEST_EARLIER_COMMIT")
-        .expect("TEST_EARLIER_COMMIT names a release in data/released");
+    let earlier = earlier.expect("TEST_EARLIER_PROGRAM is not set: run integration/upgrade.sh");
     with_each(
-        &[commit],
+        &[PREVIOUS.to_owned()],
         "released_network_is_upgraded_and_taken_back_node_by_node_under_load",
         |mut cluster| {
             (0..NODES).for_each(|node| cluster.start_node_of(node, &earlier));
@@ -93,7 +86,6 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
             let has_latest = |cluster: &Cluster, node| {
                 cluster.get(node, "/v1/status")["rules"]["version"] == latest
             };
-            let brings_rules = !has_latest(&cluster, 0);
             let began = now().millis();
             let load = Load::start(&cluster, Plan { per_second: 60, ..Plan::default() });
             let mut replaced = 0;
@@ -107,7 +99,7 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
                     replaced += 1;
                     // Three of four programs do not know these rules yet. A node that is upgraded
                     // next would be alone with them.
-                    if brings_rules && replaced == 2 * NODES + 1 {
+                    if replaced == 2 * NODES + 1 {
                         agree(
                             &cluster,
                             node,
@@ -117,9 +109,7 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
                         );
                     }
                     use_contract_and_policies(&cluster, replaced);
-                    if has_private_records(&cluster) {
-                        use_private_records(&cluster, replaced);
-                    }
+                    use_private_records(&cluster, replaced);
                     let known = load.known();
                     until("clients get answers", || load.known() >= known + 20);
                 }
@@ -132,9 +122,7 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
             until("clients get answers by the new rules", || load.known() >= known + 200);
             let memory = load.finish();
             cluster.wait_agreed();
-            if has_private_records(&cluster) {
-                check_private_records(&cluster);
-            }
+            check_private_records(&cluster);
             let chain = cluster.chain(0);
             let first = chain
                 .iter()
@@ -142,7 +130,7 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
                 .expect("a block by the new rules");
             let first = first["height"].as_u64().expect("a height");
             assert!(
-                !brings_rules || first > last,
+                first > last,
                 "block {first} came before all programs knew its rules, after height {last}"
             );
             let pause = longest_pause(&cluster.chain(0), began);
@@ -155,13 +143,10 @@ fn released_network_is_upgraded_and_taken_back_node_by_node_under_load() {
             checker::check(&mut cluster, &memory);
             let logged = cluster.log(0).len();
             cluster.start_node_of(0, &earlier);
-            if brings_rules {
-                assert_ne!(cluster.exit_code(0), Some(0));
-                let said = cluster.log_since(0, logged);
-                assert!(said.contains("written by a newer version of this program"), "{said}");
-            } else {
-                cluster.wait_answers(0);
-            }
+
+            assert_ne!(cluster.exit_code(0), Some(0));
+            let said = cluster.log_since(0, logged);
+            assert!(said.contains("written by a newer version of this program"), "{said}");
         },
     );
 }

@@ -1,5 +1,5 @@
 //! Opens the data of each earlier release (`data/released/`). The program must give the same output
-//! as that release, and continue the network.
+//! as that release, adopt the newest rules, and continue the network.
 
 mod answers;
 mod fifth;
@@ -15,8 +15,8 @@ use minidlt_integration::{
     contracts::{built, deploy},
     figures, now, program,
     released::{
-        NODES, check_private_records, commits, expected, has_private_records, renew_certificates,
-        set_keyed_type, use_records_with_a_key, with_each,
+        NODES, adopt_newest_rules, check_private_records, commits, expected, has_private_records,
+        renew_certificates, rules_in_force, use_records_with_a_key, with_each,
     },
     run, until,
 };
@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 
 const ISIN: &str = "US0378331005";
 
-/// The id is the hash of what the YAML library reads. `init --join` writes the genesis anew.
+/// The id is the hash of what the YAML library reads. A recovery writes the genesis anew.
 fn has_the_same_id(cluster: &Cluster) {
     let genesis = cluster.genesis();
     assert!(
@@ -240,24 +240,22 @@ fn is_copied(cluster: &Cluster) {
     done(cluster, "admin", &["mirror", "--verify", "--to", &copy]);
 }
 
-/// The members agree on the rules of today while clients submit. Older networks skip versions.
+/// The members agree on the newest rules. Older networks skip versions, and take no records until
+/// then. That of the previous release does, all the time.
 fn adopts_new_rules(cluster: &Cluster) -> Memory {
-    if !third::is_in(cluster) {
-        let early = set_keyed_type(cluster);
-        assert!(early.status == 409 && early.body.contains("minidlt rules adopt 3"), "{early:?}");
+    if rules_in_force(cluster, 0).is_retired() {
+        let advice = format!("minidlt rules adopt {}", RulesVersion::LATEST);
+        let sale = "submit --wait --type trade network/sale.json";
+        let (code, said) = minidlt(cluster, "trader", &sale.split(' ').collect::<Vec<_>>());
+        assert!(code != 0 && said.contains(&advice), "{said}");
+
+        adopt_newest_rules(cluster);
+        return Memory::default();
     }
-    let latest = RulesVersion::LATEST;
+
     let load = Load::start(cluster, Plan::default());
     until("the clients get answers", || load.known() > 0);
-    agree(
-        cluster,
-        0,
-        &["rules", "adopt", &latest.to_string()],
-        "admin",
-        &["admin-Org02", "admin-Org03"],
-    );
-    let has_them = |node| cluster.get(node, "/v1/status")["rules"]["version"] == latest.get();
-    until("the rules are in force", || (0..NODES).all(has_them));
+    adopt_newest_rules(cluster);
     let known = load.known();
     until("the clients get answers by the new rules", || load.known() >= known + 20);
     load.finish()
@@ -349,6 +347,8 @@ fn released_network_is_restored_and_fetched() {
         }
         (0..NODES).for_each(|node| cluster.start_node(node));
         (0..NODES).for_each(|node| cluster.wait_started(node));
+        cluster.wait_agreed();
+        adopt_newest_rules(&cluster);
         // The restored node votes again after some more blocks.
         let load = Load::start(&cluster, Plan { per_second: 100, ..Plan::default() });
         (0..NODES).for_each(|node| cluster.wait_ready(node));
@@ -386,6 +386,7 @@ fn released_network_starts_and_commits() {
             check_private_records(&cluster);
         }
 
+        adopt_newest_rules(&cluster);
         let before = cluster.wait_agreed();
         let sale = cluster.network().join("sale.json").display().to_string();
         done(&cluster, "trader", &["submit", "--wait", "--type", "trade", &sale]);
@@ -404,10 +405,6 @@ fn released_network_is_opened_and_continues() {
         start_with_proposals(&mut cluster);
         says_the_same(&cluster);
         let values = old_values(&cluster);
-        let mut memory = commits_more(&cluster);
-        if has_private_records(&cluster) {
-            continues_by_the_second_rules(&cluster);
-        }
         if third::is_in(&cluster) {
             third::has_the_same_records(&cluster);
         }
@@ -423,7 +420,12 @@ fn released_network_is_opened_and_continues() {
         if sixth::is_in(&cluster) {
             sixth::proves_offline(&cluster);
         }
-        memory.add(adopts_new_rules(&cluster));
+
+        let mut memory = adopts_new_rules(&cluster);
+        memory.add(commits_more(&cluster));
+        if has_private_records(&cluster) {
+            continues_by_the_second_rules(&cluster);
+        }
         if fourth::is_in(&cluster) {
             fourth::continues(&cluster);
         }

@@ -35,7 +35,7 @@ pub fn with_cash(genesis: Genesis) -> Genesis {
         json!({"cash": {"decimals": 2, "issue": {"organisation": "Org01", "role": "submitter"}}});
     let record_types = from_value(types).unwrap();
     let books = from_value(books).unwrap();
-    Genesis { rules: RulesVersion::FOURTH, record_types, books, ..genesis }
+    Genesis { rules: RulesVersion::LATEST, record_types, books, ..genesis }
 }
 
 /// A new `issue`, `pay` or `hold`. The last two debit Org01.

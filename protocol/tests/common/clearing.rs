@@ -60,7 +60,7 @@ pub fn with_clearing(genesis: Genesis) -> Genesis {
         "dated": true,
     });
     Genesis {
-        rules: RulesVersion::FIFTH,
+        rules: RulesVersion::LATEST,
         record_types: from_value(types).unwrap(),
         books: from_value(json!({"clearing": book, "other": book})).unwrap(),
         ..genesis

@@ -9,7 +9,6 @@ use minidlt_protocol::{
     record_proof::RecordProof,
     state::ExecutionResult,
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction},
-    types::RulesVersion,
     vote::ConsensusMode,
 };
 use serde_json::{Value, json};
@@ -42,7 +41,7 @@ pub fn food_genesis() -> Genesis {
         "note": {"schema": true},
     });
     let record_types = serde_json::from_value(types).unwrap();
-    Genesis { rules: RulesVersion::THIRD, record_types, ..genesis(ConsensusMode::Bft) }
+    Genesis { record_types, ..genesis(ConsensusMode::Bft) }
 }
 
 pub fn create(record_type: &str, content: Value) -> Edit {

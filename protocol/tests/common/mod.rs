@@ -1,5 +1,6 @@
 //! A test network of four organisations with fixed keys and times, so that every run gives the same
 //! bytes. It has four validators, users of each kind, signed transactions, and a certified chain.
+//! It begins with the newest rules.
 
 // Each test binary uses only a part of this module.
 #![allow(dead_code)]
@@ -99,7 +100,7 @@ pub fn genesis(consensus: ConsensusMode) -> Genesis {
     Genesis {
         network: name("test"),
         created: NOW,
-        rules: RulesVersion::FIRST,
+        rules: RulesVersion::LATEST,
         consensus,
         timeouts: Timeouts::default(),
         synchronise: Default::default(),
@@ -142,9 +143,9 @@ impl Network {
         network(ConsensusMode::Bft)
     }
 
-    /// One that begins with version 2 of the rules.
-    pub fn by_second_rules() -> Self {
-        Self::of(Genesis { rules: RulesVersion::SECOND, ..genesis(ConsensusMode::Bft) })
+    /// A network that begins with these rules, for tests of a difference between versions.
+    pub fn under(rules: RulesVersion) -> Self {
+        Self::of(Genesis { rules, ..genesis(ConsensusMode::Bft) })
     }
 
     pub fn of(genesis: Genesis) -> Self {
@@ -444,9 +445,9 @@ impl Ledger {
     }
 }
 
-/// The header of an empty block.
+/// The header of an empty block under the newest rules.
 pub fn header_after(head: &Head, created: Timestamp) -> Header {
-    block::build(head, RulesVersion::FIRST, Round::ZERO, node(0), created, &[]).header
+    block::build(head, RulesVersion::LATEST, Round::ZERO, node(0), created, &[]).header
 }
 
 /// A state that cannot be read, for tests of code that must not read it.

@@ -209,6 +209,10 @@ impl Verifier {
     /// Makes the cheap checks, which come before the signatures.
     fn precheck(&self, transaction: &Transaction, job: &Job) -> Result<(), Refusal> {
         let Job { request, registry, now } = job;
+        if let Rules::InBlock(created) = request.rules {
+            return arrival::precheck_in_block(transaction, registry, created);
+        }
+
         let gateway = request.gateway.as_ref();
         arrival::precheck(transaction, registry, gateway, *now)?;
 

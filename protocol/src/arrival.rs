@@ -3,7 +3,7 @@
 //!
 //! | stage | refuses |
 //! |---|---|
-//! | [`precheck`] | what has expired or is from the future, and what its author may not submit |
+//! | [`precheck`] | what has expired or is from the future, most operations under retired rules, and what its author may not submit |
 //! | [`verify`] | what is too costly to verify, a bad signature, and invalid content |
 //! | [`check_effect`] | what no endorsement could make possible, and an unusable CA |
 //!
@@ -14,13 +14,14 @@
 //! committed already. After them, the gateway alone refuses a [`Transaction::conflict`]. It
 //! admits a fully signed proposal despite a shortfall, and leaves that to execution.
 //!
-//! The cost check and [`check_effect`] are not rules of blocks. They must not be applied to the
-//! transactions that a validator fetches for a proposed block.
+//! The check for retired rules, the cost check and [`check_effect`] are not rules of blocks. They
+//! must not be applied to the transactions that a validator fetches for a proposed block, which get
+//! [`precheck_in_block`], nor to stored proposals, which a refusal would end.
 
 use crate::{
     registry::Registry,
-    transaction::{Refusal, Transaction},
-    types::{Identity, Timestamp},
+    transaction::{Effect, Refusal, Transaction},
+    types::{Identity, RulesVersion, Timestamp},
     verified::Verified,
 };
 
@@ -37,7 +38,41 @@ pub fn precheck(
     now: Timestamp,
 ) -> Result<(), Refusal> {
     transaction.check_time(now)?;
+    check_retired_rules(transaction, registry)?;
     transaction.authorise(registry, gateway)
+}
+
+/// Makes the checks of [`precheck`] that are rules of blocks. `created` is the time of the block.
+pub fn precheck_in_block(
+    transaction: &Transaction,
+    registry: &Registry,
+    created: Timestamp,
+) -> Result<(), Refusal> {
+    transaction.check_time(created)?;
+    transaction.authorise(registry, None)
+}
+
+/// Under *retired* rules, which have known faults, refuses all that the network does not need to
+/// stay safe and to adopt newer ones.
+fn check_retired_rules(transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
+    let is_retired = registry.rules < RulesVersion::SIXTH;
+    if !is_retired {
+        return Ok(());
+    }
+
+    match transaction.effect {
+        // Adoption waits for all validators, so it may first take a removal or a new admin. Any
+        // entry of the registry, even a contract, can have a policy that blocks those.
+        Effect::Change(_) | Effect::Contract(_) => Ok(()),
+        Effect::Evidence(_) => Ok(()),
+        // Otherwise a signer could not stop a waiting proposal from being committed after adoption.
+        Effect::Withdraw(_) => Ok(()),
+        Effect::Records { .. }
+        | Effect::Revise { .. }
+        | Effect::Custody(_)
+        | Effect::Invoke(_)
+        | Effect::Decide(_) => Err(Refusal::RetiredRules(registry.rules)),
+    }
 }
 
 /// Verifies the signatures and the content of a transaction, unless that would cost too much.

@@ -25,7 +25,7 @@ use minidlt_protocol::{
     block::{Head, SharedTransaction},
     proposals::{Changes, NotKept, Proposal, divide},
     transaction::{Refusal, TransactionBytes},
-    types::{Hash, Identity},
+    types::{Hash, Identity, RulesVersion},
 };
 use minidlt_services::{
     messages::{
@@ -82,6 +82,8 @@ pub struct Proposals {
     reminded: Option<Hash>,
     /// The proposals that need no more signatures of people, and are not on the ledger yet.
     complete: BTreeSet<Hash>,
+    /// The version of the rules that was in force after the last block seen.
+    rules: RulesVersion,
 }
 
 impl Proposals {
@@ -90,7 +92,8 @@ impl Proposals {
             CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Proposed);
         let connected = BTreeMap::new();
         let complete = BTreeSet::new();
-        Self { links, metrics, checking, connected, told: 0, reminded: None, complete }
+        let rules = links.inbox.members.registry().rules;
+        Self { links, metrics, checking, connected, told: 0, reminded: None, complete, rules }
     }
 
     /// Has transactions verified, then runs `keep` with the results on a blocking thread.
@@ -138,6 +141,7 @@ impl Proposals {
 
         ctx.spawn(news.into_actor(self).map(|(goes_on, news), actor, ctx| {
             actor.tell_news(ctx);
+            actor.follow_rules(ctx);
             // Without the Store, there are no more blocks.
             if goes_on {
                 actor.follow(news, ctx);
@@ -159,6 +163,16 @@ impl Proposals {
                 Some(transaction) => self.submit(transaction.clone(), ctx),
                 None => drop(self.complete.remove(&proposal.id())),
             }
+        }
+    }
+
+    /// Submits the complete proposals as soon as new rules are in force, because the former ones may
+    /// have kept them waiting.
+    fn follow_rules(&mut self, ctx: &mut Context<Self>) {
+        let rules = self.links.inbox.members.registry().rules;
+        if rules != self.rules {
+            self.rules = rules;
+            self.submit_again(ctx);
         }
     }
 

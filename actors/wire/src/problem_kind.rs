@@ -281,7 +281,8 @@ kinds! {
     BadModule("bad-module", 422, REFUSED) => "Build it with the SDK, for the host interface.",
     /// An update asks for a migration, and the module has no function `migrate`.
     NoMigration("no-migration", 422, REFUSED) => "Add the function, or leave the migration out.",
-    /// The rules in force do not support this yet.
+    /// The rules in force do not support this yet. Before version 6, a node accepts only changes of
+    /// the registry, withdrawals and evidence.
     RulesTooOld("rules-too-old", 409, REFUSED) =>
         "Have the members agree on newer ones: `minidlt rules`.",
     /// An organisation cannot hold the private record. The detail says why.

@@ -50,6 +50,14 @@ pub enum Refusal {
          newer rules (minidlt rules adopt 3)"
     )]
     OwnRoles(RulesVersion),
+    /// No rule of blocks: only a node at which the transaction arrives refuses it.
+    #[error(
+        "the ledger is on version {0} of the rules, under which this node accepts only changes of \
+         the registry; to adopt newer rules, an admin runs `minidlt rules adopt {latest} \
+         --propose`, and the other admins sign that proposal",
+        latest = RulesVersion::LATEST
+    )]
+    RetiredRules(RulesVersion),
     #[error("the change is not possible: {0}")]
     Change(#[from] ChangeRefused),
     #[error(transparent)]
@@ -120,7 +128,7 @@ impl Refusal {
             Self::UnknownAuthor(_) => "unknown-author",
             Self::GatewayNotPermitted { .. } => "gateway-not-permitted",
             Self::NotPermitted { .. } => "role-missing",
-            Self::OwnRoles(_) => "rules-too-old",
+            Self::OwnRoles(_) | Self::RetiredRules(_) => "rules-too-old",
             Self::Change(reason) => reason.kind(),
             Self::Record(reason) => reason.kind(),
             Self::Edit(reason) => reason.kind(),

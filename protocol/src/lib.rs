@@ -47,8 +47,6 @@ pub use minidlt_rules::{
 
 /// Records with a key: their edits, and the comparison of rows with them.
 pub mod keyed {
-    /// The name in release 0.3.0.
-    pub use minidlt_rules::advice::RowToCompare as Row;
     pub use minidlt_rules::{
         advice::{
             Calculator, Comparison, ComparisonContext as Sheet, Compute, ComputedValue, Formula,

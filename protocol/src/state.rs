@@ -55,8 +55,6 @@ pub(crate) use self::replaced::ReplacedDecision;
 
 pub use minidlt_engine::{CommittedTransaction, RecordReader};
 pub use minidlt_rules::result::{ExecutionResult, ResultLeaf};
-/// The name in release 0.3.0.
-pub use minidlt_state::StateRow as Row;
 pub use minidlt_state::*;
 
 /// The result of executing a block.

@@ -43,8 +43,7 @@ impl WriteOff {
     }
 }
 
-// An answer, and what it lacks. Programs build the released types of answers, so those cannot get a
-// field.
+// An answer, and what it lacks.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "{T}")]
 #[non_exhaustive]

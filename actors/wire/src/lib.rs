@@ -12,12 +12,11 @@
 //! 2. In `actors/api/src/routes`, write its handler, and name it in `handler` of `mod.rs`.
 //! 3. Run `node/generate.sh`, and give each client a function that calls it.
 //!
-//! # Older and newer nodes
+//! # Newer nodes
 //!
-//! A node refuses unknown members in a request. A client ignores them in an answer. A member that
-//! an earlier release did not send has `#[serde(default)]`. A type with a parameter, such as
-//! [`Blocks`], can be read with `serde_json::Value` in its place, to pass on what a newer node
-//! says.
+//! A node refuses unknown members in a request. A client ignores them in an answer, because its node
+//! may be newer. A type with a parameter, such as [`Blocks`], can be read with `serde_json::Value`
+//! in its place, to pass on what a newer node says.
 
 #![forbid(unsafe_code)]
 

@@ -86,7 +86,6 @@ pub struct Status {
     /// The time of its last block.
     pub created: Timestamp,
     pub peers: Vec<Peer>,
-    #[serde(default)]
     pub rules: RulesStatus,
     pub certificates: Certificates,
     pub mempool: MempoolStatus,
@@ -96,7 +95,6 @@ pub struct Status {
     pub evidence: Vec<RecordedEvidence>,
     /// Private records that the node should hold and has not got yet, unless written off, counted
     /// up to 10,000.
-    #[serde(default)]
     pub private_lacking: u64,
     /// The private books. Left out if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -45,7 +45,6 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
              author's gateways submit it. Attachments are sent as for a submission: after the \
              problem `attachment-missing`.",
         )
-        .query::<ProposeQuery>()
         .takes::<SignedTransaction>()
         .takes_bytes(
             CBOR,
@@ -55,7 +54,6 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .problems([
             ProblemKind::PayloadTooLarge,
             ProblemKind::BadEndorsement,
-            ProblemKind::BadMove,
             ProblemKind::AttachmentMissing,
             ProblemKind::Forbidden,
         ]),
@@ -77,9 +75,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "Decline a proposal, comment on it, or replace it",
         )
         .details(
-            "To replace one, sign the corrected transaction, add the note that names it, from \
-             version 4 of the rules on commit a `withdraw` with `replaced`, and only then propose \
-             it. So both are never open at once.",
+            "To replace one, sign the corrected transaction, add the note that names it, commit \
+             a `withdraw` with `replaced`, and only then propose it. So both are never open at once.",
         )
         .takes::<GivenNote>()
         .answers::<WholeProposal>(200, "The proposal, with the note.")
@@ -87,8 +84,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         of_one("withdrawProposal", "POST /v1/proposals/{id}/withdraw", "Withdraw a proposal")
             .details(
                 "For its author, and for admins of the author's organisation, at one of its nodes. \
-                 This does not bind whoever has a copy: from version 4 of the rules on, submit the \
-                 operation `withdraw` instead.",
+                 This does not bind whoever has a copy: submit the operation `withdraw` instead.",
             )
             .answers::<WithdrawnProposal>(200, "It is withdrawn. The other nodes will learn it."),
     ];
@@ -107,15 +103,6 @@ pub struct ProposalsQuery {
     pub limit: Option<usize>,
     /// The `next` of an earlier answer.
     pub after: Option<String>,
-}
-
-#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
-pub struct ProposeQuery {
-    /// Whether the client shows payments by each record's own version. Without this, another's
-    /// proposal is refused if a record pays otherwise than the current version of its type says, or
-    /// has a move with an option of rules 5.
-    pub knows_versions: Option<bool>,
 }
 
 /// Where a proposal is, as the caller sees it. Each is in one folder.
@@ -155,7 +142,6 @@ pub struct WaitingProposals<P = WaitingProposal> {
     /// How often the list has changed since the node started.
     pub changes: u64,
     pub proposals: Vec<P>,
-    #[serde(default)]
     pub counts: FolderCounts,
     /// If there are more: give this as `after`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -185,7 +171,6 @@ pub struct WaitingProposal<O = ProposedOperation> {
     pub policies: Vec<NeededPolicy>,
     /// The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it
     /// has ended.
-    #[serde(default)]
     pub waits_for: String,
     /// Whether no signature of a person is missing.
     pub complete: bool,

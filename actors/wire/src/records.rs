@@ -135,19 +135,15 @@ pub struct RecordProofQuery {
     pub disclose: Option<String>,
 }
 
-// Nodes before 0.5.0 ignore the query, but would refuse a new field in the body.
+// Unknown parameters are ignored, because libraries of 0.6.0 send `knows_versions`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct CompareQuery {
-    /// Whether to refuse suspicious keys that the body does not allow. By default from version 4 of
-    /// the rules on.
+    /// Whether to refuse suspicious keys that the body does not allow. Default: true.
     pub check_keys: Option<bool>,
     /// The version of the type under which new rows are created, and to which existing records are
     /// upgraded. By default new rows get the current one, and records keep theirs.
     pub version: Option<u64>,
-    /// Whether the client shows payments by each record's own version. Without this or `version`, a
-    /// change is refused if its record pays otherwise than the current version of the type says.
-    pub knows_versions: Option<bool>,
 }
 
 /// A page of a record's history.

@@ -1,14 +1,14 @@
 //! The registry: users, nodes, organisations, policies, record types and contracts, each as a list,
 //! by itself, with its proof, and with its history.
 
-use std::{borrow::Cow, mem};
+use std::borrow::Cow;
 
 use minidlt_protocol::{
     contract::Contract,
     membership::MembershipProof,
     record_type::RecordType,
     registry::{
-        Check, KeyRules, MemberStatus, Move, Node, Organisation, Policy, PolicyEntry, Registry,
+        Check, KeyRules, MemberStatus, Node, Organisation, Policy, PolicyEntry, Registry,
         User,
     },
     rows::TypeVersions,
@@ -143,11 +143,6 @@ pub struct Policies {
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-pub struct RecordTypes {
-    pub record_types: Vec<ListedRecordType>,
-}
-
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Contracts {
     pub contracts: Vec<NamedEntry<Contract>>,
 }
@@ -189,7 +184,6 @@ impl ListedRecordType {
     }
 }
 
-// Programs build `RecordTypes` and `ListedRecordType`, so those cannot get a field.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "RecordTypes")]
 #[non_exhaustive]
@@ -207,10 +201,6 @@ pub struct VersionedType {
     /// Left out if a change of the type applies to all its records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub versions: Option<TypeVersions>,
-    /// In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`.
-    /// Libraries of 0.4.0 would otherwise refuse the whole list.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub moves: Vec<Move>,
     /// The fields that any of its versions computes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub computed: Vec<String>,
@@ -225,14 +215,11 @@ pub struct VersionedType {
 }
 
 impl VersionedType {
-    fn new(mut listed: ListedRecordType, registry: &Registry) -> Self {
-        let with_options =
-            listed.keyed.as_mut().filter(|rules| rules.moves.iter().any(Move::needs_fifth_rules));
-        let moves = with_options.map(|rules| mem::take(&mut rules.moves)).unwrap_or_default();
+    fn new(listed: ListedRecordType, registry: &Registry) -> Self {
         let computed: Vec<_> = registry.computed_fields(&listed.name).into_iter().collect();
         let checked: Vec<_> = registry.checked_fields(&listed.name).into_iter().collect();
         let versions = TypeVersions::of(&listed.name, registry);
-        Self { listed, versions, moves, computed, checked, may_have_private: false }
+        Self { listed, versions, computed, checked, may_have_private: false }
     }
 }
 
@@ -250,8 +237,7 @@ pub struct NamedEntry<T> {
     pub entry: T,
 }
 
-/// Released clients have one type for an entry, in a list or not. So the entry's own schema gets
-/// the member.
+/// Clients have one type for an entry, in a list or not. So the entry's own schema gets the member.
 impl<T: JsonSchema> JsonSchema for NamedEntry<T> {
     fn inline_schema() -> bool {
         true

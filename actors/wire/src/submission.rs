@@ -173,7 +173,7 @@ macro_rules! operations {
         #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
         pub struct $name {
             pub $member: $of,
-            /// One hour if it is left out. More than a day needs version 3 of the rules.
+            /// One hour if it is left out.
             #[serde(skip_serializing_if = "Option::is_none")]
             #[schemars(range(min = 1, max = crate::limits::MAX_LIFETIME_S))]
             pub lifetime_s: Option<u64>,
@@ -279,7 +279,6 @@ pub struct PolicyReport {
     /// Whether all of them are met.
     pub met: bool,
     /// The people who must still sign, in words. Empty if nobody is missing, or only peers are.
-    #[serde(default)]
     pub waits_for: String,
     /// Null if it would be taken.
     pub refusal: Option<Objection>,

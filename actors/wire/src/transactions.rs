@@ -275,15 +275,13 @@ pub struct KeptQuery {
 pub struct KeptRevisions {
     /// The private ids of those revisions, whether or not you have received them.
     pub keep: Vec<Hash>,
-    /// The private ids of all other revisions. Nodes of release 0.5.0 do not tell them.
-    #[serde(default)]
+    /// The private ids of all other revisions.
     pub erase: Vec<Hash>,
     /// Where the next page begins.
     pub next: Option<u64>,
 }
 
 /// The private records of a transaction, except purged ones and those of other organisations.
-// Programs build `HeldContents`, so that cannot get a field.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "HeldContents")]
 #[non_exhaustive]

@@ -50,8 +50,7 @@ pub struct BalancePage {
     pub next: Option<BalancePlace>,
 }
 
-/// The balance after which a page begins. Without `sum`, it is encoded as in the cursors of release
-/// 0.4.0.
+/// The balance after which a page begins.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct BalancePlace {
     book: Name,

@@ -14,7 +14,6 @@ use std::{
 use super::{
     free_upgrade::{is_free_upgrade, needs_upgrade},
     key_guard::KeyGuard,
-    old_clients::misread_row,
     publication::PublicationGuard,
     request::{ComparingNode, Request},
     signers::{Records, SignerFinder},
@@ -26,7 +25,6 @@ use super::{
 use crate::{
     advice::{ComparisonContext, PrivateRevision, RecordView},
     books::{Balance, BalanceId, BookTable},
-    decimal::Decimal,
     keyed::{
         self, Comparison, Derivation, Edit, EditRefusal, Formula, Preview, RecordId, Revision,
         RowOutcome, RowToCompare, TypeVersion, Verdict, terms_of,
@@ -347,10 +345,8 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
 
         let mut preview = Preview::default();
         let mut private_fields = Ok(None);
-        let mut misreading = None;
         if comparison.is_open() {
             let edit = edit.unwrap_or_else(|| self.context.edit_of(row, &comparison));
-            misreading = misread_row(self.request, &edit);
             let derivation = Derivation::new(&edit, id, &caller.organisation, registry)?;
             preview = self.preview(&derivation, &mut comparison, node)?;
 
@@ -369,8 +365,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         let disclosure = if is_public { self.publication.check(row, &comparison)? } else { None };
         self.read_bytes += comparison.read + self.publication.take_read_bytes();
 
-        if let Some(objection) = self.find_mistake(&comparison, disclosure.as_ref())?.or(misreading)
-        {
+        if let Some(objection) = self.find_mistake(&comparison, disclosure.as_ref())? {
             private_fields = Err(objection);
         }
 
@@ -420,22 +415,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         let records = self.readable.public();
         let choice = self.request.asked.consent();
         let mut balance_of = |id: &BalanceId| self.balance(id, node);
-        let mut preview = Preview::with_choice(
-            derivation,
-            comparison,
-            caller,
-            choice,
-            &records,
-            &mut balance_of,
-        )?;
-
-        // Libraries of 0.4.0 would not let an account beyond its limit receive.
-        if !self.request.knows_versions {
-            for funds in &mut preview.funds {
-                funds.available = funds.available.max(Decimal::ZERO);
-            }
-        }
-        Ok(preview)
+        Preview::with_choice(derivation, comparison, caller, choice, &records, &mut balance_of)
     }
 
     /// Returns a balance, unless it is private and the node cannot tell it to the caller.
@@ -468,7 +448,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         // This check runs in any case, because it also notes the key for later rows.
         let suspicion = self.key_guard.check_new(comparison, &self.context.table)?;
 
-        // Clients before 0.6.0 do not read `disclosure`, and rely on this refusal.
+        // A program that ignores `disclosure` must not publish a private record by mistake.
         if let Some(objection) = disclosure
             && objection.kind == HELD_PRIVATELY
             && !self.request.asked.insist

@@ -5,7 +5,6 @@ mod free_upgrade;
 mod key_guard;
 mod keyed_rows;
 mod new_keys;
-mod old_clients;
 mod publication;
 mod request;
 mod signers;
@@ -13,7 +12,6 @@ mod verdicts;
 
 pub use self::{
     keyed_rows::compare_keyed,
-    old_clients::misread_proposal,
     publication::tags_of,
     request::{ComparingNode, Request},
     signers::compare_unkeyed,

@@ -10,20 +10,18 @@ use crate::{
     registry::Registry,
     rows::Rows,
     state::StateError,
-    types::{Hash, Height, Identity, Name, RulesVersion, Timestamp},
+    types::{Hash, Height, Identity, Name, Timestamp},
 };
 
 pub struct Request<'a> {
     pub caller: &'a Identity,
     pub record_type: &'a Name,
     pub asked: Rows,
-    /// Whether suspicious keys are refused. `None` leaves that to the version of the rules.
-    pub check_keys: Option<bool>,
+    /// Whether suspicious keys are refused, unless the rows allow them.
+    pub check_keys: bool,
     /// New records get this version of their type, and existing ones are upgraded to it. Without
     /// it, they keep theirs.
     pub version: Option<u64>,
-    /// Whether the client shows payments by the version of each record.
-    pub knows_versions: bool,
     pub registry: &'a Registry,
     /// The last block that counts.
     pub height: Height,
@@ -37,9 +35,7 @@ impl Request<'_> {
     }
 
     pub(super) fn checks_keys(&self) -> bool {
-        // Libraries of 0.3.0 cannot confirm a key.
-        let is_wanted = self.check_keys.unwrap_or(self.registry.rules >= RulesVersion::FOURTH);
-        is_wanted && !self.asked.insist && !self.asked.accept_keys
+        self.check_keys && !self.asked.insist && !self.asked.accept_keys
     }
 }
 

@@ -78,7 +78,7 @@ fn page(
         }
     }
 
-    // Released clients assume that a record was purged if it is neither listed nor counted here.
+    // Clients assume that a record was purged if it is neither listed nor counted here.
     page.contents.lacking = gaps.missing + gaps.written_off;
     Ok(WithGaps::new(page, gaps))
 }

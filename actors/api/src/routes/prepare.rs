@@ -195,7 +195,7 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
     })
 }
 
-/// Programs from before rules 5 name no versions of types.
+/// Keeps each record on its version of the type, if its edit names none.
 fn keep_record_versions(
     state: &State,
     author: &Identity,

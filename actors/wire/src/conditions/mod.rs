@@ -9,7 +9,6 @@
 //! type that a query names only changes the conditions: see [`apply_formats`].
 
 mod scalar;
-mod sort_key;
 mod syntax;
 
 use minidlt_protocol::{
@@ -21,7 +20,6 @@ use minidlt_protocol::{
 
 pub use self::{
     scalar::Scalar,
-    sort_key::{NumberKey, number_key},
     syntax::{ConditionError, field_name},
 };
 

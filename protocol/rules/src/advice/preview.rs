@@ -81,8 +81,7 @@ impl Preview {
     fn without_moves(derivation: &Derivation<'_>) -> Self {
         let Derivation { edit, registry, .. } = *derivation;
 
-        // Libraries of 0.4.0 take a consent for a sign of moves, and an edit within the current
-        // version needs none.
+        // An edit within the current version needs no consent.
         let current_type = registry.record_types.get(&edit.record_type);
         if edit.stated_versions()
             == current_type.map(|current| VersionChange::within(current.terms))

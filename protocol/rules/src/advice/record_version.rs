@@ -1,4 +1,4 @@
-//! Adds a record's type version to an edit that names none, for programs that know no versions.
+//! Adds a record's type version to an edit that names none, so that a program need not.
 
 use crate::{
     keyed::{Edit, EditVersions, RecordTable, terms_of},

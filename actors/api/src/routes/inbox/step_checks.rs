@@ -82,9 +82,8 @@ impl<'a> StepChecks<'a> {
                 compute: Some(Compute::Unchanged),
                 ..Rows::default()
             },
-            check_keys: None,
+            check_keys: true,
             version: None,
-            knows_versions: true,
             registry: self.view.registry,
             height: self.height,
             now: self.now,

@@ -9,12 +9,11 @@ use std::sync::Arc;
 
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
-    comparison::misread_proposal,
     private::ContentId,
     proposals::{NotKept, NoteKind, NoteRefused, SignedNote},
-    registry::{Registry, Role},
-    transaction::{self, Refusal, TransactionBytes},
-    types::{Hash, Identity, RulesVersion},
+    registry::Role,
+    transaction::Refusal,
+    types::Hash,
 };
 use minidlt_services::{
     messages::{
@@ -25,7 +24,7 @@ use minidlt_services::{
     submission::Submission,
 };
 use minidlt_wire::{
-    CBOR, GivenNote, JSON, ProblemKind, ProposalQuery, ProposeQuery, WithdrawnProposal,
+    CBOR, GivenNote, JSON, ProblemKind, ProposalQuery, WithdrawnProposal,
     WithdrawnTag,
     limits::{PREPARATION_BYTES, SMALL_BODY_BYTES},
 };
@@ -106,7 +105,6 @@ pub async fn attachment(
 pub async fn post(
     state: web::Data<State>,
     By(caller): By,
-    Query(query): Query<ProposeQuery>,
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
@@ -122,15 +120,6 @@ pub async fn post(
         signed::from_json(&body.bytes, &registry)?.into()
     };
 
-    if query.knows_versions != Some(true) && registry.rules >= RulesVersion::FIFTH {
-        let transaction = submission.transaction.clone();
-        let signer = caller.identity.clone();
-        made_in_turn(&state.shown, &caller.identity, move || {
-            check_readable(&transaction, &signer, &registry)
-        })
-        .await?;
-    }
-
     let by =
         Proposer { identity: caller.identity.clone(), may_read_private: viewer.may_read_private() };
     let taken = state.api.proposals.propose.send(Propose { by, submission }).await;
@@ -140,21 +129,6 @@ pub async fn post(
     let shown =
         made_in_turn(&state.shown, &caller.identity, move || viewer.whole(&proposal)).await?;
     Ok(HttpResponse::Accepted().content_type(JSON).body(shown))
-}
-
-/// Refuses a proposal whose payments a client library of 0.4.0 would have shown wrongly to the
-/// signer, unless the signer is its author.
-fn check_readable(
-    transaction: &TransactionBytes,
-    signer: &Identity,
-    registry: &Registry,
-) -> Result<(), Problem> {
-    let (_, body) =
-        transaction::open(transaction.as_slice()).map_err(|refusal| Problem::refused(&refusal))?;
-    match misread_proposal(&body.operation, registry) {
-        Some(detail) if body.author != *signer => Err(Problem::new(ProblemKind::BadMove, detail)),
-        _ => Ok(()),
-    }
 }
 
 /// Adds a signed note, such as a remark or a decline, to a proposal. The caller need not be the

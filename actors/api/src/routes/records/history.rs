@@ -54,7 +54,7 @@ pub async fn get(
             let mut history = History { target: &target, view, contents, gaps: Gaps::default() };
             let subject = history.subject(height)?;
             let page = page(&reading, &mut history, &subject, after, limit)?;
-            // Released clients would not notice a gap in a history.
+            // A reader could easily overlook a gap in a history.
             encode(&completeness.required_by_default().answer(page, history.gaps)?)
         })
     })

@@ -103,9 +103,8 @@ impl Reader {
         if bytes > LARGE_CHANGES_BYTES {
             log::warn!(
                 "the validators have changed {count} times, and each new receipt and state proof \
-                 holds about {} MiB because of this. Programs refuse more than {} MiB, those \
-                 before version 0.2.0 more than 4 MiB. Update them; after a recovery genesis, \
-                 proofs are short again",
+                 holds about {} MiB because of this. Programs refuse more than {} MiB; after a \
+                 recovery genesis, proofs are short again",
                 bytes >> 20,
                 MAX_RECEIPT_BYTES >> 20,
             );
@@ -151,7 +150,7 @@ impl Reader {
     }
 }
 
-/// Half of what released programs read, and a small part of what this one reads.
+/// A small part of what programs read, because a recovery genesis takes long to agree on.
 const LARGE_CHANGES_BYTES: usize = 2 << 20;
 const VOTERS: &[u8] = b"voters/";
 /// Far more than the largest set of validators needs.

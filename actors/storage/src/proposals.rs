@@ -39,7 +39,7 @@ pub struct ProposalsError {
     reason: io::Error,
 }
 
-/// The content of a file. Release 0.2.0 reads the first two, and removes others.
+/// The content of a file. Only earlier releases wrote the first two.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum ProposalFile {
@@ -201,13 +201,7 @@ impl ProposalStore {
     }
 
     fn write(&self, proposal: &Proposal) -> Result<(), NotKept> {
-        let file = match proposal.stored() {
-            StoredProposal { transaction, notes, ending: None, .. } if notes.is_empty() => {
-                ProposalFile::Waiting(transaction)
-            }
-            stored => ProposalFile::Whole(stored),
-        };
-        let bytes = codec::encode(&file);
+        let bytes = codec::encode(&ProposalFile::Whole(proposal.stored()));
         let bytes = self.sealer.as_ref().map(|sealer| sealer.seal(&bytes)).unwrap_or(Ok(bytes));
         let kept = bytes.and_then(|bytes| {
             atomic_file::write(&self.directory, &proposal.id().to_string(), MODE, &bytes)

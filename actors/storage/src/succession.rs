@@ -20,14 +20,13 @@ mod predecessors;
 mod restart;
 
 use std::{
-    fs, io,
+    io,
     path::{Path, PathBuf},
     sync::Arc,
 };
 
 use minidlt_protocol::{
     genesis::{Genesis, Lineage, Predecessor, succeed},
-    keyed,
     receipt::CertifiedHeader,
     types::{Height, Identity},
 };
@@ -40,7 +39,7 @@ pub use self::{
 use crate::{
     atomic_file, fork,
     ledger::{OpenError, Settings, Writer, network_of, open, reader::Reader, verify::Options},
-    restore::{LEDGER, PartialLedger, RestoreError, failed, its_own, lock, none_yet},
+    restore::{LEDGER, PartialLedger, RestoreError, its_own, lock, none_yet},
     vote_log::VoteLog,
 };
 
@@ -52,8 +51,6 @@ pub struct Succession {
     /// Whether there is a vote log for the new network. Without one, the node does not vote at
     /// first.
     pub votes: bool,
-    /// A copy of the ledger as it was, if an earlier release can read it.
-    pub kept: Option<PathBuf>,
     /// Where the proof that the chain forked was moved to, if the data directory contained one.
     pub fork: Option<PathBuf>,
 }
@@ -84,8 +81,6 @@ pub fn take_over(
         .is_some_and(|fork| lineage.recoveries().iter().any(|one| fork.is_of(&one.before)));
     let open_at =
         |at: &Path| open(Settings::new(at.to_owned(), Arc::new(its_genesis.clone()), node.clone()));
-    let chain = kept_at(data_dir, predecessor);
-    let mut kept = None;
     let mut is_new = false;
     let height = match (last, is_own) {
         (None, false) => return Ok(None),
@@ -97,7 +92,6 @@ pub fn take_over(
         (Some(last), true) => {
             let (writer, reader) = open_at(&ledger)?;
             check_end(&reader, genesis, last, forked)?;
-            kept = keep(&reader, data_dir, &chain)?;
             is_new = VoteLog::forget(data_dir)? && !data_dir.join(started_file(&lineage)).exists();
             hand_over(writer, genesis, &ledger)?;
             reader.head().height
@@ -109,7 +103,6 @@ pub fn take_over(
             let copy = unfinished.for_change()?;
             let (writer, reader) = open_at(&copy)?;
             check_end(&reader, genesis, last, false)?;
-            kept = keep(&reader, data_dir, &chain)?;
             drop(reader);
             hand_over(writer, genesis, &copy)?;
             VoteLog::forget(data_dir)?;
@@ -118,12 +111,15 @@ pub fn take_over(
         }
     };
     let fork = forked
-        .then(|| predecessors(data_dir).and_then(|()| keep_fork(data_dir, &chain)))
+        .then(|| {
+            predecessors(data_dir)
+                .and_then(|()| keep_fork(data_dir, &kept_at(data_dir, predecessor)))
+        })
         .transpose()?;
     if is_new {
         drop(VoteLog::begin_at(data_dir, Height::GENESIS)?);
     }
-    Ok(Some(Succession { height, votes: VoteLog::open(data_dir)?.is_some(), kept, fork }))
+    Ok(Some(Succession { height, votes: VoteLog::open(data_dir)?.is_some(), fork }))
 }
 
 /// Notes that the node runs in a recovered network. Somebody may put an old ledger back beside its
@@ -163,21 +159,6 @@ fn check_end(
         .find(is_next)
         .map(|(next, _)| succeed(next, &head, &reader.registry()));
     fits.transpose().map(drop).map_err(|reason| RestoreError::Recovery(reason.into()))
-}
-
-/// Releases 0.1.0 and 0.2.0 kept the old chain here, and scripts read it. The copy shares its files
-/// with the ledger.
-fn keep(reader: &Reader, data_dir: &Path, chain: &Path) -> Result<Option<PathBuf>, RestoreError> {
-    if reader.registry().rules >= keyed::SINCE {
-        return Ok(None);
-    }
-    predecessors(data_dir)?;
-    if !chain.exists() {
-        // RocksDB makes it under this name first.
-        let _none = fs::remove_dir_all(chain.with_extension("tmp"));
-        reader.backup(chain).map_err(|error| failed(chain)(io::Error::other(error)))?;
-    }
-    Ok(Some(chain.to_owned()))
 }
 
 fn hand_over(writer: Writer, genesis: &Genesis, path: &Path) -> Result<(), OpenError> {

@@ -198,14 +198,6 @@ fn ledger_that_is_shorter_or_a_copy_is_taken_over_and_only_its_owner_votes_at_on
         let ledger = data.path().join("ledger");
         assert_eq!((taken.height.get(), taken.votes), (height, votes));
         assert_eq!(
-            verify_directory(&taken.kept.unwrap(), &chain.network.genesis)
-                .unwrap()
-                .head
-                .height
-                .get(),
-            height
-        );
-        assert_eq!(
             take(data.path(), &successor, &ledger).unwrap().votes,
             votes,
             "once more changes nothing"

@@ -214,16 +214,8 @@ fn has_other_key(settings: &Settings) -> bool {
 fn go_on(
     settings: &Settings,
     node: &Path,
-    Succession { height, votes, kept, fork }: &Succession,
+    Succession { height, votes, fork }: &Succession,
 ) -> Result<(), Failure> {
-    if let Some(kept) = kept {
-        let me = &settings.identity;
-        let kept = kept.display();
-        writeln!(
-            say::out(),
-            "{me} keeps the network before in {kept}, for earlier releases; it may be removed"
-        )?;
-    }
     writeln!(say::out(), "{} has the chain up to block {height}", settings.identity)?;
     tell_start(settings, node, *votes, fork.as_deref())
 }

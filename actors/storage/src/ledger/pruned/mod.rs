@@ -5,8 +5,7 @@
 //! | any value | its leaf, which stays; [`leaves`] finds it |
 //! | the proof of one of the [`kept_entries`] | its value, and its siblings from [`paths`] |
 //!
-//! These rows lie in the family `history`, after all others. A family of their own would keep
-//! earlier releases from opening a ledger that is still on their rules.
+//! These rows lie in the family `history`, after all others.
 //!
 //! Readers try the pages first. Pages never change, and go in the same write in which these rows
 //! come. So a reader that misses a page finds the rows, and needs no snapshot.
@@ -29,7 +28,7 @@ use super::{
     schema::{Family, meta, unseal},
 };
 
-/// Earlier releases do not open a ledger with these rules, so none of them misses a page.
+/// The previous release reports a ledger as damaged if it is pruned under earlier rules.
 pub const FROM_RULES: RulesVersion = RulesVersion::THIRD;
 /// The keys of these rows begin with this byte or a higher one. UTF-8 has no such bytes, so no key
 /// of the state does.

@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::{
     block::SharedTransaction,
-    decision::{Basis, KeeperEntry},
+    decision::Basis,
     limits::{MEMPOOL_BYTES, MEMPOOL_TRANSACTIONS, MEMPOOL_USER_SHARE},
     load::BlockUsage,
     registry::Registry,
@@ -322,12 +322,6 @@ impl Mempool {
     /// Sets what a keeper's next decision must follow.
     pub fn set_basis(&mut self, keeper: Name, basis: Basis) {
         self.bases.insert(keeper, basis);
-    }
-
-    /// Sets the decision that a keeper's next one must follow. That suffices up to version 4 of the
-    /// rules; later versions need [`Self::set_basis`].
-    pub fn set_follows(&mut self, keeper: Name, last: Hash) {
-        self.set_basis(keeper, KeeperEntry { last, ..KeeperEntry::default() }.into());
     }
 
     /// Removes the decisions that have an outdated basis, or have expired. Their keepers decide

@@ -189,10 +189,7 @@ impl Follower {
             for blocked in books.blocked(name, &BookView::Whole)? {
                 self.logged.insert(blocked.extract);
                 if !logged.contains(&blocked.extract) {
-                    log::warn!(
-                        "in book '{name}', {blocked}; {}",
-                        blocked.remedy(name, keeper, books.registry.rules)
-                    );
+                    log::warn!("in book '{name}', {blocked}; {}", blocked.remedy(name, keeper));
                 }
             }
         }

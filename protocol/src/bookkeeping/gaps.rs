@@ -14,9 +14,9 @@ use super::{
 use crate::{
     books::{BalanceId, organisation_of},
     private::ContentId,
-    restatement::{Replacement, Restatement},
+    restatement::Replacement,
     state::StateError,
-    types::{Hash, Height, Name, RulesVersion},
+    types::{Hash, Height, Name},
 };
 
 /// Limit: most unchecked decisions, missing records of each, findings and restatements that a node
@@ -36,14 +36,10 @@ pub struct BlockedAccounts {
 
 impl BlockedAccounts {
     /// What to do about it.
-    pub fn remedy(&self, book: &Name, keeper: &Name, rules: RulesVersion) -> String {
-        let adopt = rules.is_retired().then(|| {
-            format!("the members upgrade (minidlt rules adopt {}), and ", RulesVersion::LATEST)
-        });
+    pub fn remedy(&self, book: &Name, keeper: &Name) -> String {
         format!(
-            "start a node that has it, or restore it from an archive; if it is lost for good, {}an \
+            "start a node that has it, or restore it from an archive; if it is lost for good, an \
              admin of {keeper} restates it (minidlt book restate {book} {})",
-            adopt.unwrap_or_default(),
             self.organisation
         )
     }

@@ -147,14 +147,9 @@ impl ContentCheck<'_> {
         if !books.is_blocked(self.transaction).unwrap_or(false) {
             return Ok(());
         }
-        let why = if !books.registry.rules.has_restatements() {
-            "the keeper lacks an extract of the book; try again. If this lasts, see minidlt status \
-             there; after minidlt rules adopt 5, only the affected accounts wait"
-        } else {
-            "the keeper lacks an extract of accounts that it moves, or has refuted their \
-             restatement; try again. If this lasts, the keeper must restore or restate it (see \
-             minidlt status there)"
-        };
+        let why = "the keeper lacks an extract of accounts that it moves, or has refuted their \
+                   restatement; try again. If this lasts, the keeper must restore or restate it \
+                   (see minidlt status there)";
         Err(NotSigned(why.into()).into())
     }
 }

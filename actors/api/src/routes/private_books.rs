@@ -15,7 +15,7 @@ use minidlt_protocol::{
     decision::KeeperEntry,
     keyed::Moment,
     state::StateError,
-    types::{Height, Identity, Name, RulesVersion},
+    types::{Height, Identity, Name},
 };
 use minidlt_services::{
     messages::network::Peer,
@@ -39,7 +39,6 @@ pub struct BookAccess {
     book: Name,
     blocked: Vec<BlockedAccounts>,
     false_restatements: BTreeMap<Name, Difference>,
-    rules: RulesVersion,
     /// The generation of the node's books before they were read. A rebuild changes it.
     generation: u64,
 }
@@ -70,7 +69,6 @@ impl BookAccess {
         };
         let ((view, blocked), false_restatements) = blocking(move || read(&node, look)).await?;
 
-        let rules = state.api.members.registry().rules;
         Ok(Some(Self {
             keeper,
             view,
@@ -78,7 +76,6 @@ impl BookAccess {
             book: book.clone(),
             blocked,
             false_restatements,
-            rules,
             generation,
         }))
     }
@@ -90,7 +87,7 @@ impl BookAccess {
         organisation: Option<&Name>,
         height: Option<Height>,
     ) -> Result<(), Problem> {
-        let Self { book, keeper, blocked, rules, .. } = self;
+        let Self { book, keeper, blocked, .. } = self;
         let is_asked = |restated: &Name| {
             organisation.map_or(self.view.includes(restated), |name| name == restated)
         };
@@ -113,7 +110,7 @@ impl BookAccess {
             if organisation.is_none() { "; meanwhile, ask for other accounts by name" } else { "" };
         Err(Problem::not_ready(format!(
             "in book '{book}', {gap}; {}{others}",
-            gap.remedy(book, keeper, *rules)
+            gap.remedy(book, keeper)
         )))
     }
 

@@ -58,7 +58,7 @@ impl StatusCommand {
                 for book in status.books.iter().filter(|book| book.behind > 0 || !book.whole) {
                     // The status must be shown even if the node cannot tell more.
                     let gaps = node.book_gaps(&book.name).await.unwrap_or_default();
-                    for line in gap_lines(book, &gaps, status.rules.version).take(GAP_LINES) {
+                    for line in gap_lines(book, &gaps).take(GAP_LINES) {
                         writeln!(say::out(), "BOOK       {line}")?;
                     }
                 }

@@ -16,7 +16,7 @@ use minidlt_protocol::{
     },
     books::{BalanceId, BalanceOpening, BalanceTree},
     codec,
-    decision::Decision,
+    decision::{Decision, KeeperEntry},
     genesis,
     mempool::{BlockBudget, Mempool},
     private::{ContentId, CustodyChange, PrivateContent, PrivateRecord, Purge},
@@ -167,7 +167,8 @@ fn pool_gives_a_decision_only_with_its_transactions() {
                 .collect::<Vec<_>>(),
         )
     };
-    pool.set_follows(org(KEEPER), decision.follows);
+    let after = |last| KeeperEntry { last, ..KeeperEntry::default() }.into();
+    pool.set_basis(org(KEEPER), after(decision.follows));
     [&b, &signed].into_iter().for_each(|one| pool.insert(one.clone(), now).unwrap());
     assert_eq!(picked(&pool), (false, vec![]));
     assert!(pool.has_work(b.expires.plus_millis(1), registry), "a block ends the wait");
@@ -179,7 +180,7 @@ fn pool_gives_a_decision_only_with_its_transactions() {
     pool.insert(false_one, now).unwrap();
     assert_eq!((pool.len(), picked(&pool)), (4, (true, vec![plain.id])));
     pool.insert(signed, now).unwrap();
-    pool.set_follows(org(KEEPER), a.id);
+    pool.set_basis(org(KEEPER), after(a.id));
     assert_eq!(picked(&pool).1, [plain.id]);
     pool.drop_stale_decisions(now);
     assert_eq!(pool.len(), 3);

@@ -17,7 +17,7 @@ use minidlt_client::{
 };
 use minidlt_protocol::{
     bookkeeping::{Finding, RestatedAccounts, SkippedChecks, SkippedRoots, UncheckedDecision},
-    types::{Hash, Name, RulesVersion},
+    types::{Hash, Name},
 };
 use minidlt_wire::{BookFindings, BookGaps, PrivateBook, ProblemKind};
 use serde_json::json;
@@ -72,7 +72,6 @@ impl BookCheck {
             None => say::note("there are no private books"),
         }
 
-        let rules = node.status().await?.rules.version;
         let mut lines = Vec::new();
         for book in &books {
             let gaps = match node.book_gaps(&book.name).await {
@@ -96,7 +95,7 @@ impl BookCheck {
             } else {
                 lines.push(told(book, &gaps, &session.user.identity.organisation));
                 lines.extend(finding_lines(&book.name, &found));
-                lines.extend(gap_lines(book, &gaps, rules));
+                lines.extend(gap_lines(book, &gaps));
             }
         }
 
@@ -224,10 +223,8 @@ fn finding_lines(
 pub fn gap_lines(
     PrivateBook { name, keeper, .. }: &PrivateBook,
     BookGaps { blocked, unchecked, restatements, skipped_roots, partial, missed, .. }: &BookGaps,
-    rules: RulesVersion,
 ) -> impl Iterator<Item = String> {
-    let blocked =
-        blocked.iter().map(move |gap| format!("{gap}; {}", gap.remedy(name, keeper, rules)));
+    let blocked = blocked.iter().map(move |gap| format!("{gap}; {}", gap.remedy(name, keeper)));
     let unchecked =
         unchecked.iter().map(|UncheckedDecision { decision, height, records, .. }| {
             let ids = records.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");

@@ -21,7 +21,7 @@ use actix::{
 };
 use actix_rt::task::spawn_blocking;
 use minidlt_protocol::{
-    display_names::{NameMessage, Naming, SINCE, SignedNaming},
+    display_names::{NameMessage, Naming, SignedNaming},
     limits::MAX_MEMBERS,
     message::{Content, Recipient as To},
     types::{Hash, Identity, Name},
@@ -190,10 +190,6 @@ impl DisplayNames {
         let mut messages = Vec::new();
         let own = namings.digests();
         for (peer, exchange) in &mut self.connected {
-            // An older program would close the connection.
-            if self.links.members.programs().known_by(peer) < Some(SINCE) {
-                continue;
-            }
             let mut send = |message| messages.push((peer.clone(), message));
             if exchange.told != own {
                 exchange.told.clone_from(&own);

@@ -10,7 +10,7 @@ use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, Wr
 use minidlt_protocol::{
     merkle,
     message::{Content, LoginMessage, Recipient as To},
-    types::{Hash, Identity, RulesVersion},
+    types::{Hash, Identity},
 };
 pub use minidlt_services::logins::{LoginError, LoginStore, Logins};
 use minidlt_services::{
@@ -113,11 +113,11 @@ impl LoginExchange {
         messages
     }
 
-    /// `None` for another organisation's node, and for an older program, which would close the
+    /// `None` for another organisation's node, and for one whose message has outlasted its
     /// connection.
     fn sibling(&mut self, peer: Identity) -> Option<&mut Sibling> {
-        let is_new_enough = self.members.programs().known_by(&peer) >= Some(RulesVersion::FOURTH);
-        (peer.organisation == self.me.organisation && is_new_enough).then(|| {
+        let is_connected = self.members.programs().known_by(&peer).is_some();
+        (peer.organisation == self.me.organisation && is_connected).then(|| {
             self.changes.mark_changed();
             self.siblings.entry(peer).or_default()
         })

@@ -49,8 +49,7 @@ pub struct Payload {
     /// Length of `content`, in bytes.
     pub size: u64,
     pub timestamp: Timestamp,
-    /// May be left out if the content is signed. Nodes that know only the first version of the
-    /// rules need it.
+    /// May be left out if the content is signed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<Signature>,
     /// A [`Content`], encoded.
@@ -78,12 +77,11 @@ pub struct Alive {
     /// the message over another connection. Later `None`.
     pub binding: Option<Hash>,
     /// In the first message on a connection: the version of the rules that is in force on the
-    /// sender's ledger. Left out in the first version, in later messages, and for a program that
-    /// knows the first version only.
+    /// sender's ledger. Left out in the first version, and in later messages.
     #[serde(default, skip_serializing_if = "RulesVersion::is_unnamed")]
     pub rules: RulesVersion,
     /// In the first message on a connection: the version of the sender's program, for operators. It
-    /// decides nothing. Left out for a program that knows the first version of the rules only.
+    /// decides nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<Name>,
 }
@@ -103,7 +101,7 @@ pub enum Content {
     DisplayNames(NameMessage),
     Logins(LoginMessage),
     /// The dates of the sender's new certificate, because a connection outlasts the one that it
-    /// began with. They are only shown to operators. For programs that know version 4 of the rules.
+    /// began with. They are only shown to operators.
     Renewed {
         issued: Timestamp,
         expires: Timestamp,
@@ -175,8 +173,7 @@ pub enum PrivateMessage {
 }
 
 impl PrivateMessage {
-    /// The number of an empty piece which says that its sender lacks the attachment, too. For
-    /// programs that know version 5 of the rules.
+    /// The number of an empty piece which says that its sender lacks the attachment, too.
     pub const NO_PIECE: u64 = u64::MAX;
 }
 

@@ -435,8 +435,6 @@ fn private(vectors: &mut Vectors, network: &Network) {
         "content, proposals get",
         &Content::Proposals(ProposalMessage::Get(vec![shared.id])),
     );
-    let got = ProposalMessage::Got(vec![shared.bytes.clone()]);
-    vectors.encoded("content, proposals got", &Content::Proposals(got));
     let created = shared.created;
     let by = shared.author.clone();
     let note =

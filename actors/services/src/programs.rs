@@ -18,7 +18,7 @@ pub struct Program {
     pub knows: RulesVersion,
     /// The version that was in force on its ledger.
     pub in_force: RulesVersion,
-    /// Its own version, as it says. `None` if its program is too old to say.
+    /// Its own version, if it has said so.
     pub version: Option<Name>,
 }
 
@@ -40,12 +40,6 @@ impl Programs {
     /// The newest version that a node's program and this one know. `None` if it is not connected.
     pub fn known_by(&self, node: &Identity) -> Option<RulesVersion> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).get(node).map(|program| program.knows)
-    }
-
-    /// Whether the programs of all nodes that are connected know this version.
-    pub fn all_know(&self, rules: RulesVersion) -> bool {
-        let programs = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        programs.values().all(|program| program.knows >= rules)
     }
 
     /// The version of a node's program. `None` if it is not connected, or has not said.

@@ -43,7 +43,7 @@ use minidlt_protocol::{
     limits::MAX_PROPOSED,
     message::{Content, PrivateMessage, Recipient as To},
     private::ContentId,
-    types::{Hash, Identity, RulesVersion, Timestamp},
+    types::{Hash, Identity, Timestamp},
 };
 use minidlt_services::{
     log_limit::LogLimit,
@@ -183,11 +183,9 @@ impl Custody {
     /// Gives a node pieces of an attachment that it may have.
     fn give_pieces(&self, peer: Identity, id: ContentId, from: u64, ctx: &mut Context<Self>) {
         let organisation = peer.organisation.clone();
-        let knows_no_piece =
-            self.links.members.programs().known_by(&peer) >= Some(RulesVersion::FIFTH);
         let found = self.worker.blocking(move |worker| {
             let mut pieces = worker.pieces_for(&organisation, &id, from)?;
-            if pieces.is_empty() && knows_no_piece && worker.admits_lack(&organisation, &id)? {
+            if pieces.is_empty() && worker.admits_lack(&organisation, &id)? {
                 pieces.push((PrivateMessage::NO_PIECE, Vec::new()));
             }
             Ok(pieces)

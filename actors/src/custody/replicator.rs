@@ -103,8 +103,8 @@ impl Replicator {
             ASK_AGAIN
         };
         self.update(|schedule| schedule.begin_pass(patience));
-        // A node of release 0.4 is silent about what it lacks, and then counts as absent. With a
-        // fixed start, it would never be asked for the rest.
+        // A source that is silent about one content counts as absent for the rest of a pass. With a
+        // fixed start, it would never be asked for the later ones.
         let start = random_id();
         let lacking =
             self.add_range(Some(start), None).await + self.add_range(None, Some(start)).await;

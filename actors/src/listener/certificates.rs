@@ -5,7 +5,6 @@ use minidlt_config::{authority::check_revocation, tls::Validity};
 use minidlt_protocol::{
     codec,
     message::{Content, Message, Recipient},
-    types::RulesVersion,
 };
 use minidlt_services::{
     clock, messages::network::Class, metrics::certificate_gauge, tls::LOOK_EVERY,
@@ -62,17 +61,13 @@ impl Listener {
     }
 
     fn announce_renewal(&mut self, own: Validity) {
-        let Settings { me, members, .. } = &self.settings;
+        let me = &self.settings.me;
         let content = Content::Renewed { issued: own.issued, expires: own.timestamp() };
         let frame = || {
             codec::encode(&Message::unsigned(me.clone(), Recipient::All, clock::now(), &content))
                 .into()
         };
-        let able = self
-            .others
-            .iter_mut()
-            .filter(|(peer, _)| members.programs().known_by(peer) >= Some(RulesVersion::FOURTH));
-        for session in able.filter_map(|(_, other)| other.session_mut()) {
+        for session in self.others.values_mut().filter_map(PeerEntry::session_mut) {
             if session.told != Some(own) && session.push(Class::Sync, frame(), None) {
                 session.told = Some(own);
             }

@@ -19,10 +19,10 @@ use minidlt_protocol::{
     private::{ContentId, PrivateRefused},
     proposals::{
         MAX_COPIES_BYTES, MAX_DIGESTS, MAX_NOTES, MAX_PROPOSALS, NotKept, Proposal, ProposalCopy,
-        ProposalDigest, ProposalMessage, SINCE, divide,
+        ProposalDigest, ProposalMessage, divide,
     },
     transaction::{Endorsement, Refusal, TransactionBytes, id_of, open},
-    types::{Hash, Identity, Name, RulesVersion},
+    types::{Hash, Identity, Name},
 };
 use minidlt_services::{
     messages::{
@@ -117,21 +117,12 @@ impl Proposals {
     }
 
     fn sent(&self, peer: &Identity, message: ProposalMessage) -> impl Future<Output = ()> + use<> {
-        // A peer that runs the first release would close the connection on this message.
-        let understands = self.knows(peer, RulesVersion::SECOND);
         let recipient = To::One(peer.clone());
         let content = Content::Proposals(message);
         let signer = self.links.signer.clone();
         async move {
-            if understands {
-                let _ended =
-                    signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
-            }
+            let _ended = signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
         }
-    }
-
-    fn knows(&self, peer: &Identity, rules: RulesVersion) -> bool {
-        self.links.inbox.members.programs().known_by(peer) >= Some(rules)
     }
 
     /// Makes up for lost messages: repeats unanswered requests, and announces the next part of this
@@ -252,11 +243,7 @@ impl Proposals {
 
         // Answer even if no proposal was found, because the peer is waiting.
         let sent = found.into_actor(self).then(move |copies, actor, _| {
-            let message = if actor.knows(&peer, SINCE) {
-                ProposalMessage::Copies(copies)
-            } else {
-                ProposalMessage::Got(copies.into_iter().map(|copy| copy.transaction).collect())
-            };
+            let message = ProposalMessage::Copies(copies);
             actor.sent(&peer, message).into_actor(actor).map(move |(), actor, _| {
                 actor.connected.entry(peer).and_modify(|exchange| exchange.is_giving = false);
             })
@@ -445,9 +432,6 @@ impl Handler<FromPeer<ProposalMessage>> for Proposals {
             }
             ProposalMessage::Get(ids) if ids.len() <= MAX_PROPOSED => {
                 self.give(peer, ids.into_iter().collect(), ctx)
-            }
-            ProposalMessage::Got(all) => {
-                self.got(peer, all.into_iter().map(ProposalCopy::from).collect(), ctx)
             }
             ProposalMessage::Copies(copies) => self.got(peer, copies, ctx),
             _ => self.refuse(TOO_MANY_TRANSACTIONS),

@@ -9,7 +9,10 @@ use minidlt_protocol::{
     registry::UnfitRules,
     types::{Hash, Identity, RulesVersion},
 };
-use minidlt_services::{quota::Source, tls::TlsRefusal};
+use minidlt_services::{
+    quota::Source,
+    tls::{OLDEST_PEER, TlsRefusal},
+};
 use openssl::error::ErrorStack;
 use thiserror::Error;
 
@@ -46,6 +49,15 @@ pub enum DisconnectReason {
     /// This node's token fails. See `minidlt status`.
     #[error("this node cannot sign: {0}")]
     NotSigned(#[from] NotSigned),
+    /// The two nodes' releases are too far apart. A node talks only to the previous release and to
+    /// the next, so upgrade the older node.
+    #[error(
+        "{0} runs a release that this node does not talk to; if that is older than minidlt \
+         {oldest}, have its operator upgrade it to {oldest} or later, and otherwise upgrade this \
+         node",
+        oldest = OLDEST_PEER.release()
+    )]
+    UnsupportedRelease(Identity),
     /// The other node's program does not know the rules that are in force. Ask its operator to
     /// upgrade.
     #[error("its program knows version {knows} of the rules, and version {in_force} is in force: \
@@ -122,6 +134,7 @@ impl DisconnectReason {
             Self::NotSigned(_) => "not-signed",
             Self::Refused(refusal) => refusal.kind(),
             Self::OtherNode { .. } => "other-node",
+            Self::UnsupportedRelease(_) => "unsupported-release",
             Self::OldProgram { .. } => "old-program",
             Self::UnknownRules(_) => "unknown-rules",
             Self::NotEnrolled => "not-enrolled",

@@ -238,12 +238,9 @@ impl Handshaker {
         (address, began): (SocketAddr, Instant),
     ) -> Result<Connection, DisconnectReason> {
         let binding = tls::binding(stream.ssl(), &self.network)?;
-        let knows = tls::known_to_both(stream.ssl());
-        if knows.is_first() && knows < self.members.registry().rules {
-            // Release 0.1.0 may close the connection without a word, so its `Alive` is not waited
-            // for.
-            self.check_rules(&peer, Program { knows, in_force: knows, version: None })?;
-        }
+        let Some(knows) = tls::known_to_both(stream.ssl()) else {
+            return Err(DisconnectReason::UnsupportedRelease(peer));
+        };
 
         let certificate = Chain::of_peer(stream.ssl()).ok_or(TlsRefusal::NoCertificate)?;
         check_revocation(&certificate, &peer, &self.members.peers())?;
@@ -256,7 +253,7 @@ impl Handshaker {
             .measured_by(progress.clone());
         let mut writer = FrameWriter::new(to, self.stall).measured_by(progress);
 
-        writer.write(&self.alive(&peer, binding, knows).await?).await?;
+        writer.write(&self.alive(&peer, binding).await?).await?;
         writer.flush().await?;
 
         let frame = reader.next().await?;
@@ -286,17 +283,12 @@ impl Handshaker {
         Ok(Connection { peer, address, began, certificate, alive, program, reader, writer })
     }
 
-    /// Makes this node's `Alive` for this connection with a peer that knows these rules.
-    async fn alive(
-        &self,
-        peer: &Identity,
-        binding: Hash,
-        knows: RulesVersion,
-    ) -> Result<Bytes, DisconnectReason> {
+    /// Makes this node's `Alive` for this connection.
+    async fn alive(&self, peer: &Identity, binding: Hash) -> Result<Bytes, DisconnectReason> {
         let network = self.network;
         let head = self.members.head();
-        let rules = if knows.is_first() { knows } else { self.members.registry().rules };
-        let program = if knows.is_first() { None } else { env!("CARGO_PKG_VERSION").parse().ok() };
+        let rules = self.members.registry().rules;
+        let program = env!("CARGO_PKG_VERSION").parse().ok();
         let alive = Alive {
             network,
             height: head.height,

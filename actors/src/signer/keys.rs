@@ -19,7 +19,7 @@ use minidlt_protocol::{
     crypto::{NotSigned, PublicKey, SecretKey, Signature, Statement},
     limits::CLOCK_WINDOW_MILLIS,
     registry::{FormerKey, Node, Registry, VALIDATOR_UPDATE_DELAY},
-    types::{Height, Identity, RulesVersion, Timestamp},
+    types::{Height, Identity, Timestamp},
 };
 use minidlt_services::{clock, members::Members, messages::signer::HeldKeys};
 use tokio::sync::watch;
@@ -72,12 +72,6 @@ impl Keys {
 
     pub fn members(&self) -> Members {
         self.members.clone()
-    }
-
-    /// Whether all nodes that get messages know these rules. Where they are in force, older
-    /// programs are not connected.
-    pub fn peers_know(&self, rules: RulesVersion) -> bool {
-        self.members.registry().rules >= rules || self.members.programs().all_know(rules)
     }
 
     /// Signs, and reports when the key's token begins or ceases to fail.

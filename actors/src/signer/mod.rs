@@ -28,7 +28,7 @@ use minidlt_protocol::{
     message::{Content, Message, Recipient, UnsignedMessage},
     sync::VoteRecord,
     transaction::{Body, Operation, SignedTransaction},
-    types::{Hash, Height, Identity, Round, RulesVersion, Timestamp},
+    types::{Hash, Height, Identity, Round, Timestamp},
     vote::{Phase, Proposal, SignedProposal, SignedVote, Vote},
 };
 pub use minidlt_services::messages::signer::HeldKeys;
@@ -299,7 +299,7 @@ impl Signer {
             self.sync();
         }
 
-        let frame = if content.is_signed() && self.keys.peers_know(RulesVersion::SECOND) {
+        let frame = if content.is_signed() {
             Ok(codec::encode(&Message::unsigned(
                 self.me.clone(),
                 recipient.clone(),

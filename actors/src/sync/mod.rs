@@ -299,7 +299,7 @@ impl Sync {
                 let head = self.links.reader.head();
                 let network = self.links.reader.network();
                 let height = head.height;
-                let rules = RulesVersion::FIRST;
+                let rules = RulesVersion::default();
                 let alive =
                     Alive { network, height, head: head.hash, binding: None, rules, program: None };
                 self.tell(To::All, SyncContent::Alive(alive));

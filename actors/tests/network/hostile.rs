@@ -100,6 +100,38 @@ async fn handshake_without_a_certificate_or_with_old_tls_is_refused() {
     still_serving(&network, &mut victim).await;
 }
 
+/// Connects to node 1 like node 0, and offers only these versions of the rules.
+async fn offering(network: &Network, versions: &[u32]) -> Raw {
+    let mut protocols = Vec::new();
+    for version in versions {
+        let name = format!("minidlt/{version}");
+        protocols.push(name.len() as u8);
+        protocols.extend(name.bytes());
+    }
+
+    let context = tls::peer_context(&network.credentials(0), &network.authority()).unwrap();
+    let mut ssl = Ssl::new(&context).unwrap();
+    ssl.set_alpn_protos(&protocols).unwrap();
+    let tcp = TcpStream::connect(network.address(1)).await.unwrap();
+    let mut stream = SslStream::new(ssl, tcp).unwrap();
+    Pin::new(&mut stream).connect().await.unwrap();
+    Raw::over(stream, network.id())
+}
+
+#[actix_rt::test]
+async fn handshake_with_a_release_before_the_previous_one_is_refused() {
+    let (network, mut victim) = victim().await;
+    for versions in [&[][..], &[5, 4, 3, 2]] {
+        let mut raw = offering(&network, versions).await;
+        assert!(raw.receive().await.is_err(), "{versions:?} gets an Alive");
+        victim.refused_connection("unsupported-release").await;
+    }
+    still_serving(&network, &mut victim).await;
+
+    let mut previous = offering(&network, &[6, 5, 4, 3, 2]).await;
+    previous.receive().await.expect("an Alive");
+}
+
 #[actix_rt::test]
 async fn handshake_with_an_invalid_message_is_refused() {
     let (network, mut victim) = victim().await;

@@ -19,7 +19,6 @@ use minidlt_actors::{
             Entries, Publish, ReadLog, SignEvidence, SignFrame, SignMessage, SignProposal, SignVote,
         },
     },
-    programs::Program,
     signer::{HeldKeys, Keys, Signer},
 };
 use minidlt_config::{KeyFiles, generate_key};
@@ -33,7 +32,7 @@ use minidlt_protocol::{
     message::{ConsensusContent, Content, Message, Recipient},
     registry::{Entry, FormerKey, Node, Registry},
     transaction::{Operation, TransactionBytes, open, statement_of},
-    types::{Hash, Height, Round, RulesVersion, Timestamp},
+    types::{Hash, Height, Round, Timestamp},
     vote::{ConsensusMode, Phase, Proposal, SignedVote, Vote},
 };
 use tempfile::TempDir;
@@ -341,16 +340,8 @@ async fn signer_does_not_vote_until_it_has_the_new_key() {
 }
 
 #[actix_rt::test]
-async fn signer_signs_votes_once_unless_an_old_program_is_connected() {
+async fn signer_adds_no_second_signature_to_a_vote() {
     let mut fixture = open_fixture(new_node());
-    let old = identity(2);
-    let programs = fixture.ledger.members.programs().clone();
-    let program = |knows| Program { knows, in_force: RulesVersion::FIRST, version: None };
-    programs.heard(identity(1), program(RulesVersion::SECOND));
-    assert!(!fixture.publish().await);
-    programs.heard(old.clone(), program(RulesVersion::FIRST));
-    assert!(fixture.publish().await);
-    programs.forget(&old);
     assert!(!fixture.publish().await);
 }
 

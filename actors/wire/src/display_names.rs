@@ -23,7 +23,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .variable::<String>("`NAME@ORGANISATION`.")
         .takes::<NewDisplayName>()
         .answers::<NewDisplayName>(200, "It is on this node's disk, and on its way to the others.")
-        .problems([ProblemKind::NotFound, ProblemKind::RulesTooOld]),
+        .problems([ProblemKind::NotFound]),
     ];
     tagged("registry", endpoints)
 }

@@ -8,8 +8,7 @@ use minidlt_protocol::{
     membership::MembershipProof,
     record_type::RecordType,
     registry::{
-        Check, KeyRules, MemberStatus, Node, Organisation, Policy, PolicyEntry, Registry,
-        User,
+        Check, KeyRules, MemberStatus, Node, Organisation, Policy, PolicyEntry, Registry, User,
     },
     rows::TypeVersions,
     state_proof::StateProof,

@@ -151,9 +151,6 @@ fn handle(content: Content) {
         Content::Pool(PoolContent::Gossip(list) | PoolContent::Got { transactions: list, .. }) => {
             list.iter().for_each(|bytes| transaction::taken(bytes.as_slice()));
         }
-        Content::Proposals(ProposalMessage::Got(list)) => {
-            list.iter().for_each(|bytes| transaction::taken(bytes.as_slice()));
-        }
         Content::Proposals(ProposalMessage::Copies(copies)) => {
             copies.iter().for_each(|copy| transaction::taken(copy.transaction.as_slice()));
         }

@@ -54,10 +54,7 @@ pub enum ProposalMessage {
     Have(Vec<ProposalDigest>),
     /// Requests these.
     Get(Vec<Hash>),
-    /// The answer to a program that knows only version 2 of the rules, with as many as fit into a
-    /// message.
-    Got(Vec<TransactionBytes>),
-    /// The answer to others.
+    /// The answer, with as many as fit into a message.
     Copies(Vec<ProposalCopy>),
 }
 
@@ -96,12 +93,6 @@ impl ProposalCopy {
     }
 }
 
-impl From<TransactionBytes> for ProposalCopy {
-    fn from(transaction: TransactionBytes) -> Self {
-        Self { transaction, notes: Vec::new(), content: None, declined: false }
-    }
-}
-
 /// Why a node does not keep a proposal, or a change of one.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum NotKept {
@@ -109,11 +100,6 @@ pub enum NotKept {
     Ended(String),
     #[error("no proposal {0} is here; /v1/transactions/{0} tells whether it is committed")]
     Unknown(Hash),
-    #[error(
-        "a private record can wait for people from version 3 of the rules on; the members can \
-         agree on them (minidlt rules adopt 3), or pass it round as a file (--out)"
-    )]
-    Private,
     #[error("a private record that is proposed must come with its content, in CBOR")]
     NoContent,
     #[error(

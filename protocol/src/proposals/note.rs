@@ -7,7 +7,7 @@ use thiserror::Error;
 use crate::{
     crypto::{Domain, PublicKey, Signature, Statement},
     limits::CLOCK_WINDOW_MILLIS,
-    types::{Hash, Identity, Name, RulesVersion, Timestamp},
+    types::{Hash, Identity, Name, Timestamp},
 };
 
 /// Limit: most characters of a remark, or of the reason why a proposal is declined. Beyond it: 422.
@@ -68,11 +68,6 @@ pub struct SignedNote {
 /// Why a note is not taken.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum NoteRefused {
-    #[error(
-        "declines, remarks and replacements are possible from version 3 of the rules on, and \
-         version {0} is in force; the members can agree on newer ones (minidlt rules adopt 3)"
-    )]
-    Rules(RulesVersion),
     #[error("its text has {0} characters, and may have {MAX_NOTE_CHARS}")]
     TooLong(usize),
     #[error("it has no text; say why, or what you mean")]

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Ending, MAX_NOTES, MAX_NOTES_OF_ORGANISATION, NotKept, NoteKind, NoteRefused, Outcome,
-    ProposalDigest, SINCE, SignedNote, ending::is_passing, is_final,
+    ProposalDigest, SignedNote, ending::is_passing, is_final,
 };
 use crate::{
     block::SharedTransaction,
@@ -77,10 +77,6 @@ impl Proposal {
     /// Creates a proposal from a transaction without endorsements. Refuses a transaction that needs
     /// no further person's signature, or that cannot be proposed.
     pub fn new(transaction: SharedTransaction, registry: &Arc<Registry>) -> Result<Self, NotKept> {
-        let private = transaction.private_records().first();
-        if private.is_some() && registry.rules < SINCE {
-            return Err(NotKept::Private);
-        }
         if transaction.restatement().is_some() {
             let what = "a proposal would not show the extracts of a restatement; pass its file to \
                         the signers";
@@ -89,6 +85,7 @@ impl Proposal {
 
         // A share never waits for people, not even where the new holder has no peer now. Nobody may
         // see a secret.
+        let private = transaction.private_records().first();
         let is_for_nodes = transaction.is_share() || private.is_some_and(PrivateRecord::is_secret);
         if is_for_nodes || lacks_only_peers(&transaction, registry) {
             return Err(NotKept::NotNeeded);
@@ -284,9 +281,6 @@ impl Proposal {
             return Ok(self.clone());
         }
 
-        if registry.rules < SINCE {
-            return Err(NoteRefused::Rules(registry.rules));
-        }
         note.check_form(&transaction.id)?;
         note.check_time(transaction.created, now)?;
 
@@ -580,7 +574,7 @@ impl Proposal {
         let endorsers = self.ending().is_none().then(|| self.endorsers().collect::<Vec<_>>());
         let notes: Vec<_> = self.notes_for(tenants).map(|one| &one.note).collect();
         let encoded = match endorsers {
-            // This is the encoding of release 0.2.0.
+            // Nodes compare digests, so all releases must use this shorter encoding.
             Some(endorsers) if notes.is_empty() => codec::encode(&endorsers),
             endorsers => codec::encode(&(endorsers, notes)),
         };

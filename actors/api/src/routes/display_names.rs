@@ -2,12 +2,12 @@
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
-    display_names::{DisplayName, Naming, SINCE},
+    display_names::{DisplayName, Naming},
     registry::Role,
     types::Identity,
 };
 use minidlt_services::messages::display_names::SetDisplayName;
-use minidlt_wire::{DisplayNames, NamedUser, NewDisplayName, ProblemKind};
+use minidlt_wire::{DisplayNames, NamedUser, NewDisplayName};
 
 use super::catch_up::is_up_to_date;
 use crate::{
@@ -54,15 +54,6 @@ pub async fn put(
     let registry = state.api.members.registry();
     if !registry.users.contains_key(&user) {
         return Err(Problem::not_found(format!("the ledger has no user {user}")));
-    }
-    // Until then, a node may go back to a program that would neither show nor erase it.
-    if registry.rules < SINCE {
-        let detail = format!(
-            "display names need version {SINCE} of the rules, and version {} is in force; the \
-             members can agree on newer ones (minidlt rules adopt {SINCE})",
-            registry.rules
-        );
-        return Err(Problem::new(ProblemKind::RulesTooOld, detail));
     }
     let not_set = |error: &dyn std::error::Error| {
         Problem::not_ready(format!("the display name is not changed: {error}"))

@@ -1,8 +1,7 @@
 //! Tells the other node in the TLS handshake which versions of the rules this program knows: as
-//! protocols of ALPN (RFC 7301), `minidlt/2` and so on, the newest first.
+//! protocols of ALPN (RFC 7301), `minidlt/6` and so on, the newest first.
 //!
-//! The first release offers none and ignores what is offered. So it can be told nothing that it
-//! would refuse, and a node that says nothing knows the first version only.
+//! TLS succeeds even if the two have none in common, so that a refusal can name the other node.
 
 use std::sync::LazyLock;
 
@@ -14,9 +13,12 @@ use openssl::{
 
 const PREFIX: &str = "minidlt/";
 
+/// A node talks to the previous release, which came with these rules, and to none before it.
+pub const OLDEST_PEER: RulesVersion = RulesVersion::SIXTH;
+
 /// The protocols, each after its length.
 static PROTOCOLS: LazyLock<Vec<u8>> = LazyLock::new(|| {
-    let versions = (RulesVersion::FIRST.get() + 1..=RulesVersion::LATEST.get()).rev();
+    let versions = (OLDEST_PEER.get()..=RulesVersion::LATEST.get()).rev();
     let protocol = |version| format!("{PREFIX}{version}").into_bytes();
     versions.map(protocol).flat_map(|name| [vec![name.len() as u8], name].concat()).collect()
 });
@@ -31,10 +33,9 @@ pub fn offer(context: &mut SslContextBuilder) -> Result<(), ErrorStack> {
     Ok(())
 }
 
-/// The newest version that both ends of this connection know.
-pub fn known_to_both(ssl: &SslRef) -> RulesVersion {
-    let chosen = ssl.selected_alpn_protocol().and_then(|chosen| std::str::from_utf8(chosen).ok());
-    let version = chosen.and_then(|chosen| chosen.strip_prefix(PREFIX)?.parse().ok());
-    version
-        .map_or(RulesVersion::FIRST, |version| RulesVersion::new(version).min(RulesVersion::LATEST))
+/// The newest version that both ends of this connection offer, if any.
+pub fn known_to_both(ssl: &SslRef) -> Option<RulesVersion> {
+    let chosen = std::str::from_utf8(ssl.selected_alpn_protocol()?).ok()?;
+    let version = RulesVersion::new(chosen.strip_prefix(PREFIX)?.parse().ok()?);
+    (OLDEST_PEER..=RulesVersion::LATEST).contains(&version).then_some(version)
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     private::ContentId,
-    proposals::{NotKept, NoteKind, NoteRefused, SignedNote},
+    proposals::{NotKept, NoteKind, SignedNote},
     registry::Role,
     transaction::Refusal,
     types::Hash,
@@ -24,8 +24,7 @@ use minidlt_services::{
     submission::Submission,
 };
 use minidlt_wire::{
-    CBOR, GivenNote, JSON, ProblemKind, ProposalQuery, WithdrawnProposal,
-    WithdrawnTag,
+    CBOR, GivenNote, JSON, ProblemKind, ProposalQuery, WithdrawnProposal, WithdrawnTag,
     limits::{PREPARATION_BYTES, SMALL_BODY_BYTES},
 };
 
@@ -210,7 +209,6 @@ impl From<NotKept> for Problem {
     fn from(reason: NotKept) -> Self {
         let kind = match &reason {
             NotKept::Refused(refusal) => return Self::refused(refusal),
-            NotKept::Note(NoteRefused::Rules(_)) | NotKept::Private => ProblemKind::RulesTooOld,
             NotKept::Note(_) => ProblemKind::BadNote,
             NotKept::Unknown(_) => ProblemKind::NotFound,
             NotKept::NoContent => ProblemKind::BadRequest,

@@ -1,5 +1,7 @@
 //! The Mempool with a real ledger: pending transactions when the rights of their signers change.
 
+mod retired_rules;
+
 use std::{
     sync::{Arc, Mutex},
     time::Duration,
@@ -40,7 +42,7 @@ use minidlt_protocol::{
         Content as RecordContent, Endorsement, Operation, Refusal, SignedTransaction, Transaction,
         TransactionBytes,
     },
-    types::{Hash, RulesVersion},
+    types::Hash,
     withdrawal::Withdrawal,
 };
 use serde_json::json;
@@ -252,8 +254,7 @@ async fn pending_transaction_is_forgotten_when_the_key_of_an_endorsing_node_is_r
 
 #[actix_rt::test]
 async fn withdrawn_signature_gets_into_no_block_and_a_needless_one_stops_nothing() {
-    let network = Network::of(Genesis { rules: RulesVersion::FOURTH, ..genesis("test") }.into());
-    let mut world = World::of(network, None, Compiler::new(Arc::default()));
+    let mut world = World::start(None);
     let now = world.now();
     let mut withdrawals = Vec::new();
     let [ended, waiting, later] = [TRADER, BROKER, BROKER].map(|by| {
@@ -693,7 +694,7 @@ async fn resubmitted_payment_is_pending_or_committed_despite_a_shortfall() {
 async fn resubmitted_edit_is_pending_despite_a_conflict() {
     let types = json!({"lot": {"schema": true, "keyed": {"key": ["id"]}}});
     let record_types = serde_json::from_value(types).unwrap();
-    let genesis = Genesis { rules: RulesVersion::FOURTH, record_types, ..genesis("test") };
+    let genesis = Genesis { record_types, ..genesis("test") };
     let mut world = World::of(Network::of(genesis.into()), None, Compiler::new(Arc::default()));
     let now = world.now();
     let lot = |kg| RecordContent::from_json(&json!({"id": "1", "kg": kg}));

@@ -309,7 +309,7 @@ fn alive(reader: &Reader) -> SyncContent {
         height,
         head,
         binding: None,
-        rules: RulesVersion::FIRST,
+        rules: RulesVersion::default(),
         program: None,
     })
 }

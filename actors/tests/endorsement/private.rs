@@ -25,9 +25,7 @@ use super::{
 const RECORD: Hash = Hash::from_bytes([9; 32]);
 
 async fn world(record: Option<PrivateRecord>) -> World {
-    let world = World::new(Options { record, ..Options::default() }).await;
-    world.registries.send_modify(|registry| Arc::make_mut(registry).rules = RulesVersion::SECOND);
-    world
+    World::new(Options { record, ..Options::default() }).await
 }
 
 /// A content by `author`, and what the ledger has of it. Both organisations hold it, and Org2 does
@@ -154,7 +152,6 @@ async fn private_record_is_not_shared_with_a_signature_that_another_node_asks_fo
 #[actix_rt::test]
 async fn batch_of_a_dishonest_gateway_is_neither_endorsed_nor_kept() {
     let mut world = world(None).await;
-    world.registries.send_modify(|registry| Arc::make_mut(registry).rules = RulesVersion::FOURTH);
     add_trade(&world, json!({"key": ["id"], "private": {"holders": ["Org0", "Org1"]}}));
     let contents = [0, 1].map(|id| {
         PrivateContent::new(
@@ -196,4 +193,25 @@ async fn batch_of_a_dishonest_gateway_is_neither_endorsed_nor_kept() {
         );
         assert!(!world.vault.holds(&first).unwrap());
     }
+}
+
+/// A gateway of the previous release still asks. Its user learns why, and the record waits for no
+/// keeper that would never hear of it.
+#[actix_rt::test]
+async fn retired_rules_neither_endorse_nor_keep_a_private_record() {
+    let mut world = world(None).await;
+    world.registries.send_modify(|registry| Arc::make_mut(registry).rules = RulesVersion::FIFTH);
+    let (content, private) = record(OTHER);
+    let root = private.root;
+    let transaction = world.signed(OTHER, Operation::Private(private.into()));
+    let id = ContentId { record: world.id(&transaction), root };
+
+    let proposed = WithContent { transaction, content: content.into() };
+    world.says(&node(2), EndorsementContent::ProposePrivate(vec![proposed])).await;
+    let (_, answers) = world.answers().await;
+
+    let Verdict::Refused(why) = &answers[0].verdict else { panic!("{answers:?}") };
+    assert_eq!(why.kind, "rules-too-old");
+    assert!(why.reason.contains("--propose"), "{}", why.reason);
+    assert!(!world.vault.holds(&id).unwrap());
 }

@@ -39,7 +39,7 @@ use minidlt_protocol::{
     transaction::{
         Body, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes, id_of,
     },
-    types::{Hash, Height, Identity, Name, Timestamp},
+    types::{Hash, Height, Identity, Name, RulesVersion, Timestamp},
     vote::ConsensusMode,
 };
 use tempfile::{TempDir, tempdir};
@@ -98,7 +98,7 @@ fn genesis() -> Genesis {
     Genesis {
         network: name("test"),
         created: Timestamp::from_millis(1),
-        rules: Default::default(),
+        rules: RulesVersion::LATEST,
         consensus: ConsensusMode::Bft,
         timeouts: Timeouts::default(),
         synchronise: Default::default(),

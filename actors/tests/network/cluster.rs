@@ -35,7 +35,7 @@ use minidlt_protocol::{
     },
     proposals::ProposalMessage,
     registry::{Node, NodeRole, Organisation, Registry, Role, User},
-    types::{Hash, Height, Identity, Round, Timestamp},
+    types::{Hash, Height, Identity, Round, RulesVersion, Timestamp},
     vote::{ConsensusMode, Phase, SignedVote, Vote},
 };
 use socket2::{Domain, Socket, Type};
@@ -219,7 +219,7 @@ impl Network {
         let genesis = Genesis {
             network: "test".parse().unwrap(),
             created: Timestamp::from_millis(1),
-            rules: Default::default(),
+            rules: RulesVersion::LATEST,
             consensus: ConsensusMode::Bft,
             timeouts: Timeouts::default(),
             synchronise: Default::default(),

@@ -50,7 +50,7 @@ fn introduction_at(network: &Network, block: u64, zero: PublicKey) -> Membership
         transactions_root: Hash::ZERO,
         results_root: Hash::ZERO,
         state_root: update.root,
-        rules: RulesVersion::FIRST,
+        rules: RulesVersion::LATEST,
     };
     let state = Memory::of(update.entries);
     let proven = |name: String| {

@@ -106,7 +106,7 @@ fn binding(ssl: &SslRef, network: Hash) -> Hash {
 
 pub fn alive(network: Hash, binding: Option<Hash>) -> Content {
     let height = Height::new(7);
-    let rules = RulesVersion::FIRST;
+    let rules = RulesVersion::LATEST;
     let alive = Alive { network, height, head: Hash::ZERO, binding, rules, program: None };
     Content::Sync(SyncContent::Alive(alive))
 }

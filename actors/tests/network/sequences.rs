@@ -440,7 +440,7 @@ fn alive_later(network: Hash, height: u64) -> Content {
         height: Height::new(height),
         head: Hash::ZERO,
         binding: None,
-        rules: RulesVersion::FIRST,
+        rules: RulesVersion::default(),
         program: None,
     }))
 }

@@ -10,7 +10,7 @@ use minidlt_protocol::{
         WithContent, private_id,
     },
     transaction::{Body, Content, Operation, SignedTransaction},
-    types::{Hash, Name, RulesVersion, Timestamp},
+    types::{Hash, Name, Timestamp},
 };
 use minidlt_storage::vault::New;
 use openssl::sha::sha256;
@@ -72,7 +72,6 @@ async fn start() -> (Ledger, Hash) {
         checks: vec![],
         tally: false,
     };
-    network.genesis.rules = RulesVersion::FOURTH;
     network.genesis.record_types = [("invoice".parse().unwrap(), invoice)].into();
     let mut ledger = Ledger::of(network);
     let (operation, contents) = invoices(None);

@@ -20,7 +20,6 @@ use minidlt_protocol::{
         PolicyEntry, Registry, Role, User,
     },
     transaction::{Body, Endorsement, Operation, SignedTransaction, id_of},
-    types::RulesVersion,
 };
 use openssl::{pkey::PKey, ssl::SslStream};
 use serde_json::{Value, json};
@@ -343,7 +342,6 @@ async fn changes_that_could_not_be_made_are_refused_by_name_before_they_are_sign
 #[actix_web::test]
 async fn public_key_in_pem_tells_its_kind() {
     let node = Node::start();
-    publish(&node, |registry| registry.rules = RulesVersion::SECOND);
     let prepare = async |pem: Vec<u8>| {
         let mut change = enrol_user("clerk@Org01");
         change["enrol_user"]["public_key"] = String::from_utf8(pem).unwrap().into();

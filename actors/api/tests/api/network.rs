@@ -186,7 +186,7 @@ impl Network {
         let genesis = Genesis {
             network: "test".parse().unwrap(),
             created: Timestamp::from_millis(1),
-            rules: Default::default(),
+            rules: RulesVersion::LATEST,
             consensus: ConsensusMode::Bft,
             timeouts: Timeouts::default(),
             synchronise: Default::default(),
@@ -320,7 +320,7 @@ impl Chain {
             transactions_root: Hash::ZERO,
             results_root: Hash::ZERO,
             state_root: head.state_root,
-            rules: RulesVersion::FIRST,
+            rules: RulesVersion::LATEST,
         };
         head = Head {
             height: header.height,

@@ -10,7 +10,7 @@ use minidlt_protocol::{
     record_type::{RecordType, Schema},
     registry::{Entry, MemberStatus, Role, User},
     transaction::{Body, Content, Operation, SignedTransaction, id_of},
-    types::{Hash, Height, RulesVersion, Timestamp},
+    types::{Hash, Height, Timestamp},
 };
 use minidlt_storage::vault::{Event, New};
 use openssl::sha::sha256;
@@ -82,7 +82,6 @@ async fn private_record_must_fit_its_type_although_its_content_is_here() {
             terms: 0,
         };
         let registry = Arc::make_mut(registry);
-        registry.rules = RulesVersion::SECOND;
         registry.put(Entry::RecordType("trade".parse().unwrap(), trade));
     });
     let holders = ["Org01", "Org02"].map(|name| name.parse().unwrap());

@@ -9,6 +9,7 @@ use minidlt_protocol::{
     governance::{Change, SetPolicy},
     registry::{Entry, Role, User, default_policy},
     transaction::{Body, Endorsement, Operation, SignedTransaction, id_of, statement_of},
+    types::RulesVersion,
 };
 use serde_json::{Value, json};
 
@@ -39,7 +40,9 @@ async fn propose(node: &Node, who: &str, signed: &SignedTransaction) -> Answer {
     let body = STANDARD.encode(&signed.body);
     let json =
         json!({ "body": body, "signature": text(&signed.signature), "endorsements": endorsements });
-    node.call(who, Method::POST, PATH, "application/json", json.to_string()).await
+    // Libraries of 0.6.0 send this parameter.
+    let path = format!("{PATH}?knows_versions=true");
+    node.call(who, Method::POST, &path, "application/json", json.to_string()).await
 }
 
 #[actix_web::test]
@@ -94,6 +97,30 @@ async fn proposal_that_no_node_may_submit_says_so() {
     });
     let made = propose(&node, ADMIN, &change(&node.network)).await;
     assert_eq!(made.json()["refusal"]["kind"], "gateway-not-permitted", "{}", made.text);
+}
+
+#[actix_web::test]
+async fn retired_rules_prepare_and_take_a_change_but_no_record() {
+    let node = Node::start();
+    node.registries.send_modify(|registry| Arc::make_mut(registry).rules = RulesVersion::FIRST);
+    let prepare = async |asked: Value| {
+        let path = "/v1/transactions/prepare";
+        node.call(ADMIN, Method::POST, path, "application/json", asked.to_string()).await
+    };
+
+    let refused = prepare(json!({"record": {"content": {"kg": 1}}})).await;
+    assert_eq!(
+        (refused.status, refused.problem().as_str()),
+        (StatusCode::CONFLICT, "rules-too-old")
+    );
+    assert!(refused.text.contains("minidlt rules adopt"), "{}", refused.text);
+
+    let set = json!({"set_policy": {"name": "other", "policy": default_policy()}});
+    let prepared = prepare(json!({ "change": set })).await;
+    assert_eq!(prepared.status, StatusCode::OK, "{}", prepared.text);
+
+    let made = propose(&node, ADMIN, &change(&node.network)).await;
+    assert_eq!((made.status, &made.json()["refusal"]), (StatusCode::ACCEPTED, &Value::Null));
 }
 
 #[actix_web::test]

@@ -4,7 +4,6 @@ use minidlt_protocol::{
     genesis::TypeDefinition,
     keyed::Edit,
     transaction::{Content, Operation},
-    types::RulesVersion,
 };
 use serde_json::{Value, json};
 
@@ -70,7 +69,6 @@ async fn records_are_listed_recalled_searched_and_followed() {
         )
     };
     let boxes = json!({"key": ["id"], "references": {"lots": "lot", "boxes": "box"}});
-    network.genesis.rules = RulesVersion::THIRD;
     network.genesis.record_types =
         [define("lot", json!({"key": ["id"]})), define("box", boxes), define("note", Value::Null)]
             .into();

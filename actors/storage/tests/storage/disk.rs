@@ -24,7 +24,7 @@ use minidlt_protocol::{
     keyed::{Edit, Moment, RecordId, RecordTable},
     registry::{Policy, Role, User},
     transaction::{Content, Operation, Transaction},
-    types::{Height, RulesVersion},
+    types::Height,
 };
 use minidlt_storage::{
     ledger::{Pruner, is_in_use, reader::Reader},
@@ -80,8 +80,7 @@ impl Site {
         let signers: Vec<_> = signers.collect();
         let trades = json!({"trade": {"schema": true, "keyed": {"key": ["reference"]}}});
         let record_types = serde_json::from_value(trades).unwrap();
-        let mut genesis =
-            Genesis { rules: RulesVersion::THIRD, record_types, ..support::genesis("test") };
+        let mut genesis = Genesis { record_types, ..support::genesis("test") };
         genesis.users.extend(signers.iter().map(|(who, seed)| {
             User::new(
                 who.parse().unwrap(),

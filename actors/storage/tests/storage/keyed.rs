@@ -7,7 +7,6 @@ use minidlt_protocol::{
     keyed::{Edit, Moment, RecordId, RecordTable},
     state::is_of_records,
     transaction::{Content, Operation},
-    types::RulesVersion,
 };
 use minidlt_storage::ledger::verify::{verify, verify_directory};
 use rocksdb::{DB, IteratorMode, Options};
@@ -22,11 +21,7 @@ fn records_are_proven_and_verified_row_by_row() {
     let record_types = serde_json::from_value(
         json!({"lot": {"schema": true, "keyed": {"key": ["n"], "common": true}}}),
     );
-    let genesis = Genesis {
-        rules: RulesVersion::THIRD,
-        record_types: record_types.unwrap(),
-        ..support::genesis("test")
-    };
+    let genesis = Genesis { record_types: record_types.unwrap(), ..support::genesis("test") };
     let dir = tempdir().unwrap();
     let mut network = Network::of(Arc::new(genesis));
     let (mut writer, reader) = network.open(dir.path()).unwrap();

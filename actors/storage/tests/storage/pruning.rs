@@ -66,7 +66,7 @@ fn lot(n: u64) -> RecordId {
 fn with_rules(rules: RulesVersion) -> Ledger {
     let lots = json!({"lot": {"schema": true, "keyed": {"key": ["n"], "common": true}}});
     let record_types =
-        serde_json::from_value(if rules == RulesVersion::THIRD { lots } else { json!({}) })
+        serde_json::from_value(if rules == RulesVersion::LATEST { lots } else { json!({}) })
             .unwrap();
     let mut genesis = Genesis { rules, record_types, ..support::genesis("test") };
     genesis.users.last_mut().unwrap().roles.insert(Role::PolicyInvoker);
@@ -100,7 +100,7 @@ fn revise(
 
 /// Every kind of entry is written, replaced and removed, and every kind of member signs.
 fn eventful() -> Ledger {
-    let mut ledger = with_rules(RulesVersion::THIRD);
+    let mut ledger = with_rules(RulesVersion::LATEST);
     for height in 2..=BLOCKS {
         let mut transactions = match height % 10 {
             0 | 1 => vec![],
@@ -220,10 +220,10 @@ fn pruned_ledger_gives_the_same_answers_byte_for_byte() {
 }
 
 #[test]
-fn ledger_is_pruned_only_once_no_earlier_release_opens_it() {
+fn ledger_on_rules_2_is_pruned_only_after_it_has_adopted_newer_ones() {
     let mut ledger = with_rules(RulesVersion::SECOND);
     let agree = SetPolicy {
-        name: "rules.3.from.8".parse().unwrap(),
+        name: format!("rules.{}.from.8", RulesVersion::LATEST).parse().unwrap(),
         revision: None,
         policy: default_policy(),
     };
@@ -240,7 +240,7 @@ fn ledger_is_pruned_only_once_no_earlier_release_opens_it() {
     prune(&ledger.reader, 7);
     assert_eq!(stored(&ledger), before);
 
-    ledger.network.rules = RulesVersion::THIRD;
+    ledger.network.rules = RulesVersion::LATEST;
     ledger.commit(vec![]);
     let expected = answers(&ledger.reader);
     prune(&ledger.reader, 8);
@@ -252,7 +252,7 @@ fn ledger_is_pruned_only_once_no_earlier_release_opens_it() {
 #[test]
 #[ignore = "ci"]
 fn pruner_gives_the_disk_back_while_readers_go_on() {
-    let mut ledger = with_rules(RulesVersion::THIRD);
+    let mut ledger = with_rules(RulesVersion::LATEST);
     for _ in 0..20 {
         // These keys share no stem, so each block replaces some 200 pages.
         let mut transactions = vec![put(&mut ledger, 5)];
@@ -361,7 +361,7 @@ fn verify_finds_what_pruning_must_not_have_done() {
 
 #[test]
 fn verify_goes_on_from_a_checkpoint_however_far_the_ledger_is_pruned_since() {
-    let mut ledger = with_rules(RulesVersion::THIRD);
+    let mut ledger = with_rules(RulesVersion::LATEST);
     let scratch = tempdir().unwrap();
     let options = verify::Options {
         scratch: ScratchSpace::Checkpoint(scratch.path().into()),

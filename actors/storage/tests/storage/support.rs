@@ -84,7 +84,7 @@ pub fn genesis(network: &str) -> Genesis {
     let genesis = Genesis {
         network: name(network),
         created: Timestamp::from_millis(START),
-        rules: Default::default(),
+        rules: RulesVersion::LATEST,
         consensus: ConsensusMode::Bft,
         timeouts: Timeouts::default(),
         synchronise: Default::default(),

@@ -9,7 +9,7 @@ use minidlt_protocol::{
     registry::{Organisation, Role, User},
     tagged::{Contents as _, Holdings, RecordView},
     transaction::{Content, Operation},
-    types::{Hash, Name, RulesVersion},
+    types::{Hash, Name},
 };
 use minidlt_storage::{
     index::{
@@ -150,8 +150,7 @@ fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) ->
 fn private_index_follows_commits_arrivals_types_and_purges_and_is_rebuilt() {
     let record_types =
         serde_json::from_value(json!({"deal": {"schema": true, "keyed": rules()}})).unwrap();
-    let mut genesis =
-        Genesis { rules: RulesVersion::FOURTH, record_types, ..support::genesis("test") };
+    let mut genesis = Genesis { record_types, ..support::genesis("test") };
     genesis
         .users
         .iter_mut()
@@ -230,7 +229,7 @@ fn private_index_follows_commits_arrivals_types_and_purges_and_is_rebuilt() {
 fn purge_continues_over_several_steps() {
     let types = json!({"deal": {"schema": true, "keyed": rules(), "indexes": ["a", "b"]}});
     let record_types = serde_json::from_value(types).unwrap();
-    let genesis = Genesis { rules: RulesVersion::FOURTH, record_types, ..support::genesis("test") };
+    let genesis = Genesis { record_types, ..support::genesis("test") };
     let mut world = World::of(Network::of(Arc::new(genesis)));
     let directory = tempdir().unwrap();
     let (vault, indexer) = start(&world, directory.path());
@@ -274,8 +273,7 @@ fn purge_leaves_a_reader_only_the_values_that_a_former_holder_keeps() {
         json!({"key": ["n"], "private": {"holders": ["Org01", "/buyer"], "readers": [reader]}});
     let types = json!({"deal": {"schema": true, "keyed": keyed, "indexes": ["note"]}});
     let record_types = serde_json::from_value(types).unwrap();
-    let mut genesis =
-        Genesis { rules: RulesVersion::FIFTH, record_types, ..support::genesis("test") };
+    let mut genesis = Genesis { record_types, ..support::genesis("test") };
     for (name, seed) in [(&buyer, 90), (&reader, 91)] {
         let key = support::key(seed).public_key();
         let hosting =
@@ -348,7 +346,7 @@ fn purge_leaves_a_reader_only_the_values_that_a_former_holder_keeps() {
 fn progress_is_saved_while_blocks_have_no_private_records() {
     let record_types =
         serde_json::from_value(json!({"deal": {"schema": true, "keyed": rules()}})).unwrap();
-    let genesis = Genesis { rules: RulesVersion::FIFTH, record_types, ..support::genesis("test") };
+    let genesis = Genesis { record_types, ..support::genesis("test") };
     let mut world = World::of(Network::of(Arc::new(genesis)));
     let directory = tempdir().unwrap();
     for number in 0..70 {

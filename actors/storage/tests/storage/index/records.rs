@@ -10,7 +10,7 @@ use minidlt_protocol::{
     registry::{Organisation, Role, User},
     state::ExecutionResult,
     transaction::{Content, Operation, Transaction},
-    types::{Name, RulesVersion},
+    types::Name,
 };
 use minidlt_storage::index::{
     COST, Index, MAX_INDEXED_VALUES, SearchError, TransactionPosition,
@@ -54,7 +54,7 @@ fn definition(keyed: Value, indexes: &[&str]) -> TypeDefinition {
 
 /// Boxes hold lots and other boxes. Lines have a key of two fields, which is common.
 fn genesis() -> Genesis {
-    let mut genesis = Genesis { rules: RulesVersion::THIRD, ..support::genesis("food") };
+    let mut genesis = support::genesis("food");
     let who = FARMER.0.parse().unwrap();
     let key = support::key(FARMER.1).public_key();
     genesis.organisations.insert(0, Organisation::new(name("Farm"), "another certificate".into()));

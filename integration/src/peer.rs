@@ -221,7 +221,7 @@ impl PeerSigner {
 
     /// Returns the frame of an `Alive` message for this connection, from a node at genesis.
     pub fn alive(&self, stream: &Stream, network: &Hash) -> Vec<u8> {
-        self.alive_under(RulesVersion::FIRST, stream, network)
+        self.alive_under(RulesVersion::LATEST, stream, network)
     }
 
     /// The same, from a node on whose ledger these rules are in force.

@@ -5,11 +5,13 @@ use std::{fs, io::Write as _, time::Instant};
 
 use minidlt_integration::{
     Cluster, Mode,
-    commands::{agree, done, minidlt},
+    commands::{agree, done, expect, minidlt},
     peer::{Credentials, PeerSigner, closed, tls},
     program, run, until,
 };
-use minidlt_protocol::{genesis::Genesis, types::RulesVersion};
+use minidlt_protocol::{
+    draft::Draft, genesis::Genesis, limits::PROPOSAL_LIFETIME_MILLIS, types::RulesVersion,
+};
 use serde_json::{Value, json};
 
 const NODES: usize = 4;
@@ -18,6 +20,24 @@ const UNKNOWN: RulesVersion = RulesVersion::new(LATEST.get() + 1);
 
 fn rules(cluster: &Cluster, node: usize) -> Value {
     cluster.get(node, "/v1/status")["rules"].clone()
+}
+
+/// A network that a release before 0.6.0 could have founded. No node runs yet.
+fn founded_with_first_rules() -> Cluster {
+    let cluster = Cluster::init(NODES, Mode::Bft);
+    cluster.change_genesis(|genesis| genesis.rules = RulesVersion::FIRST);
+    cluster
+}
+
+/// Proposes a change as the first admin, and signs the proposal as two others at their own nodes.
+fn agree_by_proposal(cluster: &Cluster, command: &[&str]) {
+    done(cluster, "admin", &[command, &["--propose"]].concat());
+    for (node, endorser) in (1..).zip(["admin-Org02", "admin-Org03"]) {
+        let id =
+            || cluster.get(node, "/v1/proposals")["proposals"][0]["id"].as_str().map(str::to_owned);
+        until("the proposal has come", || id().is_some());
+        done(cluster, endorser, &["proposals", "sign", &id().expect("it waits")]);
+    }
 }
 
 #[test]
@@ -43,19 +63,16 @@ fn new_network_begins_with_the_newest_rules_unless_older_ones_are_asked_for() {
     for line in ["init --nodes 1", "init --network network.yaml"] {
         assert_eq!(rules_of(&[line]), LATEST, "{line}");
         assert_eq!(rules_of(&[&format!("{line} --keys p256")]), LATEST, "{line}");
-        assert_eq!(rules_of(&[&format!("{line} --rules 1")]), RulesVersion::FIRST, "{line}");
+        assert_eq!(rules_of(&[&format!("{line} --rules 6")]), RulesVersion::SIXTH, "{line}");
     }
     assert_eq!(rules_of(&[founding, genesis]), LATEST);
-    assert_eq!(rules_of(&[founding, &format!("{genesis} --rules 1")]), RulesVersion::FIRST);
+    assert_eq!(rules_of(&[founding, &format!("{genesis} --rules 6")]), RulesVersion::SIXTH);
 
     let refusals = [
-        (
-            "init --keys ed25519 --rules 1",
-            "version 1 of the rules does not support ed25519 keys; use --rules 2",
-        ),
-        ("init --rules 0", "this program supports versions 1 to "),
-        ("init --rules 99", "this program supports versions 1 to "),
-        (&format!("{founding} --rules 1"), "each passes it to minidlt genesis"),
+        ("init --rules 0", "before version 6 of the rules"),
+        ("init --rules 5", "before version 6 of the rules"),
+        ("init --rules 99", "is the newest"),
+        (&format!("{founding} --rules 6"), "each passes it to minidlt genesis"),
     ];
     for (line, cause) in refusals {
         let refused = command(&format!("{line} --dir network")).output().expect("it runs");
@@ -67,12 +84,12 @@ fn new_network_begins_with_the_newest_rules_unless_older_ones_are_asked_for() {
     }
 }
 
-/// Scripts that were written when new networks began with version 1.
+/// A script need not know with which version its network began.
 #[test]
 #[ignore = "full"]
 fn rules_in_force_can_be_adopted_in_every_way() {
     let cluster = Cluster::start(NODES, Mode::Bft);
-    let adopt = ["rules", "adopt", "2"];
+    let adopt = ["rules", "adopt", "6"];
     let endorsers = ["admin-Org02", "admin-Org03"];
     let said = done(&cluster, "admin", &adopt);
     assert!(said.ends_with("of the rules is in force already: this changes nothing\n"), "{said}");
@@ -81,13 +98,7 @@ fn rules_in_force_can_be_adopted_in_every_way() {
         agree(&cluster, 0, &adopt, "admin", &endorsers);
     }
     let height = cluster.wait_agreed();
-    done(&cluster, "admin", &[&adopt[..], &["--propose"]].concat());
-    for (node, endorser) in (1..).zip(endorsers) {
-        let id =
-            || cluster.get(node, "/v1/proposals")["proposals"][0]["id"].as_str().map(str::to_owned);
-        until("the proposal has come", || id().is_some());
-        done(&cluster, endorser, &["proposals", "sign", &id().expect("it waits")]);
-    }
+    agree_by_proposal(&cluster, &adopt);
     until("it is committed", || cluster.height(0) > height);
     let rules = rules(&cluster, 0);
     assert_eq!((&rules["version"], &rules["agreed"]), (&json!(LATEST), &json!([])));
@@ -96,7 +107,8 @@ fn rules_in_force_can_be_adopted_in_every_way() {
 #[test]
 #[ignore = "full"]
 fn members_agree_on_newer_rules_and_blocks_follow_them() {
-    let mut cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
+    let mut cluster = founded_with_first_rules();
+    cluster.start_all();
     let all_know = |node| {
         rules(&cluster, node)
             == json!({
@@ -138,11 +150,16 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
         "{said}"
     );
 
+    let record = file("record.json", json!({"account": 1}));
+    let (code, said) = minidlt(&cluster, "trader", &["submit", "--wait", &record]);
+    let remedy = format!("minidlt rules adopt {LATEST} --propose");
+    assert_eq!((code, said.contains(&remedy)), (2, true), "{said}");
+
     // It need not be the newest version.
     let endorsers = ["admin-Org02", "admin-Org03"];
-    let agreed = agree(&cluster, 0, &["rules", "adopt", "2"], "admin", &endorsers);
+    let agreed = agree(&cluster, 0, &["rules", "adopt", "6"], "admin", &endorsers);
     (0..NODES)
-        .for_each(|node| until("the rules are in force", || rules(&cluster, node)["version"] == 2));
+        .for_each(|node| until("the rules are in force", || rules(&cluster, node)["version"] == 6));
     agree(&cluster, 0, &set, "admin", &endorsers);
     let submit = |account: u64| {
         let record = file("record.json", json!({ "account": account }));
@@ -162,36 +179,32 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
     // If a slow machine loses the first round after the agreement, that block still follows the old
     // rules.
     let first =
-        chain.iter().position(|block| block["rules"] == 2).expect("a block by the new rules");
+        chain.iter().position(|block| block["rules"] == 6).expect("a block by the new rules");
     let (old, new) = chain.split_at(first);
     assert!(old.iter().all(|block| block["rules"].is_null()), "agreed in block {agreed}: {old:?}");
     assert!(new[0]["height"].as_u64() > Some(agreed), "agreed in block {agreed}: {new:?}");
-    assert!(new.iter().all(|block| block["rules"] == 2), "all programs knew the rules: {new:?}");
-    assert!(cluster.log(0).contains("version 2 of the rules is in force"));
+    assert!(new.iter().all(|block| block["rules"] == 6), "all programs knew the rules: {new:?}");
+    assert!(cluster.log(0).contains("version 6 of the rules is in force"));
     // A node that starts anew reads the version from its ledger, and every block is judged by its
     // own.
     cluster.stop_and_verify(3);
     cluster.start_node(3);
     cluster.wait_ready(3);
-    assert_eq!(rules(&cluster, 3)["version"], 2);
+    assert_eq!(rules(&cluster, 3)["version"], 6);
 }
 
 #[test]
 #[ignore = "full"]
 fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
-    let mut cluster = Cluster::init_with(NODES, Mode::Bft, &["--rules", "1"]);
+    let mut cluster = founded_with_first_rules();
     (0..3).for_each(|node| cluster.start_node(node));
     (0..3).for_each(|node| cluster.wait_ready(node));
-    agree(
-        &cluster,
-        0,
-        &["rules", "adopt", &LATEST.to_string()],
-        "admin",
-        &["admin-Org02", "admin-Org03"],
-    );
-    let trades = cluster.trades().display().to_string();
-    let submit = ["submit", "--wait", &trades];
-    done(&cluster, "trader", &submit);
+    agree_by_proposal(&cluster, &["rules", "adopt", &LATEST.to_string()]);
+    until("the members have agreed", || rules(&cluster, 0)["agreed"] != json!([]));
+
+    // A later block still follows the old rules.
+    let change = ["user", "change", "trader@Org01", "--roles", "submitter,auditor"];
+    done(&cluster, "admin", &change);
     let waiting = json!({"version": 1, "known": LATEST, "agreed": [{"version": LATEST, "from": 0}],
         "waits_for": [{"name": "node3", "organisation": "Org04"}], "left_behind": []});
     assert_eq!(rules(&cluster, 0), waiting);
@@ -205,6 +218,19 @@ fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
     (0..NODES).for_each(|node| {
         until("the rules are in force", || rules(&cluster, node)["version"] == LATEST.get())
     });
+}
+
+#[test]
+#[ignore = "full"]
+fn file_that_is_signed_offline_lives_as_long_as_a_proposal() {
+    let cluster = Cluster::init(1, Mode::Bft);
+    let directory = cluster.directory.path();
+    fs::write(directory.join("sale.json"), json!({"price": 27}).to_string()).expect("written");
+    expect(&cluster, "trader", "submit sale.json --out signed.json", 0, &[]);
+
+    let text = fs::read_to_string(directory.join("signed.json")).expect("it was written");
+    let body = Draft::from_text(&text, &cluster.genesis().id()).expect("a draft").body;
+    assert_eq!(body.expires, body.created.plus_millis(PROPOSAL_LIFETIME_MILLIS));
 }
 
 #[test]

@@ -229,7 +229,6 @@ fn change_the_type(mut market: Market) {
     market.cluster.wait_ready(0);
 
     old_records_take_their_own_steps(&market);
-    old_clients_do_not_sign_what_they_misread(&market);
     the_parties_upgrade_by_agreement(&market);
     suspension_leaves_open_records(&market);
     followers_compute_the_same(&market);
@@ -256,28 +255,6 @@ fn old_records_take_their_own_steps(market: &Market) {
     );
     market.run(BANK, "record links delivery X", 0, &["order A@Shop"]);
     market.load(SHOP, "order", "id,amount A,10 B,20 C,30");
-}
-
-fn old_clients_do_not_sign_what_they_misread(market: &Market) {
-    market.run(BANK, "record set order C@Shop amount=29 --propose", 0, &[]);
-    let waiting =
-        || market.cluster.ask(1, SHOP, "/v1/proposals", &[]).json()["proposals"][0]["id"].clone();
-    until("the shop is asked", || waiting().is_string());
-    let id = waiting().as_str().expect("an id").to_owned();
-    let body =
-        market.cluster.ask(1, SHOP, &format!("/v1/proposals/{id}"), &[]).json()["transaction"]
-            .to_string();
-    let post = |node, user, path| market.cluster.ask(node, user, path, &["--json", &body]);
-
-    let refused = post(1, SHOP, "/v1/proposals");
-    assert_eq!(refused.status, 422, "{refused:?}");
-    assert!(
-        refused.json()["detail"].to_string().contains("version 0 of type order"),
-        "{refused:?}"
-    );
-    assert_eq!(post(1, SHOP, "/v1/proposals?knows_versions=true").status, 202);
-    assert_eq!(post(0, BANK, "/v1/proposals").status, 202, "its author");
-    market.run(BANK, &format!("proposals withdraw {id}"), 0, &[]);
 }
 
 fn the_parties_upgrade_by_agreement(market: &Market) {

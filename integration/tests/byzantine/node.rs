@@ -203,7 +203,7 @@ impl ByzantineNode {
     fn attend(&self, head: Height) -> Option<Height> {
         let network = self.network;
         let height = Height::new(head.get() + 1_000);
-        let rules = RulesVersion::FIRST;
+        let rules = RulesVersion::default();
         self.sync_to_all(&SyncContent::Alive(Alive {
             network,
             height,

@@ -118,7 +118,7 @@ fn claims_and_shows(
         height,
         head: ELSEWHERE,
         binding: None,
-        rules: RulesVersion::FIRST,
+        rules: RulesVersion::default(),
         program: None,
     };
     let claim = Content::Sync(SyncContent::Alive(claim));

@@ -55,6 +55,8 @@ class Chain:
                 and price in {None, (one.get("content") or {}).get("price")}
             ]
             return 200, {"transactions": found, "next": None, "to": 7, "partial": False}
+        if address.path.endswith("/contents"):
+            return 200, {"records": [], "next": None}
         found = [one for one in content if one["id"] == address.path.split("/")[3]]
         return (200, {**place, "status": "committed", "transaction": found[0]}) if found else problem("not-found", 404)
 
@@ -193,7 +195,8 @@ class Seeing(unittest.TestCase):
     def test_search_goes_on_without_lost_records_and_warns_once(self):
         record = {"id": "ab", "author": {"name": "trader", "organisation": "Org01"}, "operation": {}}
         found = {"height": 7, "position": 0, "created": 0, "result": {}, "matches": [0], "transaction": record}
-        page = {"transactions": [found], "to": 7, "partial": False, "lacking": 2}
+        gaps = {"missing": 2, "written_off": 0, "records": [], "hidden": False}
+        page = {"transactions": [found], "to": 7, "partial": False, "lacking": 2, "gaps": gaps}
         node = FakeNode(self, lambda _method, path, _body: (200, {**page, "next": None if "after" in path else "08"}))
         with self.assertWarnsRegex(RuntimeWarning, "the node still lacks private records") as warned:
             searched = [one.height for one in self.open(node, patience=0.5).transactions(("price", "ge", 27))]

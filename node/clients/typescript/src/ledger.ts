@@ -16,7 +16,6 @@ import { BadDraft, LedgerError, type Refused, Untrusted } from "./errors.js";
 import { Book } from "./keyed/book.js";
 import { type Effects, type Payment, type WithCoreEffects, splitEffects } from "./keyed/effects.js";
 import { EDIT_OPTIONS, type EditOptions, refuseEditOptions } from "./keyed/intent.js";
-import { restoreMoves } from "./keyed/listed-types.js";
 import { LookalikeGuard } from "./keyed/lookalikes.js";
 import { Privacy, type RecordCheck } from "./keyed/privacy.js";
 import type { Edit, Fields } from "./keyed/record.js";
@@ -482,14 +481,8 @@ export class Ledger {
     const found = listed.record_types.find(({ name, keyed }) => name === type && !keyed);
     if (!found?.checks && !JSON.stringify(found?.policy ?? null).includes('"organisation_in"')) return undefined;
     const request = { type: "application/json", body: writeJson({ holders, rows: [{ content }] }), only: holders };
-    try {
-      const answer = await this.#connection.send("POST", route`/v1/record-types/${type}/compare`, request);
-      return (parseJson(textOf(answer)) as api.ComparedRows).rows[0]?.private;
-    } catch (error) {
-      // An earlier node lacks this route. It refuses the record, and says why.
-      if (error instanceof NotFound) return undefined;
-      throw error;
-    }
+    const answer = await this.#connection.send("POST", route`/v1/record-types/${type}/compare`, request);
+    return (parseJson(textOf(answer)) as api.ComparedRows).rows[0]?.private;
   }
 
   #holders(privateTo: readonly string[]): string[] {
@@ -780,9 +773,7 @@ export class Ledger {
   async entries<Kind extends keyof Kinds>(kind: Kind): Promise<readonly Kinds[Kind]["listed"][]> {
     const listed = await this.#connection.json<Record<string, Kinds[Kind]["listed"][]>>(route`/v1/${kind}`);
     // The list is the only member, and its name is that of the kind.
-    const entries = Object.values(listed)[0] ?? [];
-    if (kind === "record-types") restoreMoves(entries as api.ListedRecordType[]);
-    return entries;
+    return Object.values(listed)[0] ?? [];
   }
 
   /**

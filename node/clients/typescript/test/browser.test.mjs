@@ -89,7 +89,8 @@ describe("a ledger in a web page", { skip, timeout: 60_000 }, () => {
   });
 
   test("ends a search with an error if private records are lost for good: nobody would see a warning", async () => {
-    const found = { transactions: [], partial: false, from: 1, to: 9, looked_at: 0, next: null, lacking: 1 };
+    const gaps = { missing: 1, written_off: 0, records: [], hidden: false };
+    const found = { transactions: [], partial: false, from: 1, to: 9, looked_at: 0, next: null, lacking: 1, gaps };
     await openWith({ patienceMs: 100 }, await nodeFor(() => ({ body: found })));
     await assert.rejects(
       page.evaluate(() => globalThis.ledger.transactions().next()),

@@ -500,12 +500,13 @@ describe("many records", () => {
 
 describe("an answer in pages", () => {
   const page = { transactions: [], partial: false, from: 1, to: 9, looked_at: 0 };
+  const incomplete = { lacking: 1, gaps: { missing: 1, written_off: 0, records: [], hidden: false } };
 
   test("goes on past an empty page and an unfinished index", async () => {
     const pages = [
       { ...page, next: "more" },
       { ...page, next: null, partial: true },
-      { ...page, next: null, lacking: 1 },
+      { ...page, next: null, ...incomplete },
       { ...page, next: null },
     ];
     const one = await node((_, times) => ({ body: pages[times - 1] }));
@@ -544,7 +545,7 @@ describe("an answer in pages", () => {
     const transaction = { id: "aa", operation: { record: { contents: [record] } } };
     const transactions = [{ height: 7, position: 0, created: 0, result: {}, matches: [0], transaction }];
     const one = await node(({ path }) => {
-      return { body: { ...page, transactions, next: path.includes("after=more") ? null : "more", lacking: 1 } };
+      return { body: { ...page, transactions, next: path.includes("after=more") ? null : "more", ...incomplete } };
     });
     const records = [];
     const search = open([one], { patienceMs: 500 }).transactions({ where: [["price", "eq", 1]] });

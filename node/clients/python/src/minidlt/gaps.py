@@ -22,9 +22,6 @@ class GapReport:
     def add(self, page: Mapping[str, Any]) -> None:
         """Take the next page."""
         gaps: api.Gaps | None = page.get("gaps")
-        # Nodes before 0.5.0 only count them.
-        if gaps is None and page.get("lacking"):
-            gaps = {"missing": page["lacking"], "written_off": 0, "records": [], "hidden": False}
         if gaps is None or gaps == self._last:
             return
         self._last = gaps

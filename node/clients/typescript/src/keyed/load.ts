@@ -138,7 +138,7 @@ async function originalsOf({ originals = [] }: CompareOptions): Promise<(api.Att
 
 export function compare(table: Table, rows: Rows<unknown>, options: CompareOptions): Promise<api.ComparedRow[]> {
   const recordsOf = ({ ok }: { ok?: { done?: api.ComparedRow[] } }) => ok?.done?.map(({ current }) => current) ?? [];
-  const parse = (step: string) => parseRecords(step, recordsOf, table.holders);
+  const parse = (step: string) => parseRecords(step, recordsOf);
   return table.run({ compare: {} }, rows, sheetOf(options), { parse });
 }
 

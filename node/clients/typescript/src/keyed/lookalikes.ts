@@ -6,7 +6,6 @@ import { LedgerError } from "../errors.js";
 import type { User } from "../platform.js";
 import { theVerifier } from "../proofs/proof.js";
 import type { Connection } from "../transport/connection.js";
-import { restoreMoves } from "./listed-types.js";
 
 const LIST_LIFETIME_MS = 60_000;
 /** A node that hangs must not hold up a submission for long. */
@@ -91,7 +90,6 @@ export class LookalikeGuard {
     try {
       const request = { only, patienceMs: 0, signal };
       const { record_types = [] } = await this.connection.json<Partial<api.RecordTypes>>("/v1/record-types", request);
-      restoreMoves(record_types);
       return record_types;
     } catch (error) {
       if (error instanceof LedgerError || signal.aborted) return [];

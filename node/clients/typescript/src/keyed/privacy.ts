@@ -9,7 +9,6 @@ import { RecordDoesNotFit } from "../refusals.js";
 import { pause } from "../support/pause.js";
 import { type Connection, type Request, route } from "../transport/connection.js";
 import { textOf } from "../transport/problems.js";
-import { restoreMoves } from "./listed-types.js";
 
 export const TYPES_PATH = "/v1/record-types";
 /** Nodes that failed are skipped for this multiple of the time that they cost. */
@@ -49,7 +48,6 @@ export class Privacy {
           this.#retryAt = began + BACKOFF * (performance.now() - began);
           return get();
         }));
-    restoreMoves(listed.record_types);
     const found = new Map(listed.record_types.map(({ name, keyed }) => [name, Boolean(keyed?.private)]));
     const owner = this.user.nodes && (await this.connection.ownerOf(url).catch(() => ""));
     const isOwn = owner === this.user.identity.organisation;

@@ -23,18 +23,12 @@ const originals = new WeakMap<object, () => unknown>();
 export type RecordsOf<Answer> = (answer: Answer) => readonly (api.KeyedRecord | null | undefined)[];
 
 /** Reads an answer, and remembers the contents of its records as they were written. */
-export function parseRecords<Answer>(
-  text: string,
-  recordsOf: RecordsOf<Answer>,
-  holders: readonly string[] | undefined,
-): Answer {
+export function parseRecords<Answer>(text: string, recordsOf: RecordsOf<Answer>): Answer {
   const answer = parseJson(text) as Answer;
   let exact: ReturnType<typeof recordsOf> | undefined;
   for (const [at, record] of recordsOf(answer).entries()) {
     if (!record) continue;
     originals.set(record, () => (exact ??= recordsOf(parseWithFloats(text) as Answer))[at]?.content);
-    // Nodes of release 0.3 do not give them.
-    if (holders && !record.holders) Object.assign(record, { holders });
   }
   return answer;
 }

@@ -271,7 +271,7 @@ export class KeyedRecords<Content extends object = Fields> {
 
   async #get(table: Table, name: string, query: Query): Promise<KeyedRecord<Content>> {
     const path = this.#path(name);
-    const read = (scope: Request) => table.read<api.KeyedRecord>(scope, path, query, (one) => [one], table.holders);
+    const read = (scope: Request) => table.read<api.KeyedRecord>(scope, path, query, (one) => [one]);
     return (await table.find(name, read)) as KeyedRecord<Content>;
   }
 
@@ -300,7 +300,7 @@ export class KeyedRecords<Content extends object = Fields> {
     const query = known(options, { onGaps: true }).onGaps && { complete: "false" };
     const read = (from: Query) =>
       table.find(name, (scope) =>
-        table.read<api.RecordHistory>(scope, path, { ...query, ...from }, (one) => one.revisions, table.holders),
+        table.read<api.RecordHistory>(scope, path, { ...query, ...from }, (one) => one.revisions),
       );
     for await (const page of pagesOf(read, options)) {
       yield* page.revisions as (api.HistoricRecord & KeyedRecord<Content>)[];

@@ -77,7 +77,7 @@ export class Table {
     return { query, only: (await this.isPrivate(wanted)) ? [this.session.user.identity.organisation] : undefined };
   }
 
-  /** Asks about one record, public or private. Nodes of release 0.3 refuse `private`, so it is not always sent. */
+  /** Asks about one record. Any node shows a public one, and only the organisation's nodes a private one. */
   async find<Answer>(name: string, ask: (scope: Request) => Promise<Answer>, wanted?: true): Promise<Answer> {
     if (this.isPublicOnly) return ask(await this.scope(wanted));
     const own = await this.scope(true);
@@ -119,18 +119,9 @@ export class Table {
     }
   }
 
-  /** Records without holders get `holders`. */
-  read<Answer>(
-    scope: Request,
-    path: string,
-    query: Query,
-    recordsOf: RecordsOf<Answer>,
-    holders?: readonly string[],
-  ): Promise<Answer> {
+  read<Answer>(scope: Request, path: string, query: Query, recordsOf: RecordsOf<Answer>): Promise<Answer> {
     const request = { ...scope, query: { ...query, ...scope.query } };
-    return this.session.connection.ask("GET", path, request, (answer) =>
-      parseRecords(textOf(answer), recordsOf, holders),
-    );
+    return this.session.connection.ask("GET", path, request, (answer) => parseRecords(textOf(answer), recordsOf));
   }
 
   /** Runs a task of the client core on rows of this type. */

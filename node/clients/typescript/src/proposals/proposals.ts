@@ -177,7 +177,7 @@ export class Proposals {
     const only = terms && (terms.keyed || draft.isProposed ? this.#own : terms.holders);
     const { item } = draft.signed;
     const request = { type: "application/cbor", body: draft.isProposed ? partsOf(item).transaction : item, only };
-    return withUploads(this.connection, draft, request, () => this.#post("/v1/proposals?knows_versions=true", request));
+    return withUploads(this.connection, draft, request, () => this.#post("/v1/proposals", request));
   }
 
   async decline(id: string, reason: string): Promise<api.WholeProposal> {

@@ -179,8 +179,8 @@ export class Contents {
         from = Math.max(page.next ?? views.length, from + 1);
       }
     } catch (error) {
-      // Without an answer, they are waited for. Nodes before release 0.4 have no such route.
-      if (!(error instanceof NotFound) && !mayPass(error)) throw error;
+      // Without an answer, they are waited for.
+      if (!mayPass(error)) throw error;
     }
     return left <= 0;
   }

@@ -12,7 +12,6 @@ export interface GapOptions {
 
 export interface PageWithGaps {
   readonly gaps?: api.Gaps;
-  readonly lacking?: number | null;
 }
 
 /** Follows the pages of one answer. A handler gets their gaps, unless they repeat those before. */
@@ -22,9 +21,7 @@ export class GapReport {
 
   constructor(private readonly handler: GapOptions["onGaps"]) {}
 
-  async add({ gaps, lacking }: PageWithGaps): Promise<void> {
-    // Nodes before 0.5.0 only count them.
-    if (lacking) gaps ??= { missing: lacking, written_off: 0, records: [], hidden: false };
+  async add({ gaps }: PageWithGaps): Promise<void> {
     if (!gaps || JSON.stringify(gaps) === this.#last) return;
     this.#last = JSON.stringify(gaps);
     if (this.handler) await this.handler(gaps);

@@ -102,7 +102,7 @@ export async function* find(connection: Connection, contents: Contents, search: 
       platform.warn(`${page.node} lacks some private records; not everything was searched`);
       hasWarned = true;
     }
-    const hasOwnGaps = Boolean(page.gaps ?? page.lacking) && !(await contents.areHiddenBy(page.node));
+    const hasOwnGaps = page.gaps !== undefined && !(await contents.areHiddenBy(page.node));
     if (hasOwnGaps) await gaps.add(page);
     if (isStrict) gaps.requireComplete();
     const isAccepted = hasOwnGaps && (onGaps !== undefined || page.gaps?.missing === 0);

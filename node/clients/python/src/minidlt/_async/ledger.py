@@ -26,13 +26,12 @@ from ..errors import BadDraft, LedgerError, Unanswered
 from ..gaps import GapHandler
 from ..intent import intent
 from ..keys import Key
-from ..listed_types import restore_moves
 from ..lists import check_records
 from ..model import Block, Event, Folder, Found, Parties, PrivateRecord, ProposalResult, RowsResult, Transaction
 from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
-from ..refusals import NotFound, ReceiptNotReady
+from ..refusals import ReceiptNotReady
 from ..rows import private_ids_of, private_records_in
 from ..sheet import Per
 from ..statements import Statement
@@ -574,11 +573,8 @@ class AsyncLedger:
             return {}
         path, headers = route("record-types", record_type, "compare"), {"content-type": "application/json"}
         body = json.dumps({"holders": holders, "rows": [{"content": record}]}).encode()
-        # An earlier node lacks this route. It refuses the record, and says why.
-        with suppress(NotFound):
-            answer: Any = await self.connection.json(path, method="POST", only=holders, content=body, headers=headers)
-            return dict(answer["rows"][0].get("private", {}))
-        return {}
+        answer: Any = await self.connection.json(path, method="POST", only=holders, content=body, headers=headers)
+        return dict(answer["rows"][0].get("private", {}))
 
     def _holders(self, private_to: Sequence[str]) -> list[str]:
         if isinstance(private_to, str):
@@ -878,8 +874,6 @@ class AsyncLedger:
     async def entries(self, kind: str) -> list[dict[str, Any]]:
         """List ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types``, ``books`` or ``contracts``."""
         found: dict[str, Any] = await self.connection.json(route(kind))
-        if kind == "record-types":
-            restore_moves(found)
         return list(next(value for value in found.values() if isinstance(value, list)))
 
     async def entry(self, kind: str, name: str) -> dict[str, Any]:

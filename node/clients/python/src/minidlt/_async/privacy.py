@@ -9,7 +9,6 @@ from contextlib import suppress
 from typing import Any
 
 from ..errors import LedgerError
-from ..listed_types import mixed_types, restore_moves
 from ..refusals import RecordDoesNotFit
 from ..user import User
 from ..values import plain
@@ -56,14 +55,15 @@ class AsyncPrivacy:
             except LedgerError:
                 self._retry_at = began + _BACKOFF * (time.monotonic() - began)
         listed, is_own = answer or await first(get, is_enough=lambda: not retries)
-        restore_moves(listed)
         found = {one["name"]: bool((one.get("keyed") or {}).get("private")) for one in listed["record_types"]}
         for name in names:
             if not (is_own or found.get(name)) and await self._is_provably_private(name, name in found):
                 raise LedgerError(f"type {name} is private, but the node denies it: use another node")
         self._is_private, self._is_own_list = found, is_own
         # A late answer, or a node that is behind, must not make a type look public again.
-        self._mixed |= mixed_types(listed)
+        self._mixed |= {
+            one["name"] for one in listed["record_types"] if one.get("may_have_private") and not found[one["name"]]
+        }
         self.lookalikes.remember(listed)
         self.with_checks = {one["name"] for one in listed["record_types"] if '"checks":' in json.dumps(one)}
         self._computed = {one["name"]: one["computed"] for one in listed["record_types"] if "computed" in one}

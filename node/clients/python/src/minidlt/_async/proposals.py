@@ -158,7 +158,7 @@ class AsyncProposals:
 
         async def post(node: AsyncNode) -> api.WholeProposal:
             headers = {"content-type": "application/cbor"}
-            return await node.json("POST", "/v1/proposals?knows_versions=true", content=item, headers=headers)
+            return await node.json("POST", "/v1/proposals", content=item, headers=headers)
 
         return await self._connection.first(lambda node: upload.offer(node, partial(post, node)), only=only)
 

@@ -226,11 +226,7 @@ async def _is_written_off(node: AsyncNode, transaction: api.Transaction) -> bool
     start = 0
     page: dict[str, Any]
     while left > 0 and start < len(views):
-        try:
-            page = await node.json("GET", f"{_PATH}/{transaction['id']}/contents", params={"from": start})
-        except NotFound:
-            # Nodes before release 0.4 have no such route.
-            return False
+        page = await node.json("GET", f"{_PATH}/{transaction['id']}/contents", params={"from": start})
         left -= page.get("gaps", {}).get("written_off", 0)
         start = max(page.get("next") or len(views), start + 1)
     return left <= 0

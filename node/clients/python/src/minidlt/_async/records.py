@@ -187,11 +187,7 @@ class AsyncKeyedRecords:
         sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys, public_only=public_only)
         task = AsyncTask(self._table.ledger, sheet | intent(consent=consent, no_consent=no_consent))
         task.sheet["version"] = type_version
-        verdicts: builtins.list[api.ComparedRow] = await task.run({"compare": {}}, await self._rows(rows, type_version))
-        for verdict in verdicts:
-            if current := verdict.get("current"):
-                self._table.mark(current)
-        return verdicts
+        return [*await task.run({"compare": {}}, await self._rows(rows, type_version))]
 
     async def step(
         self,
@@ -304,7 +300,6 @@ class AsyncKeyedRecords:
     async def get(self, name: str, *, height: int | None = None, time: datetime | None = None) -> api.KeyedRecord:
         """Return a record, which may be `cancelled`. Raise `NotFound` if there is none."""
         record: api.KeyedRecord = await self._table.read(self._path(name), {"height": height, "time": millis(time)})
-        self._table.mark(record)
         return cast(api.KeyedRecord, await self._typed(record))
 
     async def list(
@@ -338,7 +333,6 @@ class AsyncKeyedRecords:
         """
         query = {"complete": "false"} if on_gaps else {}
         async for revision in self._items(self._path(name, "history"), query, "revisions", on_gaps=on_gaps):
-            self._table.mark(revision)
             yield await self._typed(revision)
 
     async def links(
@@ -449,7 +443,6 @@ class AsyncKeyedRecords:
         if table.is_mixed() and not is_named and "holders" not in record:
             record = await table.read(self._path(name), {}, await table.scope(True))
 
-        table.mark(record)
         return record
 
     async def _commit(self, edit: api.Edit, stated: dict[str, Json], endorsers: Sequence[User]) -> AsyncCommitted:

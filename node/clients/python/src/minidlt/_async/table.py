@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
-from .. import api
 from ..errors import LedgerError
 from ..refusals import AmbiguousKey, NotFound, NotReady
 from .node import AsyncNode
@@ -67,7 +66,7 @@ class AsyncTable:
         return Scope(query, [self.ledger.user.identity.organisation] if await self.is_private(wanted) else None)
 
     async def find[T](self, ask: Callable[[Scope], Awaitable[T]], wanted: bool | None = None) -> T:
-        """Ask about one record, public or private. Nodes of release 0.3 refuse `private`, so it is not always sent."""
+        """Ask about one record. Any node shows a public one, and only the organisation's nodes a private one."""
         if self.public_only:
             return await ask(await self.scope(wanted))
         own = await self.scope(True)
@@ -107,11 +106,6 @@ class AsyncTable:
         if scope is None:
             return await self.find(lambda one: self.ask(one, query, get))
         return await self.ask(scope, query, get)
-
-    def mark(self, record: api.KeyedRecord) -> None:
-        """Give a private record its `holders`, which nodes of release 0.3 leave out."""
-        if self.holders:
-            cast(dict[str, Any], record).setdefault("holders", self.holders)
 
 
 async def _ask_own[T](ask: Callable[[Scope], Awaitable[T]], own: Scope) -> T:

@@ -9,7 +9,6 @@ from contextlib import suppress
 from typing import Any
 
 from ..errors import LedgerError
-from ..listed_types import private_rules
 from ..values import Json, is_flat, plain
 from ..verifier import ask
 from .connection import Connection, route
@@ -32,7 +31,7 @@ class Lookalikes:
 
     def remember(self, listed: Any) -> None:
         """Take the private types from a list that a node has just given."""
-        self._types = private_rules(listed)
+        self._types = _private_rules(listed)
         self._cleared_fields = None
         self._expires = time.monotonic() + _MAX_AGE
 
@@ -78,6 +77,16 @@ class Lookalikes:
         with suppress(LedgerError, KeyError):
             self.remember(self._connection.first(get, is_enough=lambda: True))
         self._expires = time.monotonic() + _MAX_AGE
+
+
+def _private_rules(listed: Any) -> dict[str, Json]:
+    """Return the key and the holders of each private type."""
+    rules = {}
+    for record_type in listed["record_types"]:
+        keyed = record_type.get("keyed") or {}
+        if keyed.get("private"):
+            rules[record_type["name"]] = {"key": keyed.get("key"), "private": keyed["private"]}
+    return rules
 
 
 def _is_single_value(record: Mapping[str, Json]) -> bool:

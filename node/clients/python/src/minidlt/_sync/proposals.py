@@ -159,7 +159,7 @@ class Proposals:
 
         def post(node: Node) -> api.WholeProposal:
             headers = {"content-type": "application/cbor"}
-            return node.json("POST", "/v1/proposals?knows_versions=true", content=item, headers=headers)
+            return node.json("POST", "/v1/proposals", content=item, headers=headers)
 
         return self._connection.first(lambda node: upload.offer(node, partial(post, node)), only=only)
 

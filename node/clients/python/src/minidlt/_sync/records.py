@@ -188,11 +188,7 @@ class KeyedRecords:
         sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys, public_only=public_only)
         task = Task(self._table.ledger, sheet | intent(consent=consent, no_consent=no_consent))
         task.sheet["version"] = type_version
-        verdicts: builtins.list[api.ComparedRow] = task.run({"compare": {}}, self._rows(rows, type_version))
-        for verdict in verdicts:
-            if current := verdict.get("current"):
-                self._table.mark(current)
-        return verdicts
+        return [*task.run({"compare": {}}, self._rows(rows, type_version))]
 
     def step(
         self,
@@ -305,7 +301,6 @@ class KeyedRecords:
     def get(self, name: str, *, height: int | None = None, time: datetime | None = None) -> api.KeyedRecord:
         """Return a record, which may be `cancelled`. Raise `NotFound` if there is none."""
         record: api.KeyedRecord = self._table.read(self._path(name), {"height": height, "time": millis(time)})
-        self._table.mark(record)
         return cast(api.KeyedRecord, self._typed(record))
 
     def list(
@@ -339,7 +334,6 @@ class KeyedRecords:
         """
         query = {"complete": "false"} if on_gaps else {}
         for revision in self._items(self._path(name, "history"), query, "revisions", on_gaps=on_gaps):
-            self._table.mark(revision)
             yield self._typed(revision)
 
     def links(
@@ -450,7 +444,6 @@ class KeyedRecords:
         if table.is_mixed() and not is_named and "holders" not in record:
             record = table.read(self._path(name), {}, table.scope(True))
 
-        table.mark(record)
         return record
 
     def _commit(self, edit: api.Edit, stated: dict[str, Json], endorsers: Sequence[User]) -> Committed:

@@ -5,9 +5,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
-from .. import api
 from ..errors import LedgerError
 from ..refusals import AmbiguousKey, NotFound, NotReady
 from .node import Node
@@ -68,7 +67,7 @@ class Table:
         return Scope(query, [self.ledger.user.identity.organisation] if self.is_private(wanted) else None)
 
     def find[T](self, ask: Callable[[Scope], T], wanted: bool | None = None) -> T:
-        """Ask about one record, public or private. Nodes of release 0.3 refuse `private`, so it is not always sent."""
+        """Ask about one record. Any node shows a public one, and only the organisation's nodes a private one."""
         if self.public_only:
             return ask(self.scope(wanted))
         own = self.scope(True)
@@ -108,11 +107,6 @@ class Table:
         if scope is None:
             return self.find(lambda one: self.ask(one, query, get))
         return self.ask(scope, query, get)
-
-    def mark(self, record: api.KeyedRecord) -> None:
-        """Give a private record its `holders`, which nodes of release 0.3 leave out."""
-        if self.holders:
-            cast(dict[str, Any], record).setdefault("holders", self.holders)
 
 
 def _ask_own[T](ask: Callable[[Scope], T], own: Scope) -> T:

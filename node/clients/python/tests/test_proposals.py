@@ -1,4 +1,4 @@
-"""What is done with proposals if nodes lie, fail or are of an earlier release."""
+"""What is done with proposals if nodes lie or fail."""
 
 import json
 import unittest
@@ -124,8 +124,8 @@ class Proposals(unittest.TestCase):
         self.assertEqual(other.bodies(), [])
 
     def test_lifetime_is_a_day_before_version_3_of_the_rules(self):
-        for status, days in ({}, 1), ({"rules": {"version": 2}}, 1), ({"rules": {"version": 3}}, 14):
-            node = FakeNode(self, lambda *_, status=status: (200, status))
+        for version, days in (1, 1), (2, 1), (3, 14):
+            node = FakeNode(self, lambda *_, version=version: (200, {"rules": {"version": version}}))
             self.assertEqual(self.open(node).proposal_lifetime(), days * 86_400)
 
     def test_note_holds_only_for_its_key_its_proposal_and_its_text(self):

@@ -408,8 +408,7 @@ export class Ledger {
   /**
    * Withdraws the user's signature on a proposal or a draft, or as an admin those of the organisation.
    *
-   * Waits until that is on the ledger, and throws `Failed` if the proposal was committed first. Before version 4 of the
-   * rules it only ends a proposal at the nodes, and logs a warning.
+   * Waits until that is on the ledger, and throws `Failed` if the proposal was committed first.
    */
   withdraw(proposal: string | Draft): Promise<void> {
     return this.#proposals.withdraw(proposal);
@@ -647,8 +646,8 @@ export class Ledger {
   }
 
   /**
-   * Has the current holders destroy a private record. An admin of each must agree. From rules version 5 on, a former
-   * holder keeps its revisions until it calls this, too.
+   * Has the current holders destroy a private record. An admin of each must agree. A former holder keeps its
+   * revisions until it calls this, too.
    */
   async purge(transaction: string, options: EndorseOptions = {}): Promise<Committed> {
     known(options, ENDORSE_OPTIONS);

@@ -42,12 +42,11 @@ describe("a web page", { skip }, () => {
       });
 
       for (const name of Object.keys(scenarios[kind])) {
-        test(name, async (context) => {
-          const reason = await page.evaluate(
+        test(name, async () => {
+          await page.evaluate(
             async ([kind, name, [user, ...others]]) => (await import("/script.js")).run(kind, name, user, others),
             [kind, name, users],
           );
-          if (reason) context.skip(reason);
         });
       }
     });

@@ -10,11 +10,10 @@ export function open(user, options) {
   return new Ledger(member(user), options);
 }
 
-/** Returns why it was skipped, if it was. */
 export async function run(kind, name, user, others) {
   const ledger = open(user);
   try {
-    return await scenarios[kind][name](ledger, others.map(member));
+    await scenarios[kind][name](ledger, others.map(member));
   } finally {
     await ledger.close();
   }

@@ -25,11 +25,10 @@ async function reach(ledger, { height }) {
 /** Tests what a ledger does everywhere, as the user of this directory. */
 function testAll(scenarios, user, ...others) {
   for (const [name, run] of Object.entries(scenarios)) {
-    test(name, async (context) => {
+    test(name, async () => {
       const ledger = await Ledger.open(user);
       const members = await Promise.all(others.map((other) => readUser(other)));
-      const reason = await run(ledger, members).finally(() => ledger.close());
-      if (reason) context.skip(reason);
+      await run(ledger, members).finally(() => ledger.close());
     });
   }
 }
@@ -66,8 +65,7 @@ describe("a private record", () => {
     await Promise.all([ledger.close(), partner.close(), rm(folder, { recursive: true })]);
   });
 
-  test("is shown to its holders alone, with its attachment", async (context) => {
-    if ((await ledger.status()).rules.version < 2) return context.skip("it needs version 2 of the rules");
+  test("is shown to its holders alone, with its attachment", async () => {
     const invoice = join(folder, "invoice #17.txt");
     await writeFile(invoice, "Invoice 17: 27.18");
     const trade = { delivery: 17, price: 27.18, terms: { days: 30 } };

@@ -1,4 +1,4 @@
-// What is done with proposals if nodes lie, fail or are of an earlier release. agreement.test.mjs has real ones.
+// What is done with proposals if nodes lie or fail. agreement.test.mjs has real ones.
 
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
@@ -102,7 +102,7 @@ describe("many proposals", () => {
 
 test("a proposal waits for a day before version 3 of the rules", async () => {
   for (const [rules, days] of [
-    [undefined, 1],
+    [{ version: 1 }, 1],
     [{ version: 2 }, 1],
     [{ version: 3 }, 14],
   ]) {

@@ -20,7 +20,6 @@ export const trader = {
   },
 
   async "attaches a document for all members, and gets it back"(ledger) {
-    if ((await ledger.status()).rules.version < 3) return "the network has no documents yet";
     const record = { lot: "L-1", large: 2n ** 63n };
     const submitting = ledger.submit(record, { attachments: [new File(["No residues"], "report 1.txt")] });
     record.lot = "changed afterwards";
@@ -90,7 +89,6 @@ export const trader = {
   },
 
   async "keeps a private record with a file, and discloses a field"(ledger) {
-    if ((await ledger.status()).rules.version < 2) return "it needs version 2 of the rules";
     const [trade, invoice] = [{ delivery: 17, price: 27.18 }, new File(["Invoice 17: 27.18"], "invoice #17.txt")];
     const submission = await ledger.submit(trade, { privateTo: ["Org03"], attachments: [invoice] });
     const { id } = await submission.committed();
@@ -125,7 +123,6 @@ export const admin = {
   },
 
   async "gives a type a tally, and gets statements of a period and of a record"(ledger, endorsers) {
-    if ((await ledger.status()).rules.version < 3) return "the network has no tallies yet";
     const lots = ledger.records(`tallied-${Date.now()}`);
     await lots.define({ schema: {}, keyed: { key: ["number"] }, tally: true }, { endorsers });
     const [lot, report] = [{ number: "L-1", large: 2n ** 63n + 1n }, new File(["No residues"], "report.txt")];

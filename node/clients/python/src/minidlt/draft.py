@@ -73,8 +73,7 @@ class Draft:
     def sign(cls, user: User, what: Mapping[str, Any], *, lifetime: float = DAY) -> Draft:
         """Sign an operation, which has the form that `Ledger.send` takes, and submit nothing.
 
-        It must be endorsed and committed within `lifetime` seconds: at most a day, or from version 3 of the rules on
-        90 days.
+        It must be endorsed and committed within `lifetime` seconds: at most 90 days.
 
         It reads no schema, so each `Decimal` becomes a number. `Ledger.draft` and `Ledger.draft_edits` do read it.
         Only the latter adds the consent that a type with moves needs, and refuses to publish a private record.

@@ -44,7 +44,7 @@ export interface LoadOptions extends CompareOptions, ProposeOptions {
   readonly repeatDeclined?: boolean;
   /** What one proposal holds. Default: `parties`. */
   readonly per?: Per;
-  /** With `privateTo`: put many rows into one transaction or proposal, as a private type does. Needs rules 4. */
+  /** With `privateTo`: put many rows into one transaction or proposal, as a private type does. */
   readonly batch?: boolean;
   /** Files for the only row, if it is new or differs: in Node.js also their paths. Of a public one, all members get them. */
   readonly attachments?: readonly Attachable[];

@@ -27,9 +27,8 @@ import { type NoteContent, signNote } from "./note.js";
 
 const DAY_MS = 86_400_000;
 const LIFETIME_MS = 14 * DAY_MS;
-/** From this version of the rules on, proposals may live longer than a day. */
+/** Earlier rules limit a transaction to a day. A ledger that has them still takes proposals to change its registry. */
 const LONG_LIFETIMES_SINCE = 3;
-const WITHDRAWALS_SINCE = 4;
 const COMMIT_TIMEOUT_MS = 60_000;
 const POLL_MS = 200;
 
@@ -67,7 +66,7 @@ export interface ProposalResult {
 }
 
 export class Proposals {
-  #rules = 1;
+  #hasLongLifetimes = false;
   /** Whether the last page came from another organisation. One warning is enough while that lasts. */
   #wasForeign = false;
 
@@ -79,16 +78,11 @@ export class Proposals {
   ) {}
 
   async lifetimeMs(): Promise<number> {
-    return (await this.#hasRules(LONG_LIFETIMES_SINCE)) ? LIFETIME_MS : DAY_MS;
-  }
-
-  async #hasRules(version: number): Promise<boolean> {
-    if (this.#rules < version) {
-      // The first release does not tell its rules.
-      const { rules } = await this.connection.json<Partial<api.Status>>("/v1/status");
-      this.#rules = rules?.version ?? 1;
+    if (!this.#hasLongLifetimes) {
+      const { rules } = await this.connection.json<api.Status>("/v1/status");
+      this.#hasLongLifetimes = rules.version >= LONG_LIFETIMES_SINCE;
     }
-    return this.#rules >= version;
+    return this.#hasLongLifetimes ? LIFETIME_MS : DAY_MS;
   }
 
   /** Returns the given lifetime, or begins to ask for the default. So a record can be read before anything is waited for. */
@@ -225,10 +219,6 @@ export class Proposals {
 
   /** Withdraws the user's own signature, or else a colleague's. Nodes refuse what the user may not withdraw. */
   async withdraw(what: string | Draft): Promise<void> {
-    if (!(what instanceof Draft || (await this.#hasRules(WITHDRAWALS_SINCE)))) {
-      await this.connection.send("POST", route`/v1/proposals/${what}/withdraw`, { only: this.#own });
-      return warnNotBinding(what);
-    }
     const { id, author, endorsers } = what instanceof Draft ? what : (await this.get(what, true))[1];
     const { name, organisation } = this.user.identity;
     const ours = [author, ...endorsers].filter((one) => one.organisation === organisation);
@@ -251,13 +241,9 @@ export class Proposals {
   /** Ends a proposal, unless its replacement would be refused. */
   async #replace(id: string, draft: Draft, text: string): Promise<void> {
     const [, before] = await this.get(id, true);
-    const { body, signature, endorsements } = JSON.parse(draft.text) as api.SignedTransaction;
-    const binds = await this.#hasRules(WITHDRAWALS_SINCE);
+    const { body, endorsements } = JSON.parse(draft.text) as api.SignedTransaction;
     // No node gets the new signature until the old one is void, so both are never committed.
-    const asked = {
-      type: "application/json",
-      body: writeJson({ body, signature: binds ? "" : signature, endorsements }),
-    };
+    const asked = { type: "application/json", body: writeJson({ body, signature: "", endorsements }) };
     const only = this.#nodesFor(draft);
     const { met, refusal } = await this.#post<api.Explained>("/v1/transactions/explain", { ...asked, only });
     if (refusal && refusal.kind !== PolicyNotMet.kind && refusal.kind !== PrivateNotHeld.kind) {
@@ -267,8 +253,7 @@ export class Proposals {
       throw new LedgerError(`nobody else must sign the correction: submit it, and withdraw proposal ${id}`);
     }
     await this.#note(id, { kind: "replace", text, replacement: draft.id }, this.#nodesFor(before) ?? only);
-    if (binds) await this.commit({ withdraw: { proposal: id, user: before.author, replaced: true } });
-    else warnNotBinding(id);
+    await this.commit({ withdraw: { proposal: id, user: before.author, replaced: true } });
   }
 
   async #note(id: string, content: NoteContent, only: readonly string[] | undefined): Promise<api.WholeProposal> {
@@ -279,10 +264,6 @@ export class Proposals {
   #post<Result = api.WholeProposal>(path: string, request: Request): Promise<Result> {
     return this.connection.ask("POST", path, request, (answer) => parseJson(textOf(answer)) as Result);
   }
-}
-
-function warnNotBinding(id: string): void {
-  console.warn(`before version 4 of the rules, whoever has a copy of proposal ${id} can still complete and submit it`);
 }
 
 export function checkReason({ replaces, reason }: ProposeOptions): void {

@@ -54,7 +54,7 @@ interface Extras {
 }
 
 export interface DraftOptions {
-  /** It must be endorsed and committed within this time. Default: a day. From version 3 of the rules on, up to 90. */
+  /** It must be endorsed and committed within this time. Default: a day. At most 90 days. */
   readonly lifetimeMs?: number;
 }
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import logging
 import time
 import warnings
 from collections.abc import Awaitable, Callable, Iterable, Mapping
@@ -30,10 +29,8 @@ from .submission import AsyncSubmission, check
 from .upload import AsyncUpload
 
 _LIFETIME = 14 * DAY
-# From this version of the rules on, proposals may live longer than a day.
+# Earlier rules limit a transaction to a day. A ledger that has them still takes proposals to change its registry.
 _LONG_LIFETIMES_SINCE = 3
-_WITHDRAWALS_SINCE = 4
-_NOT_BINDING = "before version 4 of the rules, whoever has a copy of proposal %s can still complete and submit it"
 # A node waits for a change for 20 s at most.
 _CHANGE_TIMEOUT = 35.0
 _CONFLICT = 409
@@ -51,20 +48,17 @@ class AsyncProposals:
         self._user = user
         self._own = [user.identity.organisation]
         self._send = send
-        self._rules = 1
+        self._has_long_lifetimes = False
 
     async def lifetime(self, given: float | None = None) -> float:
         """Return the given lifetime, or else the default."""
         if given is not None:
             return given
-        return _LIFETIME if await self._has_rules(_LONG_LIFETIMES_SINCE) else DAY
 
-    async def _has_rules(self, version: int) -> bool:
-        if self._rules < version:
-            status: dict[str, Any] = await self._connection.json("/v1/status")
-            # The first release does not tell its rules.
-            self._rules = status.get("rules", {}).get("version", 1)
-        return self._rules >= version
+        if not self._has_long_lifetimes:
+            status: api.Status = await self._connection.json("/v1/status")
+            self._has_long_lifetimes = status["rules"]["version"] >= _LONG_LIFETIMES_SINCE
+        return _LIFETIME if self._has_long_lifetimes else DAY
 
     async def page(self, **query: str | int | None) -> api.WaitingProposals:
         """Return one page, from the user's organisation if it answers."""
@@ -198,10 +192,6 @@ class AsyncProposals:
     async def withdraw(self, what: str | Draft, **more: bool) -> None:
         """Withdraw the user's own signature, or else a colleague's. Nodes refuse what the user may not withdraw."""
         if not isinstance(what, Draft):
-            if not await self._has_rules(_WITHDRAWALS_SINCE):
-                await self._connection.send("POST", route("proposals", what, "withdraw"), only=self._own)
-                logging.getLogger("minidlt").warning(_NOT_BINDING, what)
-                return
             _, what = await self.get(what, ended=True)
         me = self._user.identity
         user = min((what.author, *what.endorsers), key=lambda one: (one != me, one.organisation != me.organisation))
@@ -216,10 +206,8 @@ class AsyncProposals:
         """End a proposal, unless its replacement would be refused."""
         _, before = await self.get(transaction, ended=True)
         file, only = json.loads(draft.text), self._nodes_for(draft)
-        signed = {name: file[name] for name in ("body", "signature", "endorsements")}
-        if binds := await self._has_rules(_WITHDRAWALS_SINCE):
-            # No node gets the new signature until the old one is void, so both are never committed.
-            signed["signature"] = ""
+        # No node gets the new signature until the old one is void, so both are never committed.
+        signed = {"body": file["body"], "signature": "", "endorsements": file["endorsements"]}
         report: api.Explained = await self._post("/v1/transactions/explain", signed, only)
         if (refusal := report["refusal"]) and refusal["kind"] not in {PolicyNotMet.kind, PrivateNotHeld.kind}:
             problem = {"type": f"urn:minidlt:problem:{refusal['kind']}", "detail": refusal["detail"]}
@@ -228,10 +216,7 @@ class AsyncProposals:
         if report["met"] and not draft.endorsers:
             raise LedgerError(f"nobody else must sign the correction: submit it, and withdraw proposal {transaction}")
         await self._note(transaction, self._nodes_for(before) or only, kind="replace", text=text, replacement=draft.id)
-        if binds:
-            await self.withdraw(before, replaced=True)
-        else:
-            logging.getLogger("minidlt").warning(_NOT_BINDING, transaction)
+        await self.withdraw(before, replaced=True)
 
     async def _note(self, transaction: str, only: list[str] | None, **content: str) -> api.WholeProposal:
         signed = await aside(sign_note, self._user, transaction, content)

@@ -503,8 +503,7 @@ class Ledger:
     def withdraw(self, transaction: str | Draft) -> None:
         """Withdraw the user's signature on a proposal or a draft, or as an admin those of the organisation.
 
-        Wait until that is on the ledger, and raise `Failed` if the proposal was committed first. Before version 4 of
-        the rules it only ends a proposal at the nodes, and logs a warning.
+        Wait until that is on the ledger, and raise `Failed` if the proposal was committed first.
         """
         self._proposals.withdraw(transaction)
 
@@ -720,7 +719,7 @@ class Ledger:
     def purge(self, transaction: str, *, endorsers: Sequence[User] = ()) -> Committed:
         """Have the current holders destroy a private record. An admin of each must agree.
 
-        From rules version 5 on, a former holder keeps its revisions until it calls this, too.
+        A former holder keeps its revisions until it calls this, too.
         """
         own = self.user.identity.organisation
         current = self._current_holders(transaction)

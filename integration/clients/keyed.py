@@ -88,7 +88,7 @@ class Keyed(unittest.TestCase):
         self.refusal(lots, [rows[1]], ["0 earlier-revision"], amend=True)
         exported = rows[1] | {"_revision": 1, "_owner": "Org01"}
         self.assertEqual(counts(lots.load([exported], amend=True)), {"outdated": 1})
-        self.assertEqual(counts(lots.load([rows[1]], amend=True, insist=True)), {"changed": 1})
+        self.assertEqual(counts(lots.load([rows[1]], amend=True, force=True)), {"changed": 1})
         lots.load([{"number": "A-1", "note": "wet"}], amend=True, fields=["number", "kg", "note"])
         self.assertEqual(lots.get("A-1")["content"], {"number": "A-1", "farm": "Hill", "note": "wet"})
         self.assertEqual(len(list(lots.list(("farm", "eq", "Hill")))), 1100)
@@ -430,9 +430,8 @@ class Keyed(unittest.TestCase):
         own.load([{"number": "S-2", "kg": 27}])
         public = self.ledger.records(FEE, public_only=True)
         summary = [{"number": "S-2"}]
-        self.refusal(self.ledger.records(FEE), summary, ["0 held-privately"], amend=True, insist=True)
         self.refusal(public, summary, ["0 held-privately"], amend=True)
-        self.assertEqual(counts(public.load(summary, amend=True, insist=True)), {"new": 1})
+        self.assertEqual(counts(public.load(summary, amend=True, force=True)), {"new": 1})
         self.assertEqual(own.get("S-2")["content"]["kg"], 27)
 
     def test_private_record_is_not_published_after_a_failover(self) -> None:

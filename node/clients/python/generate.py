@@ -18,8 +18,6 @@ PACKAGE = HERE / "src" / "minidlt"
 DESCRIPTION = "actors/wire/openapi.json"
 ROOT = HERE.parents[2]
 
-# Released programs may import these, although no answer has them.
-FORMER_KINDS = ["slow-subscriber", "source-share-full", "strangers-share-full", "unwelcome-frame"]
 # The client core refuses edits with these, and the API's description does not list them.
 CORE_KINDS = {
     "consent-required": [
@@ -65,7 +63,6 @@ def refusals(description: str) -> str:
     """Return `refusals.py`: a class for each kind of problem."""
     code = '"""The refusals of nodes, each with an error of its own."""\n\nfrom .errors import Expired, Refused\n'
     problems = {one["kind"]: [one["meaning"], one["advice"]] for one in json.loads(description)["x-problems"]}
-    problems |= {kind: ["Never raised: no answer has this kind."] for kind in FORMER_KINDS if kind not in problems}
     problems |= {kind: paragraphs for kind, paragraphs in CORE_KINDS.items() if kind not in problems}
     for kind, paragraphs in problems.items():
         bases = "Refused, Expired" if kind == "expired-transaction" else "Refused"

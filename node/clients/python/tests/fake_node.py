@@ -3,7 +3,7 @@
 import json
 import ssl
 from base64 import b64encode
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from hashlib import sha1, sha256
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from io import BytesIO
@@ -38,7 +38,7 @@ def _certificate(organisation, name, issuer=None, lasts=timedelta(days=1), is_ca
     organisation_name = x509.NameAttribute(NameOID.ORGANIZATION_NAME, organisation)
     subject = x509.Name([organisation_name, x509.NameAttribute(NameOID.COMMON_NAME, name)])
     issuer_key, issuer_name = issuer or (key, subject)
-    now = datetime.now(timezone.utc)
+    now = datetime.now(UTC)
     certificate = (
         x509.CertificateBuilder(issuer_name, subject, key.public_key(), x509.random_serial_number())
         .not_valid_before(now - timedelta(days=1))

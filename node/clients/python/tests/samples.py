@@ -13,8 +13,8 @@ from uuid import UUID
 import numpy
 
 
-class Word(str, Enum):
-    """What `str` and, from Python 3.11 on, f-strings make of its members is their names."""
+class Word(str, Enum):  # noqa: UP042
+    """Unlike with a `StrEnum`, `str` and f-strings give the names of its members."""
 
     PRICE = "price"
     EQUAL = "eq"

@@ -1,7 +1,7 @@
 """`Decimal`, `date` and `datetime` are written and read as a type's schema says."""
 
 import unittest
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from decimal import Decimal, localcontext
 
 import cbor2
@@ -27,7 +27,7 @@ CASES = [
     ("rates", {"JPY": Decimal("1E-7")}, {"JPY": "0.0000001"}),
     ("code", "4.10", "4.10"),
     ("due", date(2026, 3, 1), "2026-03-01"),
-    ("sent", datetime(2026, 3, 1, 8, 0, 0, 120000, timezone.utc), "2026-03-01T08:00:00.120000Z"),
+    ("sent", datetime(2026, 3, 1, 8, 0, 0, 120000, UTC), "2026-03-01T08:00:00.120000Z"),
     ("lines", [{"price": Decimal(LONG), "count": 2}], [{"price": LONG, "count": 2}]),
 ]
 TYPED, JSON = ({case[0]: case[at] for case in CASES} for at in (1, 2))

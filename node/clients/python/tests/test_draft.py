@@ -1,7 +1,7 @@
 """Files of transactions are read and written as the command line does it."""
 
 import unittest
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -39,7 +39,7 @@ class Drafts(unittest.TestCase):
 
     def test_draft_is_endorsed_by_each_user_once_and_goes_through_a_file(self):
         draft = Draft.sign(user(), RECORD)
-        self.assertGreater(draft.expires - datetime.now(timezone.utc), timedelta(hours=23))
+        self.assertGreater(draft.expires - datetime.now(UTC), timedelta(hours=23))
         with TemporaryDirectory() as folder:
             path = Path(folder) / "change.json"
             write_draft(draft, path)

@@ -31,7 +31,7 @@ class Operations(unittest.TestCase):
         self.assertEqual(cbor2.dumps(signed_form(operation)).hex(), VECTORS["operation, set_definitions"])
         self.assertEqual(Draft.sign(user(), operation).operation, json.loads(DEFINITIONS))
 
-    def test_empty_options_keep_their_released_bytes(self):
+    def test_empty_options_are_signed_as_nodes_encode_them(self):
         keyed = {"common": False, "fixed": [], "moves": [{"asset": None, "from": None, "amount": "1"}]}
         given = {"keyed": keyed | {"private": {"readers": []}}}
         self.assertEqual(signed_form(given), {"keyed": keyed | {"private": {}}})

@@ -4,7 +4,7 @@ import json
 import pickle
 import unittest
 from collections import deque
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 from urllib.parse import parse_qsl, urlsplit
 
@@ -106,7 +106,7 @@ class Values(unittest.TestCase):
 
     def test_names_may_be_enums_and_times_are_exact(self):
         # As a float, this time is a little earlier.
-        until = datetime(2039, 1, 1, 0, 0, 0, 2000, timezone.utc)
+        until = datetime(2039, 1, 1, 0, 0, 0, 2000, UTC)
         list(self.ledger.transactions(record_type=Word.PRICE, author=self.ledger.user.identity, until=until))
         expected = {"type": "price", "author": "trader@Org01", "until": "2177452800002", "limit": "100"}
         self.assertEqual(self.asked(), expected)

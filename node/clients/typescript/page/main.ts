@@ -142,7 +142,7 @@ async function resultOf({ name, verify }: Proof, genesis: Genesis): Promise<Resu
     return { ...finding, item: item("good", "✓ This proof is valid", finding.shown) };
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    const advice = adviceFor(error instanceof Error ? error : reason);
+    const advice = adviceFor(error);
     return { item: item("bad", "✗ This proof is invalid", [create("p", advice), create("pre", reason)]) };
   }
 }

@@ -9,9 +9,6 @@ import { fileURLToPath } from "node:url";
 const DESCRIPTION = "actors/wire/openapi.json";
 const description = fileURLToPath(new URL(`../../../../${DESCRIPTION}`, import.meta.url));
 
-/** Released classes that are no kind of problem. */
-const DEPRECATED = ["slow-subscriber", "source-share-full", "strangers-share-full", "unwelcome-frame"];
-
 function api() {
   // The generator needs an older TypeScript than this package, so it is installed apart.
   const installed = process.env.TEST_NODE_MODULES;
@@ -28,7 +25,6 @@ function refusals() {
   return [
     'import { Refused } from "./errors.js";\n',
     ...problems.map(({ kind, meaning, advice }) => classOf(kind, `${meaning} ${advice}`.trim())),
-    ...DEPRECATED.map((kind) => classOf(kind, "@deprecated No node answers with this, so it is never thrown.")),
   ].join("\n");
 }
 

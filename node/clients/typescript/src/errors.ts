@@ -41,7 +41,7 @@ export class CertificateExpired extends Unanswered {}
 
 /** The proxy wants another user or password. Trying again would lock the account. */
 export class ProxyRefused extends Unreachable {
-  // Programs know it by this name.
+  // The package does not export this class.
   override name = "Unreachable";
 }
 

@@ -226,14 +226,8 @@ export class Ledger {
    *
    * A `Draft` is sent with the endorsements that it has, and those of `endorsers`.
    */
-  async send(
-    operation: Operation | Draft,
-    options: EndorseOptions | (EndorseOptions & EditOptions) = {},
-  ): Promise<Submission> {
-    const { endorsers, ...stated } = known<EndorseOptions & EditOptions>(options, {
-      ...ENDORSE_OPTIONS,
-      ...EDIT_OPTIONS,
-    });
+  async send(operation: Operation | Draft, options: EndorseOptions & EditOptions = {}): Promise<Submission> {
+    const { endorsers, ...stated } = known(options, { ...ENDORSE_OPTIONS, ...EDIT_OPTIONS });
     if (operation instanceof Draft) {
       refuseEditOptions(stated);
       const { signed, operation: what, holders, files = new Map() } = await operation.endorse(...(endorsers ?? []));
@@ -505,11 +499,8 @@ export class Ledger {
   // Records with a key
 
   /** Returns the records of a type with a key, to load, read and amend them. */
-  records<Content extends object = Fields>(
-    type: string,
-    options: RecordsOptions | TableOptions = {},
-  ): KeyedRecords<Content> {
-    return new KeyedRecords(this.#table(type, known<TableOptions>(options, { privateTo: true, publicOnly: true })));
+  records<Content extends object = Fields>(type: string, options: TableOptions = {}): KeyedRecords<Content> {
+    return new KeyedRecords(this.#table(type, known(options, { privateTo: true, publicOnly: true })));
   }
 
   /** Returns a book, to set it and to read its balances. */
@@ -548,7 +539,7 @@ export class Ledger {
    * A conflict, such as a record that has changed since it was read, throws a refusal such as `StaleRevision`, or `Failed`.
    */
   async revise(
-    edits: readonly (api.Edit | Edit)[],
+    edits: readonly Edit[],
     options: EndorseOptions & EditOptions & Pick<SubmitOptions, "attachments"> = {},
   ): Promise<Committed> {
     known(options, { ...ENDORSE_OPTIONS, ...EDIT_OPTIONS, attachments: true });

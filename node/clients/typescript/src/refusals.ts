@@ -571,23 +571,3 @@ export class AttachmentMissing extends Refused {
 export class AttachmentTooLarge extends Refused {
   static override readonly kind = "attachment-too-large";
 }
-
-/** @deprecated No node answers with this, so it is never thrown. */
-export class SlowSubscriber extends Refused {
-  static override readonly kind = "slow-subscriber";
-}
-
-/** @deprecated No node answers with this, so it is never thrown. */
-export class SourceShareFull extends Refused {
-  static override readonly kind = "source-share-full";
-}
-
-/** @deprecated No node answers with this, so it is never thrown. */
-export class StrangersShareFull extends Refused {
-  static override readonly kind = "strangers-share-full";
-}
-
-/** @deprecated No node answers with this, so it is never thrown. */
-export class UnwelcomeFrame extends Refused {
-  static override readonly kind = "unwelcome-frame";
-}

@@ -68,7 +68,7 @@ describe("records with a key", () => {
     assert.deepEqual((await refusalOf(lots.load([rows[1]], { amend: true }))).kinds, ["0 earlier-revision"]);
     const exported = { ...rows[1], _revision: 1, _owner: "Org01" };
     assert.deepEqual(counts(await lots.load([exported], { amend: true })), { outdated: 1 });
-    assert.deepEqual(counts(await lots.load([rows[1]], { amend: true, insist: true })), { changed: 1 });
+    assert.deepEqual(counts(await lots.load([rows[1]], { amend: true, force: true })), { changed: 1 });
     await lots.load([{ number: "A-1", note: "wet" }], { amend: true, fields: ["number", "kg", "note"] });
     assert.deepEqual((await lots.get("A-1")).content, { number: "A-1", farm: "Hill", note: "wet" });
     assert.equal((await all(lots.list({ where: [["farm", "eq", "Hill"]] }))).length, 1100);
@@ -422,9 +422,8 @@ describe("records with a key", () => {
     const open = ledger.records(LOT, { publicOnly: true });
     const summary = [{ number: "S-2", kg: 0 }];
     const isHeld = ({ faults }) => faults[0].kind === "held-privately";
-    await assert.rejects(lots.load(summary, { amend: true, insist: true }), isHeld);
     await assert.rejects(open.load(summary, { amend: true }), isHeld);
-    assert.deepEqual(counts(await open.load(summary, { amend: true, insist: true })), { new: 1 });
+    assert.deepEqual(counts(await open.load(summary, { amend: true, force: true })), { new: 1 });
     assert.equal((await own.get("S-2")).content.kg, 27);
   });
 

@@ -36,7 +36,7 @@ test("definitions are signed without unused options, and read again", async () =
   assert.deepEqual((await Draft.sign(admin, operation)).operation, shown);
 });
 
-test("empty options keep their released bytes", () => {
+test("empty options are signed as nodes encode them", () => {
   const keyed = { common: false, fixed: [], amend: null, moves: [{ asset: null, from: null }] };
   assert.deepEqual(structure({ keyed: { ...keyed, private: { readers: [] } } }), { keyed: { ...keyed, private: {} } });
 });

@@ -123,10 +123,9 @@ describe("proofs", () => {
     await assert.rejects(new Proof(vectors.receipt, genesis, "another").verify(), BadProof);
   });
 
-  test("of another network get advice by their code, or by their text", async () => {
+  test("of another network get advice by their code", async () => {
     const other = vectors.receipt.replace(/(?<="network": ")\w+/, "0".repeat(64));
     const error = await verify(other, genesis).catch((error) => error);
-    assert.match(adviceFor(error.message), /another network/);
     error.message = "reworded";
     assert.match(adviceFor(error), /another network/);
   });

@@ -16,7 +16,7 @@ import cbor2
 
 from . import api
 from .documents import documents_in
-from .encoding import Attachment, Json, PrivateContent, Signed, message_of, parts_of, sign
+from .encoding import Attachment, PrivateContent, Signed, message_of, parts_of, sign
 from .errors import BadDraft
 from .files import replacement_of
 from .model import moment
@@ -24,6 +24,7 @@ from .operations import signed_form
 from .proofs import network_of
 from .rows import private_ids_of, private_records_in
 from .user import Identity, User
+from .values import Json
 from .verifier import ask
 
 DAY = 86_400

@@ -19,8 +19,7 @@ from typing import Any
 import cbor2
 
 from .user import Identity, User
-from .values import Json as Json  # noqa: PLC0414 (others import it from here)
-from .values import decimal_text, plain
+from .values import Json, decimal_text, plain
 
 _LEAST_LEAVES = 16
 

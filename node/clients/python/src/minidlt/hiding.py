@@ -15,8 +15,8 @@ from inspect import isawaitable, iscoroutine
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from .encoding import Json, content
-from .values import plain
+from .encoding import content
+from .values import Json, plain
 from .verifier import ask
 
 _SALT_BYTES = 16

@@ -7,11 +7,14 @@ from base64 import b64decode, b64encode
 from .verifier import ask
 
 
-def printable(proof: str | bytes, genesis: str, *, format: int = 1) -> str:  # noqa: A002
+def printable(proof: str | bytes, genesis: str, *, format: int = 2) -> str:  # noqa: A002
     """Return the printable file for the text of a record's proof, or the content of a statement. Save it as UTF-8.
 
-    Prefer `format` 2, which fits A4 and says how an account is counted. Releases before 0.6.0 verify only format 1.
+    Only `format` 2 can be written. `verify_printable` also reads format 1.
     """
+    if format != 2:
+        raise ValueError(f"printable files of format {format} cannot be written: omit format")
+
     content = proof.encode() if isinstance(proof, str) else proof
     return str(ask({"printable": {"genesis": genesis, "proof": b64encode(content).decode(), "format": format}}))
 

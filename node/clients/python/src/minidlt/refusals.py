@@ -806,22 +806,6 @@ class AttachmentTooLarge(Refused, kind="attachment-too-large"):
     """
 
 
-class SlowSubscriber(Refused, kind="slow-subscriber"):
-    """Never raised: no answer has this kind."""
-
-
-class SourceShareFull(Refused, kind="source-share-full"):
-    """Never raised: no answer has this kind."""
-
-
-class StrangersShareFull(Refused, kind="strangers-share-full"):
-    """Never raised: no answer has this kind."""
-
-
-class UnwelcomeFrame(Refused, kind="unwelcome-frame"):
-    """Never raised: no answer has this kind."""
-
-
 class ConsentRequired(Refused, kind="consent-required"):
     """An edit would agree to a payment that its user has not stated.
 

@@ -152,12 +152,8 @@ class User:
         context.sslsocket_class, context.sslobject_class = Socket, Object
         return context
 
-    def read_certificate(self) -> x509.Certificate:
-        """Return the certificate that the user's file has now."""
-        return self.read_chain()[0]
-
     def read_chain(self) -> list[x509.Certificate]:
-        """Return the same, followed by its intermediate CAs."""
+        """Return the certificate that the user's file has now, followed by its intermediate CAs."""
         return x509.load_pem_x509_certificates(self.certificate.read_bytes())
 
     @property
@@ -187,11 +183,7 @@ class User:
                 return issuers.get(organisation)
         return None
 
-    def doubted_ca(self, certificate: bytes, owner: str, own: x509.Certificate) -> str | None:
-        """Return :meth:`doubted_ca_of_chain` for certificates without intermediate CAs."""
-        return self.doubted_ca_of_chain([certificate], owner, [own])
-
-    def doubted_ca_of_chain(self, chain: Sequence[bytes], owner: str, own: Sequence[x509.Certificate]) -> str | None:
+    def doubted_ca(self, chain: Sequence[bytes], owner: str, own: Sequence[x509.Certificate]) -> str | None:
         """Return the CA of a node's chain, if only a file says that it is that of the node's owner.
 
         The CA in which the user's `own` chain ends is that of the user's organisation.

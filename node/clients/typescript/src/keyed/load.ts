@@ -25,8 +25,6 @@ export interface CompareOptions extends ConsentOptions {
   readonly force?: boolean;
   /** The rows are meant to be public. With `force`, even those that have the keys of private records. */
   readonly publicOnly?: boolean;
-  /** The former name of `force`. It amends a private record only with `privateTo`, or in a private type. */
-  readonly insist?: boolean;
   /** Allow suspicious keys, and nothing else that `force` allows. */
   readonly acceptKeys?: boolean;
   /** The version of the type that all these records get. Default: new ones get the current one, and others keep theirs. */
@@ -115,13 +113,12 @@ export function logOutsiders(outsiders: readonly string[] = []): void {
 }
 
 function sheetOf(options: LoadOptions): object {
-  const { fields, columns, insist, force, acceptKeys, amend, batch, typeVersion } = options;
+  const { fields, columns, force, acceptKeys, amend, batch, typeVersion } = options;
   const which = amend === "named" ? amend : amend ? "all" : "none";
   return {
     fields,
     columns,
-    force: Boolean(force ?? insist),
-    private_matches: insist && force === undefined ? "refuse" : "compare",
+    force: Boolean(force),
     accept_keys: Boolean(acceptKeys),
     amend: which,
     batch: Boolean(batch),

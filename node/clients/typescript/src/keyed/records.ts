@@ -114,7 +114,6 @@ const COMPARE: Names<CompareOptions> = {
   fields: true,
   columns: true,
   force: true,
-  insist: true,
   acceptKeys: true,
   typeVersion: true,
   publicOnly: true,
@@ -224,16 +223,13 @@ export class KeyedRecords<Content extends object = Fields> {
   async set(
     record: string | KeyedRecord<Content>,
     fields: { readonly [Name in keyof Content]?: Content[Name] | undefined },
-    options: EndorseOptions | (EndorseOptions & EditOptions) = {},
+    options: EndorseOptions & EditOptions = {},
   ): Promise<Committed> {
     return this.#edit(record, (found) => merged(found, fields), options);
   }
 
   /** Cancels a record for ever, and waits for the commit. One that was read before must not have changed since. */
-  async cancel(
-    record: string | KeyedRecord<Content>,
-    options: EndorseOptions | (EndorseOptions & EditOptions) = {},
-  ): Promise<Committed> {
+  async cancel(record: string | KeyedRecord<Content>, options: EndorseOptions & EditOptions = {}): Promise<Committed> {
     return this.#edit(record, () => undefined, options);
   }
 
@@ -253,9 +249,9 @@ export class KeyedRecords<Content extends object = Fields> {
   async draft(
     record: string | KeyedRecord<Content>,
     fields: { readonly [Name in keyof Content]?: Content[Name] | undefined } | null,
-    options: DraftOptions | (DraftOptions & EditOptions) = {},
+    options: DraftOptions & EditOptions = {},
   ): Promise<Draft> {
-    const stated = known<DraftOptions & EditOptions>(options, { lifetimeMs: true, ...EDIT_OPTIONS });
+    const stated = known(options, { lifetimeMs: true, ...EDIT_OPTIONS });
     const table = this.#tableFor(stated);
     const lifetime = table.session.proposals.lifetimeOr(options.lifetimeMs);
     const found = await this.#record(table, record);
@@ -352,11 +348,10 @@ export class KeyedRecords<Content extends object = Fields> {
    *
    * To keep a copy, `list` the records at a height, and follow from the next one.
    */
-  follow(options: FollowOptions | RevisionsOptions = {}): AsyncGenerator<RevisionEvent<Content>, void> {
+  follow(options: RevisionsOptions = {}): AsyncGenerator<RevisionEvent<Content>, void> {
     const table = this.#table;
     if (table.holders) throw new TypeError("a stream cannot select by holders: omit privateTo, and give private: true");
-    const given: RevisionsOptions = options;
-    const { private: asked, onOmitted } = known(given, { ...FOLLOW_OPTIONS, private: true, onOmitted: true });
+    const { private: asked, onOmitted } = known(options, { ...FOLLOW_OPTIONS, private: true, onOmitted: true });
     const wanted = table.wanted(asked);
     const query = { revisions: this.type, private: wanted?.toString() };
     const frames = table.session.frames<api.RecordEvents>(query, options, () => table.isPrivate(wanted));

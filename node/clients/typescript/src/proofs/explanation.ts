@@ -26,14 +26,13 @@ export function explain(proven: Proven | ProvenRecord, network: string): Explana
   return { ...(proven.kind === "state_proof" ? explainEntry(proven) : explainTransaction(proven)), basis };
 }
 
-/** Tells what to do with a proof that does not hold. Pass the error itself, because its message may be reworded. */
-export function adviceFor(reason: string | Error): string {
-  const is = (code: string, text: RegExp) =>
-    typeof reason === "string" ? text.test(reason) : reason instanceof BadProof && reason.errors[0]?.code === code;
-  if (is("wrong-network", /^(receipt: )?network: /)) {
+/** Tells what to do with a proof that does not hold, given the error of its check. */
+export function adviceFor(error: unknown): string {
+  const code = error instanceof BadProof ? error.errors[0]?.code : undefined;
+  if (code === "wrong-network") {
     return "It is from another network than the genesis file. Choose the genesis file of its network: after a recovery, the newest.";
   }
-  if (is("former-chain", /^(receipt: )?(it rests on block |the last block's hash: )/)) {
+  if (code === "former-chain") {
     return "It is from the end of a former chain, which the members did not continue. Check it with the genesis file of that time.";
   }
   return "The file was changed, or is damaged. It proves nothing. Ask for it again.";

@@ -9,13 +9,15 @@ const MAX_PROOF_BYTES = 8 << 20;
 /**
  * Returns the printable file for the text of a record's proof, or for the content of a statement. Throws `BadProof`.
  *
- * Prefer `format` 2, which fits A4 and says how an account is counted. Releases before 0.6.0 verify only format 1.
+ * Only `format` 2 can be written. `verifyPrintable` also reads format 1.
  */
 export async function printable(
   proof: string | Blob | Uint8Array,
   genesis: string,
-  { format = 1 }: { readonly format?: 1 | 2 } = {},
+  { format = 2 }: { readonly format?: number } = {},
 ): Promise<string> {
+  if (format !== 2) throw new TypeError(`printable files of format ${format} cannot be written: omit format`);
+
   const content = new Blob([proof instanceof Uint8Array ? new Uint8Array(proof) : proof]);
   const bytes = new Uint8Array(await content.slice(0, MAX_PROOF_BYTES + 1).arrayBuffer());
   return (await ask({ printable: { genesis, proof: toBase64(bytes), format } })) as string;

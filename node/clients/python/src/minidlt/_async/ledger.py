@@ -21,7 +21,7 @@ import cbor2
 from .. import api
 from ..documents import attachment_of, documents_of, with_documents
 from ..draft import Draft
-from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
+from ..encoding import PrivateContent, Signed, content, sign, to_json
 from ..errors import BadDraft, LedgerError, Unanswered
 from ..gaps import GapHandler
 from ..intent import intent
@@ -36,7 +36,7 @@ from ..rows import private_ids_of, private_records_in
 from ..sheet import Per
 from ..statements import Statement
 from ..user import User
-from ..values import plain, text, with_decimals
+from ..values import Json, plain, text, with_decimals
 from ..verifier import ask
 from .batch import Progress
 from .book import AsyncBook, Control

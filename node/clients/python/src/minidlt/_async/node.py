@@ -214,7 +214,7 @@ class AsyncNode:
         if self._owner not in {None, owner}:
             raise ssl.SSLCertVerificationError(1, f"it was a node of {self._owner}, and is one of {owner} now")
         self._owner = owner
-        ca = self._user.doubted_ca_of_chain(chain, owner, self._chain)
+        ca = self._user.doubted_ca(chain, owner, self._chain)
         if ca is not None and ca not in self._proven:
             self._doubted.add(ca)
             # What waits for this connection may be private. The next attempt asks for the proof first.

@@ -12,11 +12,12 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from .. import api
-from ..encoding import Json, Signed, body_of, network_in
+from ..encoding import Signed, body_of, network_in
 from ..errors import Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable, Untrusted
 from ..proofs import Proof
 from ..refusals import ExpiredTransaction, NotFound, ReceiptNotReady, WrongNetwork
 from ..user import Identity, User
+from ..values import Json
 from .connection import AsyncConnection, route
 from .io import finish, sleep
 from .node import AsyncNode

@@ -11,8 +11,9 @@ from functools import partial
 from typing import cast
 
 from .. import api
-from ..encoding import Json, Signed
+from ..encoding import Signed
 from ..errors import Expired, LedgerError, Refused, Unanswered
+from ..values import Json
 from .io import Empty, Lock, Queue, Records, Worker, arriving, finish, sleep, take
 from .node import Node
 from .stream import Stream

@@ -97,7 +97,6 @@ class KeyedRecords:
         *,
         amend: bool = False,
         force: bool = False,
-        insist: bool = False,
         accept_keys: bool = False,
         type_version: int | None = None,
         fields: Iterable[str] | None = None,
@@ -134,8 +133,6 @@ class KeyedRecords:
 
         New records get the current version of their type, and others keep theirs, unless `type_version` names one.
 
-        `insist` is the former name of `force`. It amends a private record only with `private_to`, or in a private type.
-
         Without any option, rows match the other party's records, breaks are proposed, and equal proposals are signed.
 
         `attachments` belong to the only row, if it is new or differs. Of a public one, all members get them.
@@ -143,7 +140,7 @@ class KeyedRecords:
         Rows of a private type share transactions; with `private_to` they do only with `batch`. If a holder is down, the
         other rows are sent, and the error has the rest in `unsent`.
         """
-        sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys, public_only=public_only)
+        sheet = self._sheet(fields, force=force, accept_keys=accept_keys, public_only=public_only)
         sheet |= intent(consent=consent, no_consent=no_consent)
         sheet["amend"] = "all" if amend else "none"
         sheet["version"] = type_version
@@ -176,7 +173,6 @@ class KeyedRecords:
         rows: Iterable[Mapping[str, Json]],
         *,
         force: bool = False,
-        insist: bool = False,
         accept_keys: bool = False,
         type_version: int | None = None,
         fields: Iterable[str] | None = None,
@@ -185,7 +181,7 @@ class KeyedRecords:
         public_only: bool = False,
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
-        sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys, public_only=public_only)
+        sheet = self._sheet(fields, force=force, accept_keys=accept_keys, public_only=public_only)
         task = Task(self._table.ledger, sheet | intent(consent=consent, no_consent=no_consent))
         task.sheet["version"] = type_version
         return [*task.run({"compare": {}}, self._rows(rows, type_version))]
@@ -411,14 +407,11 @@ class KeyedRecords:
         return record
 
     def _sheet(
-        self, fields: Iterable[str] | None, *, force: bool, insist: bool, accept_keys: bool, public_only: bool
+        self, fields: Iterable[str] | None, *, force: bool, accept_keys: bool, public_only: bool
     ) -> dict[str, Json]:
         names = None if fields is None else field_names(fields, "fields")
         sheet = self._table.narrowed(None, public_only).sheet
-        sheet |= {"fields": names, "force": bool(force or insist), "accept_keys": bool(accept_keys)}
-        if insist and not force:
-            sheet.setdefault("private_matches", "refuse")
-        return sheet
+        return sheet | {"fields": names, "force": bool(force), "accept_keys": bool(accept_keys)}
 
     def _path(self, name: str, *rest: str) -> str:
         # These would lead to another route.

@@ -231,6 +231,36 @@ class Paying(Network):
             self.assertEqual("Org01" in edit["consent"]["after"]["parties"], option == "consent")
 
 
+class Versions(Network):
+    def test_private_type_without_moves_is_used_under_its_second_version(self) -> None:
+        private = {"private": {"holders": ["Org01", "Org03"]}}
+        schema = {"properties": {"id": {}, "kg": {"type": "integer"}, "delivery": {}}}
+        delivery, lot, order = self.define(private, schema=schema), self.define({}), f"order-{time.time_ns()}"
+
+        # A type without moves has versions if a check of a type with moves reads it.
+        self.admin.book(order).define({"decimals": 0, "issue": ORG01, "keeper": "Org01"}, endorsers=self.admins)
+        moves = [{"book": order, "asset": "EUR", "to": "Org01", "amount": "/kg"}]
+        keyed = {"key": ["id"], "references": {"delivery": delivery}, "moves": moves, **private}
+        definition = {"schema": schema, "keyed": keyed, "checks": [{"rule": "refs.delivery.kg > 0"}]}
+        self.admin.records(order).define(definition, endorsers=self.admins)
+        self.define(private, delivery, schema | {"required": ["kg"]})
+        [listed] = [one for one in self.ours.entries("record-types") if one["name"] == delivery]
+        self.assertEqual(listed["versions"]["current"], 1)
+
+        deliveries = self.ours.records(delivery)
+        deliveries.load([{"id": "D-1", "kg": 1}])
+        deliveries.load([{"id": "D-1", "kg": 2}], amend=True)
+        self.assertEqual(deliveries.get("D-1")["content"]["kg"], 2)
+
+        row = {"id": "D-2", "kg": 1}
+        self.assertEqual(self.ours.payments(self.ours.draft_edits([edits.create(delivery, row)])), [])
+        self.ours.revise([edits.create(delivery, row), edits.create(lot, row)])
+        self.assertEqual([self.ours.records(name).get("D-2")["content"] for name in (delivery, lot)], [row, row])
+
+        self.ours.revise([edits.cancel(deliveries.get("D-2"))])
+        self.assertEqual(deliveries.get("D-2")["revision"], 2)
+
+
 class Holders(Network):
     def test_run_selects_by_holders_and_warns_of_outsiders(self) -> None:
         steps = [

@@ -382,9 +382,8 @@ describe("the screen Submit", { skip }, () => {
     assert.equal(await keptIn(page), 0);
   });
 
-  test("two interrupted files are told apart, and what was private stays private", async (context) => {
+  test("two interrupted files are told apart, and what was private stays private", async () => {
     await restart();
-    if ((await ledger.status()).rules.version < 2) return context.skip("the network has version 1 of the rules");
     const batch = `two ${Date.now()}`;
     const lots = (file, count) => Array.from({ length: count }, (_, lot) => ({ batch, file, lot }));
     const [secret, open_] = [lots("secret", 12), lots("open", 510)];
@@ -429,9 +428,8 @@ describe("the screen Submit", { skip }, () => {
     assert.deepEqual(found.sort(), expected.sort());
   });
 
-  test("what was private stays private when the person gives up the rest", async (context) => {
+  test("what was private stays private when the person gives up the rest", async () => {
     await restart();
-    if ((await ledger.status()).rules.version < 2) return context.skip("the network has version 1 of the rules");
     const batch = `given up ${Date.now()}`;
     const records = Array.from({ length: 12 }, (_, lot) => ({ batch, lot }));
     const assertPrivate = async () => {

@@ -19,9 +19,6 @@ import { generateKey, keepUnreadable, signerFor, signerOf } from "./web-crypto.j
 /** Why a key is not taken, or not there. What it says is for the person. */
 export class BadKey extends Error {}
 
-/** The version of the rules that allows the keys that browsers make and keep. */
-export const KEY_RULES = 2;
-
 /** A key that was made here, to take the place of the old one. */
 export interface NewKeyPair {
   readonly publicKey: string;

@@ -6,14 +6,6 @@ import { type Inputs, useContext, useEffect, useLayoutEffect, useState } from "p
 
 import { type Resource, useLiveResource } from "../ui/load.js";
 import { get } from "./requests.js";
-import { useNodeStatus } from "./status.js";
-
-/** The version of the rules that brings declines, remarks, private proposals, and lifetimes of more than a day. */
-export const AGREEMENT_RULES = 3;
-/** The version from which on a withdrawal is on the ledger. */
-const WITHDRAWAL_RULES = 4;
-export const NOT_BINDING =
-  "Until the members adopt version 4 of the rules, anyone with a copy of the proposal can still complete and submit it.";
 
 const PAUSE_MS = 5000;
 /** While hundreds are signed, there is news all the time. */
@@ -24,14 +16,6 @@ export const ProposalCountsContext = createContext<api.FolderCounts | undefined>
 
 export function useProposalCounts(): api.FolderCounts | undefined {
   return useContext(ProposalCountsContext);
-}
-
-export function useHasAgreementRules(): boolean {
-  return useNodeStatus().status.rules.version >= AGREEMENT_RULES;
-}
-
-export function useHasWithdrawalRules(): boolean {
-  return useNodeStatus().status.rules.version >= WITHDRAWAL_RULES;
 }
 
 /** Like `useResource`, and fetches again when there may be news of proposals. */

@@ -128,7 +128,7 @@ function compare(operation: DraftOperation, registry: Registry): Difference {
   }
   const note =
     custody?.purge &&
-    "If the record has a key, all its revisions are destroyed. From rules version 5 on, former holders keep theirs until they sign, too.";
+    "If the record has a key, all its revisions are destroyed. Former holders keep theirs until they sign, too.";
   return { note, rows: custody ? custodyRows(custody) : [] };
 }
 

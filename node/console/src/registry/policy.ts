@@ -164,7 +164,7 @@ const PURPOSES = new Map([
   ["policies", "Defines who must approve changes to policies and record types."],
   [
     "private.purge",
-    "Defines who must approve destroying a private record. From rules version 5 on, each holder's admin must also sign, unless it has accepted this policy.",
+    "Defines who must approve destroying a private record. Each holder's admin must also sign, unless it has accepted this policy.",
   ],
 ]);
 

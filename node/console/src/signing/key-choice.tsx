@@ -1,9 +1,8 @@
 import { useState } from "preact/hooks";
 
 import { href, usePath } from "../browser/router.js";
-import { KEY_RULES, type Keyring, NO_KEY } from "../keys/keyring.js";
+import { type Keyring, NO_KEY } from "../keys/keyring.js";
 import { useSession } from "../ledger/session.js";
-import { useNodeStatus } from "../ledger/status.js";
 import { keyKind } from "../registry/members.js";
 import { asError } from "../ui/load.js";
 import { Notice } from "../ui/notice.js";
@@ -73,7 +72,6 @@ function KeyFile() {
 
 /** Says why the browser will ask for the file again, and what helps. */
 function StorageHint({ keys: { publicKey = "" } }: { readonly keys: Keyring }) {
-  const { status } = useNodeStatus();
   const { isSignedIn } = useSession();
   const [screen] = usePath();
   const kind = keyKind(publicKey);
@@ -82,7 +80,7 @@ function StorageHint({ keys: { publicKey = "" } }: { readonly keys: Keyring }) {
   return (
     <>
       for this visit only: browsers cannot store {kind} keys.{" "}
-      {status.rules.version >= KEY_RULES && screen !== "key" && (
+      {screen !== "key" && (
         <>
           Open <a href={href("key")}>Your key</a> to create one that can be stored.
         </>

@@ -29,9 +29,9 @@ function Period({ type }: { readonly type: string }) {
   if (!hasTally(value)) {
     return (
       <Notice>
-        This type has no tally, so a statement cannot prove that its records are complete. With version 3 of the rules
-        or later, you can <a href={href("record-types", type)}>change the type</a> and choose “Keep a tally”. Statements
-        cover the records from then on.
+        This type has no tally, so a statement cannot prove that its records are complete. You can{" "}
+        <a href={href("record-types", type)}>change the type</a> and choose “Keep a tally”. Statements cover the records
+        from then on.
       </Notice>
     );
   }

@@ -17,7 +17,6 @@ import { withComputed } from "../../formats/computed.js";
 import { privateEditOf } from "../../formats/keys.js";
 import { contentsOf, holdersBefore, recordTypesIn } from "../../formats/operation.js";
 import { counted } from "../../formats/words.js";
-import { NOT_BINDING, useHasWithdrawalRules } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
 import { Audiences, outsidersWarning } from "../../operations/audience.js";
 import { Holders } from "../../operations/draft-view.js";
@@ -251,7 +250,6 @@ function Files({ of: files, set }: { readonly of: readonly File[]; readonly set:
 
 function Preview({ contents, children }: { readonly contents: Contents; readonly children: ComponentChildren }) {
   const { type, files } = contents;
-  const binds = useHasWithdrawalRules();
   const records = contents.records.filter((record) => record !== undefined);
   return (
     <>
@@ -262,7 +260,6 @@ function Preview({ contents, children }: { readonly contents: Contents; readonly
       </p>
       {children}
       <Records of={records} type={type} />
-      {!binds && <p>{NOT_BINDING}</p>}
     </>
   );
 }

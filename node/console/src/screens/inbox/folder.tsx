@@ -5,7 +5,7 @@ import { useEffect, useState } from "preact/hooks";
 
 import { useInbox } from "../../ledger/inbox.js";
 import { INBOX_PAGE } from "../../ledger/prefetch.js";
-import { useHasAgreementRules, useProposalResource } from "../../ledger/proposals.js";
+import { useProposalResource } from "../../ledger/proposals.js";
 import { get } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
@@ -107,7 +107,6 @@ interface ChoiceProps extends Selection {
 /** What can be done with those that are selected. */
 function Choice({ selected, select, count, report }: ChoiceProps) {
   const { ledger } = useSession();
-  const canDecline = useHasAgreementRules();
   const [review, setReview] = useState<{ readonly ids: readonly string[]; readonly verb: Report["verb"] }>();
   // Those of this moment: what comes later is not selected.
   const selectAll = async () => {
@@ -133,7 +132,7 @@ function Choice({ selected, select, count, report }: ChoiceProps) {
             <button class="main" {...opener("sign")}>
               Read and sign
             </button>
-            {canDecline && <button {...opener("decline")}>Decline</button>}
+            <button {...opener("decline")}>Decline</button>
           </span>
         </div>
       )}

@@ -6,12 +6,7 @@ import { useState } from "preact/hooks";
 import { href } from "../../browser/router.js";
 import { withContents } from "../../formats/operation.js";
 import { nameOf } from "../../formats/words.js";
-import {
-  NOT_BINDING,
-  useHasAgreementRules,
-  useHasWithdrawalRules,
-  useProposalResource,
-} from "../../ledger/proposals.js";
+import { useProposalResource } from "../../ledger/proposals.js";
 import { get } from "../../ledger/requests.js";
 import { type Session, hasRole, useSession } from "../../ledger/session.js";
 import { DraftView } from "../../operations/draft-view.js";
@@ -20,9 +15,7 @@ import { usePrivateTitle } from "../../operations/use-title.js";
 import { SignaturesTree } from "../../registry/policy-tree.js";
 import { WithRegistry } from "../../registry/registry.js";
 import { useSigning } from "../../signing/provider.js";
-import { asError } from "../../ui/load.js";
 import { ResourceView, Notice } from "../../ui/notice.js";
-import { Question } from "../../ui/question.js";
 import { Time } from "../../ui/time.js";
 import { Member, TransactionLink } from "../../ui/values.js";
 import { Conversation, NoteDialog } from "./conversation.js";
@@ -127,50 +120,31 @@ interface ActionsProps {
 function Actions({ proposal, title, correct }: ActionsProps) {
   const session = useSession();
   const sign = useSigning();
-  const hasNotes = useHasAgreementRules();
-  const [asked, ask] = useState<"decline" | "remark" | "withdraw">();
-  const [error, setError] = useState<Error>();
-  const { id, author, asks_you, ended, notes = [] } = proposal;
+  const [asked, ask] = useState<"decline" | "remark">();
+  const { id, author, endorsers, asks_you, ended, notes = [] } = proposal;
   const isOwn = nameOf(author) === nameOf(session.me.identity);
   const isDone = ended?.outcome === "committed" || notes.some(({ note }) => note.kind === "replace");
-  const binds = useHasWithdrawalRules();
   // A decline does not void the signatures.
-  const isOpen = !ended || (binds && ended.outcome === "declined");
-  const user = isOpen && [author, ...(binds ? proposal.endorsers : [])].find((one) => mayWithdraw(session, one));
-  const withdraw = () =>
-    session.change("POST", `/v1/proposals/${id}/withdraw`).catch((error: unknown) => setError(asError(error)));
+  const isOpen = !ended || ended.outcome === "declined";
+  const user = isOpen && [author, ...endorsers].find((one) => mayWithdraw(session, one));
   return (
     <>
-      {error && <Notice tone="bad">{error.message}</Notice>}
       <div class="row">
         {asks_you && (
           <button class="main" onClick={() => void sign({ what: { proposal: id } })}>
             Read and sign
           </button>
         )}
-        {hasNotes && asks_you && <button onClick={() => ask("decline")}>Decline</button>}
-        {hasNotes && isOwn && !isDone && correct && <button onClick={correct}>Correct</button>}
-        {hasNotes && <button onClick={() => ask("remark")}>Add a comment</button>}
+        {asks_you && <button onClick={() => ask("decline")}>Decline</button>}
+        {isOwn && !isDone && correct && <button onClick={correct}>Correct</button>}
+        <button onClick={() => ask("remark")}>Add a comment</button>
         {user && (
-          <button onClick={() => (binds ? void sign({ what: { withdraw: { proposal: id, user } } }) : ask("withdraw"))}>
+          <button onClick={() => void sign({ what: { withdraw: { proposal: id, user } } })}>
             {user === author ? "Withdraw" : "Withdraw the signature"}
           </button>
         )}
       </div>
-      {asked === "withdraw" ? (
-        <Question
-          title="Withdraw this proposal?"
-          text={`The nodes will discard it. ${NOT_BINDING}`}
-          button="Withdraw"
-          isDestructive
-          answer={(isYes) => {
-            ask(undefined);
-            if (isYes) void withdraw();
-          }}
-        />
-      ) : (
-        asked && <NoteDialog kind={asked} id={id} title={title} close={() => ask(undefined)} />
-      )}
+      {asked && <NoteDialog kind={asked} id={id} title={title} close={() => ask(undefined)} />}
     </>
   );
 }

@@ -15,7 +15,7 @@ import { hasMoves, keyRulesOf } from "../../registry/type-versions.js";
 import { offerOf } from "../../signing/offer.js";
 import { useKeyedConsent } from "../submit/keyed-submission.js";
 import { Load } from "../submit/load.js";
-import { USUAL_PROPOSAL_TERMS, usePlanner } from "../submit/plan.js";
+import { USUAL_PROPOSAL_TERMS, planOf } from "../submit/plan.js";
 import { type Sheet, type SheetRow, type Verdict, compare, sheetOfShown } from "../submit/sheet.js";
 
 /** Limit: most refused records that are named. */
@@ -40,7 +40,6 @@ export function useStep(
   const { ledger, complete } = useSession();
   const { again } = useInbox();
   const ask = useKeyedConsent();
-  const planFor = usePlanner({}, USUAL_PROPOSAL_TERMS);
 
   const review = async ({ sheet: usual, records, rows }: Group, consent: ConsentOptions) => {
     const sheet = { ...usual, options: { ...usual.options, ...consent } };
@@ -50,7 +49,7 @@ export function useStep(
     if (refused.length > 0) {
       throw new Error(`Nothing was signed. Untick ${counted(refused.length, "record")}: ${causesOf(refused)}`);
     }
-    return { ...answer, sheet, agreed: answer.verdicts, plan: planFor(answer.parties) };
+    return { ...answer, sheet, agreed: answer.verdicts, plan: planOf(answer.parties, {}, USUAL_PROPOSAL_TERMS) };
   };
 
   return async (records, state, fields) => {

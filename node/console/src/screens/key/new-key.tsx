@@ -4,10 +4,9 @@ import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { save } from "../../browser/download.js";
-import { KEY_RULES, type NewKeyPair } from "../../keys/keyring.js";
+import type { NewKeyPair } from "../../keys/keyring.js";
 import { get } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
-import { useNodeStatus } from "../../ledger/status.js";
 import { useKeyring } from "../../signing/key-choice.js";
 import { useSigning } from "../../signing/provider.js";
 import { Action } from "../../ui/action.js";
@@ -19,17 +18,12 @@ const FILE = "user-new.key";
 
 export function NewKey() {
   const keys = useKeyring();
-  const { rules } = useNodeStatus().status;
   const { isSignedIn } = useSession();
   const [isDone, setDone] = useState(false);
   return (
     <section class="card" aria-labelledby="new-key">
       <h2 id="new-key">Replace your key</h2>
-      {rules.version < KEY_RULES ? (
-        <p class="quiet">
-          Keys created in a browser require version {KEY_RULES} of the rules. This network uses version {rules.version}.
-        </p>
-      ) : isSignedIn ? (
+      {isSignedIn ? (
         <Replacement />
       ) : keys.made ? (
         <Offer made={keys.made} done={() => setDone(true)} />

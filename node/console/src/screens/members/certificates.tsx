@@ -10,12 +10,9 @@ import { FormButton } from "../../ui/form-button.js";
 import { Checkbox, InputField } from "../../ui/inputs.js";
 import { Notice } from "../../ui/notice.js";
 
-const REVOCATION_RULES = 4;
-
 export function RevokeCertificates({ of }: { readonly of: api.User | api.Node }) {
-  const { rules } = useNodeStatus().status;
   return (
-    <FormButton label="Revoke certificates" isAllowed={rules.version >= REVOCATION_RULES && of.standing !== "revoked"}>
+    <FormButton label="Revoke certificates" isAllowed={of.standing !== "revoked"}>
       {(close) => <RevocationForm member={nameOf(of)} close={close} />}
     </FormButton>
   );

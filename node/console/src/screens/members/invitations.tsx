@@ -5,12 +5,10 @@ import { useEffect, useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
 import { nameOf } from "../../formats/words.js";
-import { KEY_RULES } from "../../keys/keyring.js";
 import { useDisplayNames } from "../../ledger/display-names.js";
 import { useBlockFeed } from "../../ledger/feed.js";
 import { NodeProblem, get } from "../../ledger/requests.js";
 import { hasRole, useSession } from "../../ledger/session.js";
-import { useNodeStatus } from "../../ledger/status.js";
 import { Roles } from "../../registry/members.js";
 import { activeMembers, memberOf, useRegistry } from "../../registry/registry.js";
 import { Fingerprint, KeyCode } from "../../ui/key-code.js";
@@ -33,8 +31,7 @@ interface InvitationList {
 
 /** Follows the invitations for as long as the component is there. */
 export function useInvitations(): InvitationList {
-  const hasKeyRules = useNodeStatus().status.rules.version >= KEY_RULES;
-  const mayInvite = rolesToGive(useSession()).length > 0 && hasKeyRules;
+  const mayInvite = rolesToGive(useSession()).length > 0;
   const { changed } = useBlockFeed();
   const [list, setList] = useState<readonly api.Invitation[]>();
   const [round, setRound] = useState(0);

@@ -3,7 +3,6 @@ import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
 import { hasRole, useSession } from "../../ledger/session.js";
-import { useNodeStatus } from "../../ledger/status.js";
 import { EntryTable } from "../../registry/entry-table.js";
 import { StatusMark } from "../../registry/members.js";
 import { activeFirst, activeMembers, useRegistry } from "../../registry/registry.js";
@@ -14,13 +13,10 @@ import { Invitations, useInvitations } from "./invitations.js";
 import { InviteUser } from "./invite.js";
 import { CertificateField, KeyField, onFile, useReader } from "./key-fields.js";
 
-const JOINING_RULES = 4;
-
 export function Organisations() {
   const registry = useRegistry();
   const session = useSession();
   const mayAdd = hasRole(session, "admin");
-  const mayAdmit = useNodeStatus().status.rules.version >= JOINING_RULES && mayAdd;
   const { list, again } = useInvitations();
   const [inviting, admitting, adding] = [useEditor<true>(), useEditor<true>(), useEditor<true>()];
   const invited = list?.filter(({ user, invited_by }) => user.organisation !== invited_by.organisation);
@@ -36,8 +32,8 @@ export function Organisations() {
         mayAdd && (
           <div class="row">
             <button {...adding.edit(true)}>Add an organisation</button>
-            {mayAdmit && <button {...admitting.edit(true)}>Open a request to join</button>}
-            {mayAdmit && list && !session.me.host && (
+            <button {...admitting.edit(true)}>Open a request to join</button>
+            {list && !session.me.host && (
               <button class="main" {...inviting.edit(true)}>
                 Invite an organisation
               </button>

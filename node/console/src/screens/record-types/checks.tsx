@@ -59,7 +59,7 @@ export function CheckList({ of: checks, step, set }: CheckListProps) {
 
 interface Compilation {
   readonly error?: string;
-  /** About ambiguous checks. Nodes refuse new ones from version 5 of the rules on. */
+  /** About ambiguous checks. Nodes refuse new ones. */
   readonly warnings?: readonly string[];
 }
 

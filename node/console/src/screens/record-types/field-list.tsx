@@ -4,7 +4,7 @@ import { useRegistry } from "../../registry/registry.js";
 import { Checkbox } from "../../ui/inputs.js";
 import { JsonField } from "../../ui/json-field.js";
 import { FieldRow } from "./field-row.js";
-import { type Field, type Fields, KINDS, type Kind, readSchema, schemaOf, withKeyword } from "./fields.js";
+import { type Field, type Fields, KINDS, readSchema, schemaOf, withKeyword } from "./fields.js";
 
 const NEW_FIELD: Field = { name: "", isRequired: true, schema: KINDS.text.schema };
 
@@ -16,14 +16,10 @@ interface FieldListProps {
   readonly setSchema: (schema: Readonly<Record<string, unknown>>) => void;
   /** The fields that the key, the states or the indexes name. */
   readonly needed: readonly string[];
-  readonly hasLaterRules: boolean;
 }
 
-export function FieldList({ type, of: { fields, rest }, set, setSchema, needed, hasLaterRules }: FieldListProps) {
+export function FieldList({ type, of: { fields, rest }, set, setSchema, needed }: FieldListProps) {
   const targets = useRegistry().recordTypes.flatMap(({ name, keyed }) => (keyed && name !== type ? [name] : []));
-  const kinds = (Object.keys(KINDS) as Kind[]).filter(
-    (kind) => kind !== "json" && (hasLaterRules || !KINDS[kind].later),
-  );
   // Not one whose name is only being typed.
   const isNeeded = (field: Field) =>
     needed.includes(field.name) && fields.find(({ name }) => name === field.name) === field;
@@ -32,7 +28,7 @@ export function FieldList({ type, of: { fields, rest }, set, setSchema, needed, 
       {fields.map((field, at) => (
         <FieldRow
           key={at}
-          {...{ field, kinds, targets }}
+          {...{ field, targets }}
           set={(changed) => set({ fields: fields.with(at, changed) })}
           remove={isNeeded(field) ? undefined : () => set({ fields: fields.toSpliced(at, 1) })}
         />

@@ -16,17 +16,18 @@ interface FieldRowProps {
   readonly set: (field: Field) => void;
   /** Left out for a field that the type cannot do without. Then its name stays, too. */
   readonly remove: (() => void) | undefined;
-  readonly kinds: readonly Kind[];
   /** The other types with a key. */
   readonly targets: readonly string[];
 }
 
 /** One field: its title and name, what it holds, and on request its limits. */
-export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) {
+export function FieldRow({ field, set, remove, targets }: FieldRowProps) {
   const { name, isRequired, schema, reference, examples } = field;
   const [isOpen, setOpen] = useState(false);
   const kind = kindOf(field);
-  const hasUnit = kinds.includes("decimal") && ["number", "integer", "decimal"].includes(kind);
+  // A field gets the kind `json` only by editing the JSON.
+  const kinds = (Object.keys(KINDS) as Kind[]).filter((one) => one !== "json" || one === kind);
+  const hasUnit = ["number", "integer", "decimal"].includes(kind);
   const put = (keyword: string, value: unknown) => set({ ...field, schema: withKeyword(schema, keyword, value) });
   const keywords = typeof schema === "object" ? schema : {};
   const text = (keyword: string) => ({
@@ -48,7 +49,7 @@ export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) 
       <label>
         <span>Data type</span>
         <select value={kind} onChange={({ currentTarget }) => set(withKind(field, currentTarget.value as Kind))}>
-          {[...new Set([...kinds, kind])].map((kind) => (
+          {kinds.map((kind) => (
             <option key={kind} value={kind}>
               {KINDS[kind].name}
             </option>

@@ -34,27 +34,27 @@ export interface Fields {
 const TEXT = { type: "string", minLength: 1 };
 const LIST = { type: "array", items: TEXT };
 
-/** What a field can hold. Those that are `later` need version 3 of the rules. */
+/** What a field can hold. */
 const ALL = {
   text: { name: "text", schema: TEXT },
   integer: { name: "whole number", schema: { type: "integer" } },
   number: { name: "number", schema: { type: "number" } },
-  decimal: { name: "long decimal", schema: { type: "string", format: "decimal" }, later: true },
-  date: { name: "date", schema: { type: "string", format: "date" }, later: true },
-  "date-time": { name: "date and time", schema: { type: "string", format: "date-time" }, later: true },
-  time: { name: "time of day", schema: { type: "string", format: "time" }, later: true },
+  decimal: { name: "long decimal", schema: { type: "string", format: "decimal" } },
+  date: { name: "date", schema: { type: "string", format: "date" } },
+  "date-time": { name: "date and time", schema: { type: "string", format: "date-time" } },
+  time: { name: "time of day", schema: { type: "string", format: "time" } },
   boolean: { name: "yes or no", schema: { type: "boolean" } },
   choice: { name: "choice", schema: { enum: [""] } },
   list: { name: "list of texts", schema: LIST },
-  organisation: { name: "organisation", schema: { ...TEXT, format: ORGANISATION }, later: true },
-  reference: { name: "reference", schema: TEXT, later: true },
-  references: { name: "list of references", schema: LIST, later: true },
+  organisation: { name: "organisation", schema: { ...TEXT, format: ORGANISATION } },
+  reference: { name: "reference", schema: TEXT },
+  references: { name: "list of references", schema: LIST },
   any: { name: "anything", schema: {} },
   json: { name: "defined in JSON", schema: {} },
 };
 
 export type Kind = keyof typeof ALL;
-export const KINDS: Readonly<Record<Kind, { name: string; schema: Keywords; later?: boolean }>> = ALL;
+export const KINDS: Readonly<Record<Kind, { name: string; schema: Keywords }>> = ALL;
 
 /** Keywords that say nothing about values. */
 const isAnnotation = (keyword: string) => /^(title|description|\$comment|x-.*)$/.test(keyword);
@@ -141,7 +141,7 @@ export function schemaOf({ fields, rest }: Fields): Readonly<Record<string, unkn
   };
 }
 
-/** The schema with the order of its fields, which the ledger would not keep otherwise. It needs version 3 of the rules. */
+/** The schema with the order of its fields, which the ledger would not keep otherwise. */
 export function orderedSchemaOf(edited: Fields): Readonly<Record<string, unknown>> {
   const { fields, rest } = edited;
   const names = fields.map(({ name }) => name);

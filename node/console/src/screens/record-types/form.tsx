@@ -6,7 +6,6 @@ import { useRef, useState } from "preact/hooks";
 import { ordered } from "../../formats/json.js";
 import { isSameSchema } from "../../formats/schema-changes.js";
 import { sentence } from "../../formats/words.js";
-import { useNodeStatus } from "../../ledger/status.js";
 import { TypeImpact } from "../../operations/impact.js";
 import { KeyFacts, keyFacts } from "../../registry/key-rules.js";
 import { isMeetable } from "../../registry/policy.js";
@@ -30,15 +29,8 @@ interface SetRecordTypeProps {
   readonly close: () => void;
 }
 
-/** The version of the rules that allows keys, formats, `x-order` and tallies. */
-const LATER_RULES = 3;
-const PRIVATE_TYPE_RULES = 4;
-const CHECK_RULES = 4;
-
 export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const registry = useRegistry();
-  const { version } = useNodeStatus().status.rules;
-  const hasLaterRules = version >= LATER_RULES;
   const [name, setName] = useState(entry?.name ?? "");
   const stateOf = (schema: api.RecordType["schema"], keyed: api.KeyRules | undefined) => {
     const { fields, rest } = fieldsOf(typeof schema === "object" ? schema : schema ? {} : { not: {} });
@@ -52,7 +44,7 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const edit = (change: Partial<Fields>) => setEdited({ ...edited, ...change });
   const setOthers = (change: OtherRules) => setEdited({ ...edited, others: { ...others, ...change } });
   const keyed = keyedOf(name, fields, others, entry);
-  const schema = hasLaterRules ? orderedSchemaOf(edited) : schemaOf(edited);
+  const schema = orderedSchemaOf(edited);
   const set_record_type = changeOf(name, { ...entry, schema, policy, checks, tally, ...(keyed && { keyed }) });
 
   const proposed = useRef<{ readonly file: File; readonly fields: readonly Field[] }>(null);
@@ -88,7 +80,7 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   }).filter(({ topic, isSaid }) => isSaid && topic !== "keys" && topic !== "signers");
   return (
     <>
-      {!entry && hasLaterRules && <SampleDrop of={sample} />}
+      {!entry && <SampleDrop of={sample} />}
       <Form
         title={entry ? `Change record type ${name}` : "Create a record type"}
         submit={entry ? "Change" : "Create"}
@@ -119,9 +111,8 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
               setEdited({ ...next, others: { ...others, ...next.others } });
             }}
             needed={[entry?.keyed?.key ?? [], entry?.indexes ?? [], others.states?.field ?? []].flat()}
-            hasLaterRules={hasLaterRules}
           />
-          {hasLaterRules && (!entry || keyed) && (
+          {(!entry || keyed) && (
             <>
               <h3>Key</h3>
               <KeyFields
@@ -139,7 +130,7 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
               set={() => setOthers({ common: !others.common })}
             />
           )}
-          {keyed && version >= PRIVATE_TYPE_RULES && (
+          {keyed && (
             <PrivacyFields
               fields={fields}
               before={entry}
@@ -167,27 +158,19 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
               />
             </>
           )}
-          {hasLaterRules && (
-            <>
-              <h3>Statements</h3>
-              <Checkbox
-                label="Keep a tally, so that statements can prove that no record is missing (cannot be turned off)"
-                checked={hasTally(set_record_type)}
-                disabled={hasTally(entry) || Boolean(keyed?.private?.readers?.length)}
-                set={setTally}
-              />
-            </>
-          )}
-          {version >= CHECK_RULES && (
-            <>
-              <h3>Checks</h3>
-              <CheckList of={checks} set={setChecks} />
-              {states?.steps.map((step, at) => {
-                const set = (checks: api.Check[]) => setOthers({ states: withStepChecks(states, at, checks) });
-                return <CheckList key={at} of={step.checks ?? []} step={step} set={set} />;
-              })}
-            </>
-          )}
+          <h3>Statements</h3>
+          <Checkbox
+            label="Keep a tally, so that statements can prove that no record is missing (cannot be turned off)"
+            checked={hasTally(set_record_type)}
+            disabled={hasTally(entry) || Boolean(keyed?.private?.readers?.length)}
+            set={setTally}
+          />
+          <h3>Checks</h3>
+          <CheckList of={checks} set={setChecks} />
+          {states?.steps.map((step, at) => {
+            const set = (checks: api.Check[]) => setOthers({ states: withStepChecks(states, at, checks) });
+            return <CheckList key={at} of={step.checks ?? []} step={step} set={set} />;
+          })}
           {kept.length > 0 && (
             <>
               <h3>Not editable here</h3>

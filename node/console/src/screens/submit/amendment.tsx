@@ -36,7 +36,7 @@ import { shapeOf, withFieldsOf } from "./form/shape.js";
 import { type Members, isSame, jsonOf, membersOf, writtenOf } from "./form/value.js";
 import { useKeyedConsent } from "./keyed-submission.js";
 import { Load } from "./load.js";
-import { DaysChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
+import { DaysChoice, USUAL_PROPOSAL_TERMS, planOf, proposalOptions } from "./plan.js";
 import { compare, sheetOfShown } from "./sheet.js";
 import { AttachmentChoice, attachedInWords, chosen, rulesOf } from "./terms.js";
 
@@ -109,7 +109,6 @@ function Editor({ type, first, read, page }: EditorProps) {
   const [edited, setEdited] = useState<Members>({});
   const [terms, setTerms] = useState<Terms>(first.holders ? { privateTo: first.holders } : {});
   const [days, setDays] = useState(USUAL_PROPOSAL_TERMS);
-  const planOf = usePlanner(terms, days);
   const [end, setEnd] = useState<{ readonly proposal?: string | undefined }>();
   // Only while this screen is shown.
   useEffect(() => void (end && end.proposal === undefined && go(...page)), [end]);
@@ -154,7 +153,7 @@ function Editor({ type, first, read, page }: EditorProps) {
       setEnd({});
     } catch (error) {
       if (!(error instanceof refusals.PolicyNotMet)) throw error;
-      const { lifetimeMs } = planOf([]).options;
+      const { lifetimeMs } = proposalOptions(terms, days);
       setEnd({ proposal: (await ledger.propose({ revise }, { ...shown.options, lifetimeMs })).id });
     }
   };
@@ -166,7 +165,7 @@ function Editor({ type, first, read, page }: EditorProps) {
       const { verdicts, parties, outsiders, effects } = await compare(ledger, sheet, [row]);
       if (verdicts[0]?.refusal) throw new BadFields(new Map(verdicts[0].errors));
       if (verdicts[0]?.status !== "changed") throw new Error("This changes nothing.");
-      return { sheet, agreed: verdicts, plan: planOf(parties), outsiders, effects };
+      return { sheet, agreed: verdicts, plan: planOf(parties, terms, days), outsiders, effects };
     };
     const shown = await ask(withoutDefault(await offerOf(hasMoves(type), review, ({ effects }) => effects)));
     if (!shown) return;

@@ -14,7 +14,7 @@ import { Mark, Notice, ResourceView } from "../../ui/notice.js";
 import type { Batch } from "./batch.js";
 import { NO_SET_TIME, useKeyedSubmission } from "./keyed-submission.js";
 import type { Load } from "./load.js";
-import { PlanChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
+import { PlanChoice, USUAL_PROPOSAL_TERMS, planOf } from "./plan.js";
 import { FORCEABLE, PublicationChoice, publicationProblem, usePublication } from "./publication.js";
 import { Rows } from "./rows.js";
 import { type Verdict, compare, statusOf } from "./sheet.js";
@@ -59,7 +59,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const [changed, refused] = [having("changed"), having("refused")];
   const agreed = all.filter(({ status }) => status === "new" || status === "changed");
   const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
-  const plan = usePlanner(terms, chosen)(parties);
+  const plan = planOf(parties, terms, chosen);
   const bad = batch.bad + refused.length;
   const isAny = (kind: string) => refused.some(({ refusal }) => refusal?.kind === kind);
   const pays = answer?.effects.payments.some(({ kind, upon }) => upon !== null && ["pay", "reserve"].includes(kind));

@@ -20,7 +20,7 @@ import { NO_SET_TIME, useKeyedSubmission } from "./keyed-submission.js";
 import type { Load } from "./load.js";
 import { partiesOf } from "./parties.js";
 import { type Runs, usePlainSubmission } from "./plain-submission.js";
-import { DaysChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
+import { DaysChoice, USUAL_PROPOSAL_TERMS, planOf } from "./plan.js";
 import { PUBLIC_ONLY } from "./publication.js";
 import { compare, holdersOf, mayBePublic } from "./sheet.js";
 import { rulesOf } from "./terms.js";
@@ -48,11 +48,10 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
   /** Whether the person means to publish a record that may be private. Undefined for other records. */
   const [isPublicOnly, setPublicOnly] = useState<boolean>();
   const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
-  const planOf = usePlanner(terms, chosen);
   const [sendPlain, sendKeyed] = [usePlainSubmission(), useKeyedSubmission()];
   const submitPlain = async (value: unknown) => {
     const rows = [{ place: "The record", value, fault: null }];
-    const plan = planOf(type?.policy && isAtHome ? await partiesOf(ledger, terms, rows) : []);
+    const plan = planOf(type?.policy && isAtHome ? await partiesOf(ledger, terms, rows) : [], terms, chosen);
     if (plan.problem !== undefined) throw new Error(plan.problem);
     const runs = await sendPlain({ rows, plan, terms, fields: type?.fields, columns: [] });
     if (typeof runs !== "object") return;
@@ -75,7 +74,13 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
       );
     }
     if (refusal) throw new BadFields(new Map(errors));
-    const loading = await sendKeyed({ sheet, agreed: verdicts, plan: planOf(parties), outsiders, effects });
+    const loading = await sendKeyed({
+      sheet,
+      agreed: verdicts,
+      plan: planOf(parties, terms, chosen),
+      outsiders,
+      effects,
+    });
     loading?.follow(() => loading.isDone && !loading.error && begun.delete(type));
     if (loading) load(loading);
   };

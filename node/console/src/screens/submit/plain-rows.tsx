@@ -13,7 +13,7 @@ import { Mark, Notice, ResourceView } from "../../ui/notice.js";
 import type { Batch } from "./batch.js";
 import { partiesOf } from "./parties.js";
 import { type Runs, usePlainSubmission, warningOf } from "./plain-submission.js";
-import { PlanChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
+import { PlanChoice, USUAL_PROPOSAL_TERMS, planOf } from "./plan.js";
 import { fieldsOf } from "./row.js";
 import { Rows } from "./rows.js";
 import { useAnswer } from "./use-answer.js";
@@ -49,7 +49,7 @@ export function PlainRows({ batch, type, terms, begin }: PlainRowsProps) {
   const ask = async () => (isAsked ? partiesOf(ledger, terms, batch.ready) : []);
   const { answer = [], isCurrent, loaded, again } = useAnswer(batch, ask, [isAsked, type, terms.privateTo?.join()]);
   const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
-  const plan = usePlanner(terms, chosen)(isCurrent ? answer : []);
+  const plan = planOf(isCurrent ? answer : [], terms, chosen);
   const submit = async () => {
     const shown = { plan, terms, fields: type?.fields, columns: fieldsOf(batch.columns) };
     const runs = await send({ rows: batch.ready, file: batch.file?.name, ...shown });

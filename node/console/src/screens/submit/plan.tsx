@@ -4,7 +4,6 @@ import type { Parties, Per } from "minidlt/browser";
 
 import { counted } from "../../formats/words.js";
 import type { Terms } from "../../journal/store.js";
-import { useHasAgreementRules } from "../../ledger/proposals.js";
 
 const DAY_MS = 86_400_000;
 const USUAL_DAYS = 14;
@@ -29,17 +28,17 @@ export interface Plan {
   readonly problem: string | undefined;
 }
 
-export function usePlanner({ privateTo, keepForMs }: Terms, chosen: ProposalTerms): (sets: readonly Parties[]) => Plan {
-  const hasRules = useHasAgreementRules();
-  const days = hasRules ? chosen.days : 1;
+/** What the client needs to make proposals on these terms. */
+export function proposalOptions({ privateTo, keepForMs }: Terms, { per, days }: ProposalTerms): Plan["options"] {
   // The client leaves a private record half of its time on the ledger.
   const lifetimeMs = Math.min(days * DAY_MS, (keepForMs ?? Infinity) / 2);
-  const problem = [
-    !(days >= 1 && days <= MAX_DAYS) && `Allow 1 to ${MAX_DAYS} days for signing.`,
-    privateTo && !hasRules && "Others must sign these private records. That needs version 3 of the rules.",
-  ].find((text) => typeof text === "string");
-  const options = { per: privateTo ? "row" : chosen.per, lifetimeMs };
-  return (sets) => ({ sets, options, problem: sets.length > 0 ? problem : undefined });
+  return { per: privateTo ? "row" : per, lifetimeMs };
+}
+
+export function planOf(sets: readonly Parties[], terms: Terms, chosen: ProposalTerms): Plan {
+  const isValid = sets.length === 0 || (chosen.days >= 1 && chosen.days <= MAX_DAYS);
+  const problem = isValid ? undefined : `Allow 1 to ${MAX_DAYS} days for signing.`;
+  return { sets, options: proposalOptions(terms, chosen), problem };
 }
 
 interface PlanChoiceProps {
@@ -75,7 +74,6 @@ export function PlanChoice({ plan, isPrivate, chosen, choose }: PlanChoiceProps)
 }
 
 export function DaysChoice({ chosen, choose }: Pick<PlanChoiceProps, "chosen" | "choose">) {
-  if (!useHasAgreementRules()) return null;
   return (
     <label>
       Days to sign, at most {MAX_DAYS}

@@ -6,16 +6,12 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { sizeInWords } from "../../formats/words.js";
 import type { Terms } from "../../journal/store.js";
 import { useSession } from "../../ledger/session.js";
-import { useNodeStatus } from "../../ledger/status.js";
 import { entriesInWords } from "../../registry/key-rules.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
 import { Checkbox } from "../../ui/inputs.js";
 import type { Rules } from "./reader.js";
 
 const DAY_MS = 86_400_000;
-/** The version of the rules that allows private records. */
-const PRIVATE_RULES = 2;
-const DOCUMENT_RULES = 3;
 
 /** What a person chose: with `undefined`, they chose that there is no such term. */
 export type Choice = { readonly [Name in keyof Terms]: Terms[Name] | undefined };
@@ -27,9 +23,7 @@ interface TermsProps {
 
 /** Few records need any of it, so it is folded away. It never hides that records are private, or have files. */
 export function TermsChoice({ terms, choose }: TermsProps) {
-  const version = useNodeStatus().status?.rules.version;
   const [isOpen, setOpen] = useState(false);
-  const canBePrivate = version === undefined || version >= PRIVATE_RULES;
   const isUnusual = terms.privateTo !== undefined || terms.attachments !== undefined;
   useLayoutEffect(() => {
     if (isUnusual) setOpen(true);
@@ -46,7 +40,6 @@ export function TermsChoice({ terms, choose }: TermsProps) {
             Who gets the records
             <select
               value={terms.privateTo ? "some" : "all"}
-              disabled={!canBePrivate}
               onChange={({ currentTarget: { value } }) => {
                 const some = value === "some" ? [] : undefined;
                 choose({ privateTo: some, attachments: undefined, keepForMs: undefined });
@@ -55,9 +48,8 @@ export function TermsChoice({ terms, choose }: TermsProps) {
               <option value="all">All members</option>
               <option value="some">Only some organisations</option>
             </select>
-            {!canBePrivate && "Private records need version 2 of the rules."}
           </label>
-          {!terms.privateTo && (version ?? 0) >= DOCUMENT_RULES && <AttachmentChoice terms={terms} choose={choose} />}
+          {!terms.privateTo && <AttachmentChoice terms={terms} choose={choose} />}
         </div>
         {terms.privateTo && (
           <WithRegistry>

@@ -70,7 +70,7 @@ export function Custody({ id, row: { terms: secret, key, owner }, again }: Custo
         </button>
         <span class="quiet small">
           Permanently deletes the record {isKeyed && "and all its revisions "}from all holders. An admin of each must
-          approve: {holders.join(", ")}. {isKeyed && "From rules version 5 on, former holders keep their revisions."}
+          approve: {holders.join(", ")}. {isKeyed && "Former holders keep their revisions."}
         </span>
       </div>
     </section>

@@ -17,7 +17,7 @@ import { Mark, Notice, ResourceView } from "../../../ui/notice.js";
 import { usePage } from "../../../ui/pager.js";
 import { NO_SET_TIME, useKeyedSubmission } from "../keyed-submission.js";
 import type { Load } from "../load.js";
-import { USUAL_PROPOSAL_TERMS, usePlanner } from "../plan.js";
+import { USUAL_PROPOSAL_TERMS, planOf } from "../plan.js";
 import { PublicationChoice, usePublication } from "../publication.js";
 import { type Sheet, compare, statusOf } from "../sheet.js";
 import { type Parties, useParties } from "./parties.js";
@@ -140,7 +140,7 @@ interface OutcomeProps extends DocumentsProps {
 
 function Outcome({ files, setFiles, terms, begin, reading, sheet, answer }: OutcomeProps) {
   const send = useKeyedSubmission();
-  const plan = usePlanner(terms, USUAL_PROPOSAL_TERMS)(answer.parties);
+  const plan = planOf(answer.parties, terms, USUAL_PROPOSAL_TERMS);
   const [amend, setAmend] = useState(false);
   const items = [
     ...reading.refusals.map(({ file, error }) => ({ file, status: "refused", text: error.message })),

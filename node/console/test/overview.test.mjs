@@ -11,6 +11,8 @@ const { TEST_VICTIM: victim, TEST_WITHIN_MS: within = 3000 } = process.env;
 
 const HOUR = 3_600_000;
 const WHY = "it cannot be reached: Connection refused (os error 111)";
+/** A version of the rules that no network has, so that no policy or proposal names it. */
+const FUTURE = 99;
 const lost = (peer) => Object.assign(peer, { state: "disconnected", height: null, last_error: WHY });
 
 /** Waits until such a response has ended. A response's `finished` has no timeout, and hangs if it is cancelled. */
@@ -99,8 +101,26 @@ const CASES = {
     says: [/cannot renew its certificate/, /Reason: the CA does not answer/],
   },
   "rules to agree on": {
-    change: ({ rules }) => Object.assign(rules, { version: 1, known: 7 }),
-    says: [/can agree on version 7 of the rules/, /^Propose version 7$/],
+    change: ({ rules }) => (rules.known = FUTURE),
+    says: [`can agree on version ${FUTURE} of the rules`, `Propose version ${FUTURE}`],
+    omits: /refuses all work on records/,
+  },
+  "retired rules, and how to adopt newer ones": {
+    change: ({ rules }) => Object.assign(rules, { version: 5, known: FUTURE }),
+    says: [/^This ledger is on version 5 of the rules\..* refuses all work on records/, `Propose version ${FUTURE}`],
+    // It is said only once.
+    omits: /can agree on version.*can agree on version/s,
+  },
+  "retired rules whose successor waits for a validator": {
+    change: ({ rules, peers }) =>
+      Object.assign(rules, {
+        version: 1,
+        known: FUTURE,
+        agreed: [{ version: FUTURE, from: 0 }],
+        waits_for: [peers[2]],
+      }),
+    says: [/refuses all work on records/, /is approved and will take effect automatically\. Waiting for node3@Org04/],
+    omits: /Propose version/,
   },
   "a clock that is wrong": {
     change: ({ peers }) => (peers[1].clock_ahead_ms = -12_000),
@@ -161,11 +181,11 @@ describe("the overview", { skip }, () => {
 
   test("has an admin sign the consent to newer rules", async () => {
     const page = await people.reset("admin", "overview");
-    await showWith(page, ({ node, rules }) => Object.assign(rules, { version: 1, known: 7, left_behind: [node] }));
-    await page.getByRole("button", { name: "Propose version 7" }).click();
-    const dialog = page.getByRole("dialog", { name: "Agree on version 7 of the rules" });
+    await showWith(page, ({ node, rules }) => Object.assign(rules, { version: 1, known: FUTURE, left_behind: [node] }));
+    await page.getByRole("button", { name: `Propose version ${FUTURE}` }).click();
+    const dialog = page.getByRole("dialog", { name: `Agree on version ${FUTURE} of the rules` });
     await dialog.getByText("It would leave behind node0@Org01.").waitFor();
-    await dialog.getByText("rules.7").first().waitFor();
+    await dialog.getByText(`rules.${FUTURE}`).first().waitFor();
   });
 
   test("does not call old numbers current if the node refuses to tell new ones", async () => {
@@ -189,7 +209,7 @@ describe("the overview", { skip }, () => {
 
   test("keeps what is being read when something else is to be signed", async () => {
     const page = await open(browser, beside("admin"), "overview");
-    await showWith(page, ({ rules }) => Object.assign(rules, { version: 1, known: 7 }));
+    await showWith(page, ({ rules }) => (rules.known = FUTURE));
     let goOn;
     const held = new Promise((resolve) => (goOn = resolve));
     const hold = async (route) => {
@@ -199,7 +219,7 @@ describe("the overview", { skip }, () => {
     // Only the first question: the next screen asks the same.
     await page.route("**/v1/policies", hold, { times: 1 });
     const asked = page.waitForRequest("**/v1/policies");
-    await page.getByRole("button", { name: "Propose version 7" }).click();
+    await page.getByRole("button", { name: `Propose version ${FUTURE}` }).click();
     const request = await asked;
     // A response's `finished` has no timeout, and never resolves if its request is cancelled.
     const end = (event) => page.waitForEvent(event, (one) => one === request);

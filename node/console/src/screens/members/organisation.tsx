@@ -2,7 +2,9 @@ import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { nameOf } from "../../formats/words.js";
+import { canReplaceRecoveryKey } from "../../ledger/rules.js";
 import { hasRole, useSession } from "../../ledger/session.js";
+import { useNodeStatus } from "../../ledger/status.js";
 import { History } from "../../operations/history.js";
 import { CertificateView } from "../../registry/certificate-view.js";
 import { StatusMark } from "../../registry/members.js";
@@ -20,6 +22,7 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
   const session = useSession();
   const sign = useSigning();
   const registry = useRegistry();
+  const { rules } = useNodeStatus().status;
   const entry = registry.organisations.find((organisation) => organisation.name === name);
   const { edited, edit, close } = useEditor<api.Organisation>();
   if (entry === undefined) return <Notice>There is no organisation {name}.</Notice>;
@@ -32,7 +35,7 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
   const host = hosting?.host;
   const replaceKey = async (admin: api.User, at: string) => {
     const join = await replaceRecoveryKey(session.initialStatus.network.id, admin, at);
-    await sign({ warning: "Keep the saved key offline. This needs rules version 5.", what: { change: { join } } });
+    await sign({ warning: "Keep the saved key offline.", what: { change: { join } } });
   };
   return (
     <>
@@ -67,7 +70,9 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
         {isAdmin && !edited && (
           <div class="row">
             {isOwn && ca && <button {...edit(entry)}>Replace the CA</button>}
-            {me && host && <button onClick={() => void replaceKey(me, host)}>Replace the recovery key</button>}
+            {me && host && canReplaceRecoveryKey(rules) && (
+              <button onClick={() => void replaceKey(me, host)}>Replace the recovery key</button>
+            )}
             {isOwn && former_ca && (
               <button
                 onClick={() =>

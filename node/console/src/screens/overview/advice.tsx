@@ -6,6 +6,7 @@ import type { ComponentChildren } from "preact";
 import { listsOf } from "../../formats/lists.js";
 import { counted, nameOf } from "../../formats/words.js";
 import { otherNodesAdvice } from "../../ledger/other-nodes.js";
+import { areRetired } from "../../ledger/rules.js";
 import { useSession } from "../../ledger/session.js";
 import { type NodeState, isResponding, refusalOf } from "../../ledger/status.js";
 import type { Tone } from "../../ui/notice.js";
@@ -33,6 +34,7 @@ export function Warnings({ nodeState }: { readonly nodeState: NodeState }) {
   const items = status
     ? [
         ...fork(status),
+        ...retiredRules(status),
         ...lies(status),
         ...keepers(status),
         ...certificates(status, certificate ?? null),
@@ -46,10 +48,10 @@ export function Warnings({ nodeState }: { readonly nodeState: NodeState }) {
 
 /** What the members can decide whenever they want. */
 export function Decisions({ status }: { readonly status: api.Status }) {
-  const { version, known, agreed } = status.rules;
-  if (known <= version) return null;
-  const isAgreed = agreed.some((agreed) => agreed.version === known);
-  return <Items title="To decide" items={[isAgreed ? agreedRules(status) : newRules(status)]} />;
+  const { rules } = status;
+  // Retired rules are among the warnings.
+  if (rules.known <= rules.version || areRetired(rules)) return null;
+  return <Items title="To decide" items={[adoption(rules)]} />;
 }
 
 function Items({ title, items }: { readonly title: string; readonly items: readonly Item[] }) {
@@ -204,15 +206,32 @@ function node({ voting, fork, indexes, private_lacking, certificates: { renewal 
   return items;
 }
 
-function newRules({ rules: { known, left_behind } }: api.Status): Item {
-  return {
-    what: `The members can agree on version ${known} of the rules.`,
-    todo: `It enables the features of the new release and cannot be undone. ${behind(left_behind)}`,
-    button: <RulesProposal version={known} warning={behind(left_behind)} />,
-  };
+function retiredRules({ rules }: api.Status): Item[] {
+  if (!areRetired(rules)) return [];
+
+  const { what, todo, button } = adoption(rules);
+  return [
+    {
+      tone: "warn",
+      what:
+        `This ledger is on version ${rules.version} of the rules. Until the members adopt newer rules, this node ` +
+        "refuses all work on records and all calls of contracts. Members and policies can still be changed.",
+      todo: `${what} ${todo}`,
+      button,
+    },
+  ];
 }
 
-function agreedRules({ rules: { known, waits_for, left_behind } }: api.Status): Item {
+/** How far the members are with the newest rules, and the next step. */
+function adoption({ known, agreed, waits_for, left_behind }: api.RulesStatus) {
+  if (!agreed.some(({ version }) => version === known)) {
+    return {
+      what: `The members can agree on version ${known} of the rules.`,
+      todo: `It enables the features of the new release and cannot be undone. ${behind(left_behind)}`,
+      button: <RulesProposal version={known} warning={behind(left_behind)} />,
+    };
+  }
+
   const waits = waits_for.length > 0 ? `Waiting for ${listed(waits_for.map(nameOf))} to connect or upgrade. ` : "";
   return {
     what: `Version ${known} of the rules is approved and will take effect automatically.`,

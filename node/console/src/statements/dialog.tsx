@@ -67,10 +67,7 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
     const others = ((given.get("others") ?? "") as string).split(",").map((other) => other.trim());
     const disclose = [...(given.getAll("field") as string[]), ...others].filter(Boolean);
     const statement = await fetch({ disclose, onProgress, signal: end.signal }, given);
-    save(
-      `${name}.${format}`,
-      format === "html" ? await printable(statement.file, genesis, { format: 2 }) : statement.file,
-    );
+    save(`${name}.${format}`, format === "html" ? await printable(statement.file, genesis) : statement.file);
     setMade(statement);
   };
   return (

@@ -21,7 +21,7 @@ export async function compare(
 ) {
   const rows = contents.map((content) => ({ content, revision, owner }));
   const asked = { rows, cancel, insist: true, compute: "unchanged", ...(holders && { holders, private: true }) };
-  const path = `/v1/record-types/${type}/compare?knows_versions=true`;
+  const path = `/v1/record-types/${type}/compare`;
   const all = rows[0] ? (await send<api.ComparedRows>("POST", path, asked)).rows : [];
   // Each is signed alone, so no other row can fund it.
   return all.map((row): api.ComparedRow =>

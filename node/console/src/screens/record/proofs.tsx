@@ -52,7 +52,7 @@ function Printout({ record, type }: Omit<ProofsProps, "title">) {
   const fields = Object.keys(record.content).filter((field) => !type.keyed?.key.includes(field));
   const download = async () => {
     const proof = await recordsOf(await provable(ledger, record), record.address).prove(record.name, { disclose });
-    save(`${record.type}-${record.name}.html`, await printable(proof.text, proof.genesis, { format: 2 }));
+    save(`${record.type}-${record.name}.html`, await printable(proof.text, proof.genesis));
   };
   return (
     <section class="stack" aria-label="Printable file">

@@ -53,7 +53,7 @@ async function askNode(type: RecordType, content: Fields, signal: AbortSignal): 
   signal.throwIfAborted();
 
   const asked = { rows: [{ content }], insist: true, compute: "empty", private: type.keyed?.private !== undefined };
-  const path = `/v1/record-types/${type.name}/compare?knows_versions=true`;
+  const path = `/v1/record-types/${type.name}/compare`;
   // A record that is half written may be refused.
   const answer = await send<api.ComparedRows>("POST", path, asked).catch(() => undefined);
   return withComputed({}, answer?.rows[0]);

@@ -15,9 +15,9 @@ use crate::{
 const BALANCES: &str =
     "select account, asset, balance, reserved, credit_limit, available, cast(frozen as integer)
                         from ledger_balances order by 1, 2";
-/// A logical replica stops when its table gets this column.
 const EXTENDED_TABLES: &str = "select table_name from information_schema.columns
-                               where table_name like '%_postings' and column_name = 'control'";
+                               where table_name like '%_postings' and column_name = 'control'
+                               order by 1 desc";
 
 fn start(keeper: Option<&str>) -> Site {
     let site = Site::start(json!({}));
@@ -113,7 +113,12 @@ fn copies_follow_the_authority(site: Site, keeper: Option<&str>) -> Site {
         })
     };
     update(&site, flags);
-    assert_eq!(site.query(POSTGRES, EXTENDED_TABLES), "");
+    let private_table = if keeper.is_some() { "\nledger_private_postings" } else { "" };
+    assert_eq!(
+        site.query(POSTGRES, EXTENDED_TABLES),
+        format!("ledger_public_postings{private_table}")
+    );
+
     submit(cluster, "limit", &[json!({"id": "EUR", "sum": 100}), json!({"id": "USD", "sum": 7})]);
     submit(cluster, "charge", &[charge("A", 70.1, "done"), charge("B", 20.0, "held")]);
     close(&site, "2024-11-30");
@@ -151,7 +156,6 @@ fn copies_follow_the_authority(site: Site, keeper: Option<&str>) -> Site {
     update(&site, flags);
     site.both_give("select count(*) from ledger_balances where frozen", "0");
     let table = if keeper.is_some() { "ledger_private_postings" } else { "ledger_public_postings" };
-    assert_eq!(site.query(POSTGRES, EXTENDED_TABLES), table);
     for to in [POSTGRES, SQLITE] {
         site.mirror(to, &format!("--verify{flags}"), 0, "are what the ledger says");
         site.query(
@@ -242,18 +246,6 @@ fn check_events(receiver: &mut Receiver) {
 }
 
 #[test]
-#[ignore = "wrong result: it demands that a new mirror lacks the columns for controls"]
-fn copies_of_a_public_book_have_its_controls_and_dates() {
-    check_public_copies(start(None));
-}
-
-#[test]
-#[ignore = "wrong result: it demands that a new mirror lacks the columns for controls"]
-fn copies_of_a_private_book_have_its_controls_and_dates() {
-    check_private_copies(start(Some("Org01")));
-}
-
-#[test]
 #[ignore = "full"]
 fn public_copies_have_controls_and_dates_even_if_an_earlier_release_made_them() {
     let site = start(None);
@@ -278,6 +270,7 @@ fn drop_later_columns(site: &Site, flags: &str, tables: &[&str]) {
             site.query(POSTGRES, &format!("alter table {table} drop column {column} cascade"));
         }
     }
+    site.mirror(POSTGRES, &format!("--verify{flags}"), 1, "run minidlt mirror on it first");
 }
 
 fn check_public_copies(site: Site) {

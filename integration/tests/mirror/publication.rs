@@ -17,6 +17,7 @@ const SECOND_LAYOUT: [&str; 7] = [
 ];
 /// What a subscriber must have.
 const PUBLISHED_COLUMNS: &str = "select tablename, attnames from pg_publication_tables order by 1";
+const NEW_COLUMNS_OF_POSTINGS: &str = ",date,forced,control,control_change,control_after";
 const GAP: &str = "insert into ledger_private_gaps values ('lost', 1, null, 'cash', false)";
 /// PostgreSQL would refuse to update these tables, or to delete from them.
 const WITHOUT_IDENTITY: &str = "select tablename from pg_publication_tables join pg_class c on \
@@ -45,7 +46,10 @@ fn upgraded_with_gap() -> Site {
     site.server.administer_in("ledger", "create publication warehouse for all tables");
     let published = site.server.query(PUBLISHED_COLUMNS);
     site.mirror(POSTGRES, "--once --private", 0, "has all blocks");
-    assert_eq!(site.server.query(PUBLISHED_COLUMNS), published);
+    let upgraded = site.server.query(PUBLISHED_COLUMNS);
+    assert_eq!(upgraded.matches(NEW_COLUMNS_OF_POSTINGS).count(), 2, "{upgraded}");
+    assert_eq!(upgraded.replace(NEW_COLUMNS_OF_POSTINGS, ""), published);
+
     site.server.query(GAP);
     assert_cash_is_unknown(&site);
     site
@@ -66,7 +70,7 @@ fn assert_cash_is_unknown(site: &Site) {
 
 #[test]
 #[ignore = "full"]
-fn upgrade_asks_nothing_of_subscribers_or_standbys() {
+fn upgrade_asks_subscribers_only_for_columns_of_postings_and_standbys_for_nothing() {
     let mut site = upgraded_with_gap();
     site.server.become_standby();
     assert_eq!(site.server.query("select count(*) from ledger_balances"), "0");

@@ -11,8 +11,6 @@ use crate::{
     holding::PrivateStorage,
     layout::{self, GAPS, POSTINGS, PRIVATE_POSTINGS},
     posting_columns,
-    row::SqlRow,
-    table::Table,
 };
 
 const PRIVATE_TABLES: &str = include_str!("layout/private-books.sql");
@@ -45,26 +43,30 @@ const ANY_RECORD: RecordSource = RecordSource {
     left join ledger_commitments c on c.id = p.private_id",
 };
 
-/// Takes a copy from layout 2 to layout 3: wholly, or not at all. No row changes.
-pub async fn migrate(database: &Database, is_new: bool) -> Result<(), MirrorError> {
-    if layout::version(database).await? > 2 {
+/// Takes a copy from layout 2 to layout 3: wholly, or not at all. No row changes. In PostgreSQL, a
+/// copy with a later layout may still lack columns of postings, and gets them too.
+pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
+    let has_second_layout = layout::version(database).await? <= 2;
+    let incomplete_tables = posting_columns::tables_without(database).await?;
+    if !has_second_layout && incomplete_tables.is_empty() {
         return Ok(());
     }
-    let dialect = database.dialect();
+
     let has_private = database.has(PRIVATE_POSTINGS.name).await?;
-    if is_new && dialect == Dialect::Postgres {
-        database.execute_atomically(&posting_columns::add_to(POSTINGS)).await?;
-    }
-    let mut script = prepare_views(dialect) + &prepare_columns(dialect, POSTINGS);
     if has_private {
-        script += &prepare_columns(dialect, PRIVATE_POSTINGS);
         add_gaps(database).await?;
     }
+
+    let dialect = database.dialect();
+    let mut script = prepare_views(dialect);
+    script.extend(incomplete_tables.into_iter().map(posting_columns::add_to));
     script += &views(database, has_private).await?;
-    if dialect == Dialect::Postgres {
-        script += layout::REPLICA_IDENTITY;
+    if has_second_layout {
+        if dialect == Dialect::Postgres {
+            script += layout::REPLICA_IDENTITY;
+        }
+        script += include_str!("layout/3.sql");
     }
-    script += include_str!("layout/3.sql");
     database.execute_atomically(&dialect.of(&script)).await
 }
 
@@ -90,36 +92,8 @@ pub async fn add_private(database: &Database, storage: PrivateStorage) -> Result
     if storage == PrivateStorage::Database {
         script += &prepare_views(dialect);
     }
-    let public = posting_columns::source(database, POSTINGS).await?;
-    script += &views_of(database, &public, Some(PRIVATE_POSTINGS.name)).await?;
+    script += &views(database, true).await?;
     database.execute_atomically(&storage.of(&dialect.of(&script))).await
-}
-
-/// Inserts rows within the caller's transaction. A table of postings first gets the columns that
-/// they need.
-pub async fn insert(
-    database: &Database,
-    table: Table,
-    rows: &mut [SqlRow],
-) -> Result<(), MirrorError> {
-    if rows.is_empty() {
-        return Ok(());
-    }
-    if let Some(stored) = posting_columns::fit(database, table, rows).await? {
-        return database.insert(stored, rows).await;
-    }
-    database.execute(&posting_columns::add_to(table)).await?;
-    let has_private = database.has(PRIVATE_POSTINGS.name).await?;
-    database.execute(&views(database, has_private).await?).await?;
-    database.insert(table, rows).await
-}
-
-/// In PostgreSQL, a table that exists may have subscribers.
-fn prepare_columns(dialect: Dialect, postings: Table) -> String {
-    match dialect {
-        Dialect::Postgres => String::new(),
-        Dialect::Sqlite => posting_columns::add_to(postings),
-    }
 }
 
 /// SQLite cannot replace a view, and PostgreSQL cannot drop one on which users have built.
@@ -131,23 +105,10 @@ fn prepare_views(dialect: Dialect) -> String {
 }
 
 async fn views(database: &Database, has_private: bool) -> Result<String, MirrorError> {
-    let public = posting_columns::source(database, POSTINGS).await?;
-    let private = posting_columns::source(database, PRIVATE_POSTINGS).await?;
-    views_of(database, &public, has_private.then_some(&private)).await
-}
-
-/// `public` and `private` are what the views select their postings from.
-async fn views_of(
-    database: &Database,
-    public: &str,
-    private: Option<&str>,
-) -> Result<String, MirrorError> {
-    let has_private = private.is_some();
-    let private = private.unwrap_or_default();
     let record = if has_private { ANY_RECORD } else { PUBLIC_RECORD };
-    let mut frozen = is_frozen(public);
+    let mut frozen = is_frozen(POSTINGS.name);
     if has_private {
-        frozen += &format!(" or {}", is_frozen(private));
+        frozen += &format!(" or {}", is_frozen(PRIVATE_POSTINGS.name));
     }
     Ok(include_str!("layout/journal.sql")
         .replace("{rights}", if has_private { " with (security_invoker)" } else { "" })
@@ -157,8 +118,6 @@ async fn views_of(
         )
         .replace("{failure}", &gaps::failure(database.dialect()))
         .replace("{gaps}", gaps::source(database).await?)
-        .replace("{public_postings}", public)
-        .replace("{private_postings}", private)
         .replace("{record_columns}", record.columns)
         .replace("{record_join}", record.join)
         .replace("{is_frozen}", &frozen))

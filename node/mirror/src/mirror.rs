@@ -19,7 +19,7 @@ use crate::{
     error::{Fault, MirrorError},
     feed::{Delivery, Feed, FeedEvent},
     holding::PrivateStorage,
-    layout::{self, CHAIN, REGISTRY},
+    layout::{self, CHAIN},
     private::Contents,
     query::LocalCopy,
     registry,
@@ -123,9 +123,8 @@ impl Mirror {
     async fn open(&mut self) -> Result<Writer, MirrorError> {
         let database = Database::open(&self.target, Access::Write).await?;
         let lineage = Lineage::of(&self.session.user.genesis);
-        let is_new = layout::version(&database).await? == 0;
         layout::migrate(&database).await?;
-        book_layout::migrate(&database, is_new).await?;
+        book_layout::migrate(&database).await?;
         layout::check_network(&database, &lineage).await?;
 
         // A restored file may have lost its mode. Access for a group is taken as intended.
@@ -164,7 +163,8 @@ impl Mirror {
         Ok(Writer { database, feed, views, contents, began, caught_up_at: None })
     }
 
-    /// Deletes the rows that must be copied again, but only while a node can provide them.
+    /// Deletes the rows that must be copied again, but only while a node can provide them. That
+    /// completes the step to layout 4.
     async fn delete_blocks_to_redo(&mut self, database: &Database) -> Result<(), MirrorError> {
         if let Some(height) = self.redo_from {
             self.session.first_answering().await?;
@@ -180,7 +180,7 @@ impl Mirror {
                  without knowing their rules"
             ));
         }
-        Ok(())
+        layout::fourth::migrate(database).await
     }
 }
 
@@ -263,11 +263,8 @@ impl Writer {
         loop {
             let batch = &mut delivery.batch;
             for table in CHAIN {
-                let mut rows = batch.take(table, database).await?;
-                book_layout::insert(database, table, &mut rows).await?;
-                if table == REGISTRY && !rows.is_empty() {
-                    layout::fourth::migrate(database).await?;
-                }
+                let rows = batch.take(table, database).await?;
+                database.insert(table, &rows).await?;
                 if let Some(contents) = self.contents.as_mut().filter(|_| !rows.is_empty()) {
                     contents.heed(database, table, &rows).await?;
                 }

@@ -19,7 +19,6 @@ use crate::{
     error::{Fault, MirrorError},
     layout::POSTINGS,
     links::Referrer,
-    posting_columns,
     row::{Cells, Place, SqlRow, cells_at},
     table::Table,
 };
@@ -119,7 +118,7 @@ impl Balances {
         (height, position): Place,
         ids: BTreeSet<&BalanceId>,
     ) -> Result<Self, MirrorError> {
-        let source = posting_columns::source(database, table).await?;
+        let source = table.name;
         let latest = ["balance_after", "reserved_after", "control_after"].map(|column| {
             format!(
                 "coalesce((select p.{column} from {source} p where (p.height, p.position) < ({height}, {position})

@@ -491,8 +491,8 @@ impl Contents {
                 }
                 None => None,
             };
-            if let Some(mut rows) = rows {
-                book_layout::insert(database, PRIVATE_POSTINGS, &mut rows).await?;
+            if let Some(rows) = rows {
+                database.insert(PRIVATE_POSTINGS, &rows).await?;
                 database
                     .insert(PRIVATE_EXTRACTS, &[Cells::default().plain(holding.id).row()])
                     .await?;

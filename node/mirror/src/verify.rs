@@ -16,7 +16,6 @@ use crate::{
     feed::{Delivery, Feed, FeedEvent},
     gaps,
     layout::{self, BLOCKS, CHAIN, IS_COPIED, PRIVATE, PRIVATE_POSTINGS},
-    posting_columns,
     private::{holdings, rows},
     purges::is_held,
     purges::{KEPT, kept},
@@ -261,17 +260,12 @@ impl Check<'_> {
         mut rows: Vec<SqlRow>,
         condition: &str,
     ) -> Result<(), MirrorError> {
-        let Some(stored) = posting_columns::fit(self.database, table, &mut rows).await? else {
-            self.note(table, &rows[0], "the table lacks the columns for dates and controls");
-            return Ok(());
-        };
-
-        let Table { name, columns, key } = stored;
+        let Table { name, columns, key } = table;
         let order = table.column_names().take(key).collect::<Vec<_>>().join(", ");
         let most = rows.len() + MOST_NAMED;
         let select =
             format!("select {columns} from {name} where {condition} order by {order} limit {most}");
-        self.database.normalise(stored, &mut rows).await?;
+        self.database.normalise(table, &mut rows).await?;
         self.verdict.rows += rows.len() as u64;
 
         let mut expected: BTreeMap<&[Option<String>], &SqlRow> =

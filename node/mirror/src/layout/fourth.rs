@@ -1,23 +1,25 @@
 //! The step to layout 4, which changes no table.
 //!
-//! Release 0.5.0 copies blocks of rules 6 as if they had rules 5, so their rows may be wrong. A copy
-//! gets layout 4 with its first such block, and that release then refuses it. Until then, both
-//! releases can use it.
+//! Release 0.5.0 copies blocks of rules 6 as if they had rules 5, so their rows may be wrong. Those
+//! blocks are copied again, and layout 4 says that this has been done.
 
 use minidlt_protocol::types::{Height, RulesVersion};
 
 use super::{PRIVATE_LINKS_STEP, version};
 use crate::{database::Database, error::MirrorError};
 
-/// Takes the step if it is due, within the transaction that has written entries of the registry.
+/// Takes the step if it is due. The rows from [`first_block_beyond_layout`] on must be gone.
 pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
-    if first_block_beyond_layout(database).await?.is_none() {
+    if version(database).await? > 3 {
         return Ok(());
     }
+
+    let mut script = String::new();
     if database.has("ledger_private_links").await? {
-        database.execute(&database.dialect().of(PRIVATE_LINKS_STEP)).await?;
+        script += &database.dialect().of(PRIVATE_LINKS_STEP);
     }
-    database.execute("update ledger_mirror set layout = 4").await
+    script += "update ledger_mirror set layout = 4;";
+    database.execute_atomically(&script).await
 }
 
 /// The first block with rules 6 or later in a copy that still has layout 3.

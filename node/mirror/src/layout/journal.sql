@@ -2,7 +2,7 @@
 create or replace view ledger_journal{rights} as
 select height, position, item, ordinal, book, account, asset, counterparty, amount, reserved, balance_after,
     reserved_after, available_after, cast(null as text) as private_id, date, forced, control, control_change, control_after
-from {public_postings} p
+from ledger_public_postings p
 {private_journal};
 
 create or replace view ledger_postings as

@@ -9,6 +9,7 @@ use minidlt_protocol::{genesis::Lineage, types::Height};
 use crate::{
     database::{Database, Dialect},
     error::{Fault, MirrorError},
+    posting_columns,
     purges::KEPT,
     table::Table,
 };
@@ -151,7 +152,7 @@ pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
 pub async fn check_version(database: &Database) -> Result<(), MirrorError> {
     match version(database).await? {
         0 => Err(database.fault(Fault::Empty)),
-        3..=LATEST => Ok(()),
+        3..=LATEST if posting_columns::tables_without(database).await?.is_empty() => Ok(()),
         _ => Err(database
             .fault(Fault::Other("its layout is older; run minidlt mirror on it first".into()))),
     }

@@ -1,7 +1,7 @@
 union all
 select height, position, item, ordinal, book, account, asset, counterparty, amount, reserved, balance_after,
     reserved_after, available_after, private_id, date, forced, control, control_change, control_after
-from {private_postings} p
+from ledger_private_postings p
 -- A missing extract could have any account and asset. So a query fails unless it excludes that book.
 union all
 select cast(failure as bigint), cast(failure as integer), cast(failure as integer), cast(failure as integer), book,

@@ -5,8 +5,6 @@ set -euo pipefail
 
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 root="$(dirname "$here")"
-# The README of release 0.5.0 had users put this program on their PATH.
-released_path="$(realpath -ms -- "${CARGO_TARGET_DIR:-$HOME/.cache/minidlt/target}")/release/minidlt"
 # shellcheck source=node/setup.sh
 . "$here/setup.sh"
 development="$CARGO_TARGET_DIR/debug/minidlt"
@@ -81,29 +79,8 @@ build() (
     fi
 )
 
-# optimised_is_current: whether that program is there, and no source has changed since. Cargo lists them beside it.
-optimised_is_current() {
-    local words source
-    [[ -f "$optimised" && ! -L "$optimised" && -f "$optimised.d" ]] || return 1
-    # shellcheck disable=SC2162 # a backslash escapes a space there
-    read -a words <"$optimised.d"
-    for source in "${words[@]:1}" "$root/Cargo.toml" "$root/Cargo.lock"; do
-        [[ -e "$source" && ! "$source" -nt "$optimised" ]] || return 1
-    done
-}
-
-# link_released_path: leaves a current program where users of release 0.5.0 look for it.
-link_released_path() {
-    local program="$development"
-    if [ -n "$release" ] || optimised_is_current; then
-        program="$optimised"
-    fi
-    [ "$program" != "$released_path" ] || return 0
-    mkdir -p "$(dirname "$released_path")" && ln -sfn "$program" "$released_path"
-}
-
-# stop_nodes: stops the nodes without the program, which may be missing, or too old to have `demo`: nodes must not run
-# on while it is built. Process ids are reused, so a process counts as a node only if it has the node's command line.
+# stop_nodes: stops the nodes without the program, which may be missing: nodes must not run on while it is built.
+# Process ids are reused, so a process counts as a node only if it has the node's command line.
 stop_nodes() {
     local file node pid deadline=$((SECONDS + STOP_SECONDS)) stopped=0
     runs() { [[ "$(tr '\0' ' ' 2>/dev/null <"/proc/$1/cmdline")" == *" start $2 " ]]; }
@@ -126,7 +103,7 @@ stop_nodes() {
 if [ "$what" = stop ]; then
     [ -z "$data$consensus$base_port$detach" ] || misuse "stop takes --dir alone"
     for minidlt in "$development" "$optimised"; do
-        ! "$minidlt" demo --help >/dev/null 2>&1 || demo stop
+        [ ! -x "$minidlt" ] || demo stop
     done
     stop_nodes
     exit
@@ -153,7 +130,6 @@ if [ -n "$base_port" ]; then
 fi
 
 build
-link_released_path || say "warning: $released_path could not be made a link to this program"
 records=(--no-data)
 [ -z "$data" ] || records=(--data "$data")
 demo "$count" "${records[@]}" ${consensus:+--consensus "$consensus"} ${base_port:+--base-port "$base_port"} ${detach:+--detach}

@@ -46,7 +46,6 @@ use openssl::{
 use thiserror::Error;
 
 use self::ca::{Ca, store};
-#[doc(hidden)]
 pub use self::change::check_ca;
 pub use self::{
     ca::{CaFault, sole_certificate},

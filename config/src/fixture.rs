@@ -10,7 +10,7 @@ use std::{
 use minidlt_protocol::{
     genesis::{Genesis, Timeouts},
     registry::{Node, NodeRole, Organisation, Role, User},
-    types::Timestamp,
+    types::{RulesVersion, Timestamp},
     vote::ConsensusMode,
 };
 use openssl::{
@@ -161,7 +161,7 @@ impl Fixture {
         let genesis = Genesis {
             network: "test".parse().unwrap(),
             created: Timestamp::from_millis(1),
-            rules: Default::default(),
+            rules: RulesVersion::LATEST,
             consensus: ConsensusMode::Bft,
             timeouts: Timeouts::default(),
             synchronise: Default::default(),

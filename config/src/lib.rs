@@ -59,7 +59,6 @@ pub use layers::{ENVIRONMENT_PREFIX, Flags, USER_VARIABLE};
 pub use limits::{Limits, PrivateLimits};
 pub use lock::Lock;
 pub use mail::{Mail, MailLogin, MailSecurity};
-#[doc(hidden)]
 pub use minidlt_parse::yaml;
 pub use origins::is_protected;
 pub use private::{PrivateReading, Readers};

@@ -19,7 +19,6 @@ const CA: &str = "sign_in.mail.ca";
 
 /// Not `Debug`, because it has a password.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Mail {
     pub host: String,
     pub port: u16,
@@ -42,7 +41,6 @@ pub enum MailSecurity {
 }
 
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct MailLogin {
     pub user: String,
     pub password: String,

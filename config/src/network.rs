@@ -56,8 +56,8 @@ pub struct NetworkFile {
     /// `quorum` or `all`. With `all`, it waits until all validators are connected.
     #[serde(default)]
     synchronise: Synchronise,
-    /// The version of the rules with which the network begins, by default the newest. The flag of
-    /// `init` overrides it.
+    /// The version of the rules with which the network begins: 6 or later, and by default the
+    /// newest. The flag of `init` overrides it.
     pub rules: Option<RulesVersion>,
     /// The names of the organisations, including the hosted ones.
     pub organisations: Vec<Name>,
@@ -217,7 +217,7 @@ pub struct Local {
     pub base_port: u16,
 }
 
-/// An organisation that joins a network, as the flags of `init --join` describe it.
+/// An organisation that joins a network, as the flags of `minidlt join` describe it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Newcomer {
     /// The name of the network.
@@ -393,6 +393,7 @@ impl NetworkFile {
         repeated("organisations", self.organisations.iter())
             .map_err(|key| wrong(&key, Problem::Twice))?;
 
+        // An exported file may name any version. Only a new genesis needs a recent one.
         let rules = self.rules.unwrap_or(RulesVersion::LATEST);
         if !(RulesVersion::FIRST..=RulesVersion::LATEST).contains(&rules) {
             let most = RulesVersion::LATEST.get().into();

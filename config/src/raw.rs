@@ -44,7 +44,7 @@ pub struct NodeFile {
     /// sites that you trust.
     pub api_origins: RawOrigins,
     /// Whose users with the role `admin` may administer this node, for example stop it: those of
-    /// `all` organisations, or only of its `own`. `init --network` and `init --join` write `own`.
+    /// `all` organisations, or only of its `own`. `init --network` and `join` write `own`.
     pub administrators: String,
     /// A loopback address and port for health and metrics.
     pub health_listen: String,

@@ -52,7 +52,7 @@ pub struct UserFile {
     /// A PEM file with CAs that the genesis does not have, because organisations joined later or
     /// replaced their CA. They are trusted in addition to those in the genesis. One whose subject
     /// (`O`) names your organisation, or one of the genesis, is trusted only for that
-    /// organisation's nodes. `init --join` sets it. Release 0.1.0 refuses this key.
+    /// organisation's nodes. `minidlt join` sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
     /// The signing key, in the same forms as for a node. Commands that only read do not need it.
@@ -432,25 +432,6 @@ mod tests {
             load(&at).unwrap().signing_key().expect("it may have been replaced on the ledger");
         let doubt = doubt.expect("a doubt");
         assert!(doubt.contains("but the genesis gives admin@Org01 the key"), "{doubt}");
-    }
-
-    #[test]
-    #[ignore = "wrong result: it demands that a CA with a company's name is refused beside another \
-                CA"]
-    fn ca_in_a_users_settings_is_that_of_the_organisation_in_its_subject() {
-        let fixture = Fixture::new();
-        let ca = |organisation: &str| {
-            crate::fixture::Authority::new(organisation).certificate.to_pem().unwrap()
-        };
-        fixture.write("users/admin/user.yaml", format!("{USER_FILE}ca: later.crt\n"));
-        for (name, expected) in [("Org05", "Org05"), ("Org01", "Org01"), ("Example AG", "Org01")] {
-            fixture.write("users/admin/later.crt", ca(name));
-            let user = load(&fixture.path("users/admin")).unwrap();
-            assert_eq!(user.later, BTreeSet::from([expected.parse().unwrap()]), "{name}");
-        }
-        fixture.write("users/admin/later.crt", [ca("Org05"), ca("Example AG")].concat());
-        let said = load(&fixture.path("users/admin")).err().expect("whose is it?").to_string();
-        assert!(said.contains("does not name its organisation (O)"), "{said}");
     }
 
     #[test]

@@ -54,20 +54,13 @@ TEXT
 }
 
 join() {
-    local said key
     hand Org01 network/genesis.yaml Org05
-    said="$(at Org05 minidlt init --join genesis.yaml --organisation Org05 --base-port 3441 --dir network)"
-    key="$(sed -n 's/.*--admin-key \([0-9a-f]*\).*/\1/p' <<<"$said")"
-    hand Org05 network/organisations/Org05/ca.crt Org01
-    at Org01 minidlt organisation add Org05 --ca ca.crt --admin admin-Org05 --admin-key "$key" \
-        --admin-gateways node0@Org01 --out add.json --as network/users/admin
+    at Org05 minidlt join genesis.yaml --organisation Org05 --host 127.0.0.1 --base-port 3441 --validator \
+        --dir network >&2
+    hand Org05 network/request.json Org01
+    at Org01 minidlt organisation admit request.json --out add.json --as network/users/admin
     agreed add.json Org01 Org02 Org03
-    at Org05 minidlt node enrol node4@Org05 --key network/node4/node.key --address 127.0.0.1:3442 --roles peer \
-        --as network/users/admin-Org05 --node https://127.0.0.1:3401 >&2
-    run_node Org05 node4
-    at Org05 minidlt node change node4@Org05 --roles peer,orderer --out vote.json \
-        --as network/users/admin-Org05 --node https://127.0.0.1:3401
-    agreed vote.json Org05 Org01 Org02
+    run_node Org05 node0
 }
 
 # commit: Org01's trader has records committed, and keeps their receipts.

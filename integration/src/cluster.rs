@@ -9,7 +9,7 @@ use std::{
     sync::atomic::{AtomicU32, Ordering},
 };
 
-use minidlt_protocol::genesis::Genesis;
+use minidlt_protocol::{genesis::Genesis, types::RulesVersion};
 use socket2::{Domain, Socket, Type};
 use tempfile::TempDir;
 
@@ -181,9 +181,11 @@ impl Cluster {
         cluster
     }
 
-    /// Like [`Self::start`], with the rules of the first release.
+    /// Like [`Self::start`], with the rules of the first release. Such a ledger takes only changes
+    /// of the registry.
     pub fn start_with_first_rules(nodes: usize, mode: Mode) -> Self {
-        let mut cluster = Self::init_with(nodes, mode, &["--rules", "1"]);
+        let mut cluster = Self::init(nodes, mode);
+        cluster.change_genesis(|genesis| genesis.rules = RulesVersion::FIRST);
         cluster.start_all();
         cluster
     }

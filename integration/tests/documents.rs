@@ -99,14 +99,6 @@ fn document_that_too_few_hold_is_not_committed() {
 
 #[test]
 #[ignore = "full"]
-fn document_needs_the_third_rules() {
-    let cluster = Cluster::start_with_first_rules(1, Mode::Bft);
-    files(&cluster);
-    expect(&cluster, Some("trader"), ATTACH, 1, "minidlt rules adopt 3");
-}
-
-#[test]
-#[ignore = "full"]
 fn documents_stay_with_a_record_that_has_a_key() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let types = json!({"lot": {"schema": true, "keyed": {"key": ["number"]}}});

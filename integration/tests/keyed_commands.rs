@@ -5,7 +5,7 @@ use std::{fs, thread};
 
 use minidlt_client::{
     Notices, Session, block_on,
-    keyed::{Load, LoadError, Sheet},
+    keyed::{Load, LoadError, Sending, Sheet},
     signer::Signer,
     submission::input,
 };
@@ -595,10 +595,12 @@ fn loser_of_a_race_leaves_the_winner_alone(chain: &Chain) {
             holders: None,
             documents: &[],
         };
-        let mut load = Load::new(&sheet, sheet.survey(&mut ()).await.unwrap());
+        let survey = sheet.survey_by(Default::default(), &mut ()).await.unwrap();
+        let mut load = Load::new(&sheet, survey);
         chain.load(&format!("{LOTS}R-1,rye,2,2026-08-03\n"), "", 0, &["1 new"]);
-        load.run(&session.nodes, Signer::new(&session.user, 60_000).unwrap(), (1, false), &mut ())
-            .await
+        let signer = Signer::new(&session.user, 60_000).unwrap();
+        let sending = Sending { most: 1, in_order: false, before_proposals: false };
+        load.send(&session.nodes, signer, sending, &mut ()).await
     });
     assert!(matches!(ended, Err(LoadError::Overtaken { .. })), "{ended:?}");
     assert_eq!(chain.record("lot R-1")["content"]["kg"], 2);

@@ -174,17 +174,10 @@ fn network_of_p256_keys_commits_endorses_and_proves() {
 
 #[test]
 #[ignore = "full"]
-fn members_change_to_keys_of_other_kinds_when_the_rules_allow_them() {
-    let cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
+fn members_change_to_keys_of_other_kinds() {
+    let cluster = Cluster::start(NODES, Mode::Bft);
     let next = make_key(&cluster, "ed25519", "next.key");
     let change = ["user", "rotate-key", "trader@Org01", "--key", next.to_str().expect("a path")];
-    let said = refused(&cluster, "admin", &change);
-    assert!(
-        said.contains("members may have keys of ed25519 from version 2 of the rules on"),
-        "{said}"
-    );
-    agree(&cluster, 0, &["rules", "adopt", "2"], "admin", ENDORSERS);
-    until("the rules are in force", || cluster.get(0, "/v1/status")["rules"]["version"] == 2);
     done(&cluster, "admin", &change);
     let one = cluster.directory.path().join("one.json");
     fs::write(&one, r#"{"by": "the former key"}"#).expect("written");

@@ -6,7 +6,7 @@ use minidlt_client::{
     Notices, Session,
     api::record_types::{existing_type, fields},
     block_on,
-    keyed::{Change, Counts, Load, RowEdit, Sending, Sheet},
+    keyed::{Change, Counts, Load, Sending, Sheet, SurveyOptions},
     proposals::{Batch, Group, Proposer},
     signer::Signer,
     submission::input,
@@ -140,7 +140,7 @@ fn by_library(cluster: &Cluster, file: &Path, options: &Value) -> String {
             holders: None,
             documents: &[],
         };
-        let survey = sheet.survey(&mut ()).await.unwrap();
+        let survey = sheet.survey_by(SurveyOptions::default(), &mut ()).await.unwrap();
         if survey.objections.count > 0 {
             return survey
                 .objections
@@ -166,23 +166,16 @@ fn by_library(cluster: &Cluster, file: &Path, options: &Value) -> String {
             insist: false,
         };
         let report = |group: Group| lines.push(group.proposal.id.to_string());
+        let changes = load.take_changes(false, &mut ()).await.unwrap();
         if has_references {
-            let changes = load.take_changes(false, &mut ()).await.unwrap();
             let first = Sending { most, in_order: true, before_proposals: true };
             load.send(&session.nodes, signer(), first, &mut ()).await.unwrap();
-            let sign = |part: &[Change]| signer().sign_changes(part);
-            batch.propose_changes((changes, &load.places), sign, report).await.unwrap();
-        } else {
-            // As programs for release 0.3 do it.
-            let sign = |rows: &[RowEdit]| {
-                signer().sign_edits(rows.iter().map(|row| row.edit.clone()).collect())
-            };
-            batch
-                .propose(load.take_waiting(false, &mut ()).await.unwrap(), sign, report)
-                .await
-                .unwrap();
         }
-        load.run(&session.nodes, signer(), (1_000, false), &mut ()).await.unwrap();
+        let sign = |part: &[Change]| signer().sign_changes(part);
+        batch.propose((changes, &load.places), sign, report).await.unwrap();
+
+        let rest = Sending { most: 1_000, in_order: false, before_proposals: false };
+        load.send(&session.nodes, signer(), rest, &mut ()).await.unwrap();
         lines.extend(
             load.ids.iter().map(|id| format!("transaction {id}")).chain([load.counts.to_string()]),
         );

@@ -14,6 +14,7 @@ use minidlt_protocol::{
     codec,
     governance::{Change, ChangeOrganisation},
     transaction::{Body, Endorsement, Operation, SignedTransaction, statement_of},
+    types::RulesVersion,
 };
 use serde_json::json;
 
@@ -69,7 +70,9 @@ fn ca_in(directory: &Path, organisation: &str) -> String {
 #[test]
 #[ignore = "full"]
 fn ca_certificate_that_is_invalid_is_refused_before_signing() {
-    let mut cluster = Cluster::init_with(4, Mode::Bft, &["--rules", "3"]);
+    // Only these rules refuse an intermediate CA. Their ledgers still take changes of members.
+    let mut cluster = Cluster::init(4, Mode::Bft);
+    cluster.change_genesis(|genesis| genesis.rules = RulesVersion::THIRD);
     cluster.start_all();
     let directory = cluster.directory.path();
     let issuing = issuing_ca(directory);

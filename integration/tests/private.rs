@@ -386,18 +386,11 @@ fn fields_of_a_private_record_are_disclosed_one_by_one() {
 #[test]
 #[ignore = "full"]
 fn private_record_that_cannot_be_held_is_refused_by_name() {
-    let cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
+    let cluster = Cluster::start(NODES, Mode::Bft);
     let submit = |to: &str| {
         let record = file(&cluster, &format!("to-{to}.json"), &json!({"price": SECRET}));
         minidlt(&cluster, "trader", &["submit", "--wait", "--private-to", to, &record])
     };
-    let (code, said) = submit("Org03");
-    assert!(
-        code == 1 && said.contains("private records are possible from version 2 of the rules on"),
-        "{said}"
-    );
-    agree(&cluster, 0, &["rules", "adopt", "2"], "admin", &["admin-Org02", "admin-Org03"]);
-    until("the rules are in force", || cluster.get(0, "/v1/status")["rules"]["version"] == 2);
     let (code, said) = submit("Org09");
     assert!(
         code == 2 && said.contains("there is no organisation Org09; there are Org01, Org02, "),
@@ -523,63 +516,6 @@ fn outsider_cannot_have_a_private_record_sent_to_itself() {
     );
     assert_eq!(keys(&cluster, 3), 0, "nothing was sent to it");
     cluster.stop_and_verify(3);
-}
-
-/// Org01 lets only auditors read. Its trader may submit through all nodes.
-#[test]
-#[ignore = "wrong result: it demands that the ledger takes a share which no node of its author has \
-            signed"]
-fn private_record_is_not_shared_by_who_may_not_read_it() {
-    let mut cluster = network();
-    cluster.stop_node(0);
-    cluster.configure(0, "private: {readers: [auditor]}\n");
-    cluster.start_node(0);
-    cluster.wait_ready(0);
-    let [barred, allowed] =
-        [1, 2].map(|lot| submit(&cluster, &json!({"lot": lot, "price": SECRET})));
-    let share = ["private", "share", &barred, "--with", "Org02", "--node"];
-    for node in 0..NODES {
-        let said = refused(&cluster, "trader", &[&share[..], &[&cluster.api(node)]].concat());
-        let expected = if node == 0 {
-            "its author may not read the record"
-        } else {
-            "only nodes of Org01 know who"
-        };
-        assert!(said.contains(expected), "node {node}: {said}");
-    }
-    assert_eq!(keys(&cluster, 1), 0, "nothing was sent to Org02");
-
-    // Org02 signs that it has the content, and the ledger takes that. The signature of another user
-    // of Org01 adds nothing.
-    let out = cluster.directory.path().join("share.json").display().to_string();
-    done(&cluster, "trader", &[&share[..5], &["--out", &out]].concat());
-    done(&cluster, "admin", &["endorse", &out]);
-    let mut draft =
-        Draft::from_text(&fs::read_to_string(&out).expect("a file"), &cluster.genesis().id())
-            .expect("read");
-    let signature = secret_key(&cluster.node(1).join("node.key")).sign(&draft.statement());
-    draft
-        .endorse(Endorsement { endorser: "node1@Org02".parse().expect("a name"), signature })
-        .expect("endorsed");
-    let taken =
-        cluster.post(1, "trader", "?wait=committed&timeout=30s", CBOR, draft.to_bytes().as_slice());
-    assert_eq!(taken.json()["result"]["status"], "ok", "{taken:?}");
-
-    done(&cluster, "admin", &["user", "change", "trader@Org01", "--roles", "submitter,auditor"]);
-    done(&cluster, "trader", &["private", "share", &allowed, "--with", "Org02"]);
-    cluster.wait_agreed();
-    // After the loss of its disk, Org02 asks for both in one message. Org03 is not told who may
-    // read at Org01.
-    cluster.stop_node(1);
-    cluster.stop_node(0);
-    cluster.lose_private_records(1);
-    cluster.start_node(1);
-    let status = |id: &str| {
-        cluster.request(1, "admin-Org02", &format!("/v1/transactions/{id}/private"), &[]).0
-    };
-    cluster.wait_ready(1);
-    until("Org02 has what a reader shared", || status(&allowed) == 200);
-    assert_eq!(status(&barred), 503, "nobody gives it the other one");
 }
 
 /// Org01 lets only auditors read. Its trader may submit through all nodes.

@@ -119,21 +119,10 @@ fn deal(number: &str, price: &str) -> Value {
 }
 
 #[test]
-#[ignore = "wrong result: it demands that --force alone would publish private records"]
-fn private_records_have_keys_that_only_their_holders_know() {
-    keep_private_records("--force");
-}
-
-#[test]
 #[ignore = "full"]
 fn only_holders_know_the_keys_of_private_records() {
-    keep_private_records("--force --public-only");
-}
-
-/// `publishing_flags` make a load publish rows that have the keys of private records.
-fn keep_private_records(publishing_flags: &str) {
     let mut market = Market::start();
-    two_holders_load_one_sheet_at_once(&market, publishing_flags);
+    two_holders_load_one_sheet_at_once(&market);
     loser_of_a_race_is_no_record(&market);
     buyer_accepts_in_person(&market);
 
@@ -163,7 +152,7 @@ fn second_record_is_not_made_by_mistake(market: &Market) {
     market.private(SELLER, load, 2, r#""17" looks like "0017""#);
 }
 
-fn two_holders_load_one_sheet_at_once(market: &Market, publishing_flags: &str) {
+fn two_holders_load_one_sheet_at_once(market: &Market) {
     let sheet = [KEY, "D-2", "D-3"].map(|number| format!("{}\n", deal(number, PRICE)));
     market.write("deals.jsonl", sheet.concat());
     let load = "submit ./deals.jsonl --type deal";
@@ -190,7 +179,7 @@ fn two_holders_load_one_sheet_at_once(market: &Market, publishing_flags: &str) {
         "3 records held privately (to keep that: --private-to;",
     );
     assert!(said.contains("deal D-2: it is private, and the new rows would be public"), "{said}");
-    market.run(SELLER.0, &format!("{load} {publishing_flags} --check"), 0, "3 new");
+    market.run(SELLER.0, &format!("{load} --force --public-only --check"), 0, "3 new");
     market.write(
         "edits.json",
         json!(["D-9", "D-2"].map(|key| json!({"type": "deal", "create": deal(key, "1")}))),

@@ -27,8 +27,8 @@ for paid in "95.00", "1000.00":
 "#;
 const ADVICE: &str = "`format: decimal`";
 
-fn start(rules: &str) -> Cluster {
-    let mut cluster = Cluster::init_with(1, Mode::Bft, &["--rules", rules]);
+fn start() -> Cluster {
+    let mut cluster = Cluster::init(1, Mode::Bft);
     run(Command::new(python()).args(["-c", MODELS]).current_dir(cluster.directory.path()));
     cluster.start_all();
     cluster
@@ -37,7 +37,7 @@ fn start(rules: &str) -> Cluster {
 #[test]
 #[ignore = "full"]
 fn amounts_are_compared_by_value_or_their_type_is_refused() {
-    let cluster = start("5");
+    let cluster = start();
     let file = |name: &str| cluster.directory.path().join(format!("{name}.yaml"));
     let plain = fs::read_to_string(file("plain-validation")).expect("a type");
     let converted =
@@ -65,18 +65,4 @@ fn amounts_are_compared_by_value_or_their_type_is_refused() {
             &["is 1,000"],
         );
     }
-}
-
-#[test]
-#[ignore = "full"]
-fn fourth_rules_compare_them_as_text_with_a_warning() {
-    let cluster = start("4");
-    expect(
-        &cluster,
-        "admin",
-        "record-type set bill --from plain-validation.yaml",
-        0,
-        &["warning", ADVICE],
-    );
-    expect(&cluster, "trader", "submit 1000.00.json --type bill --wait", 0, &["warning", ADVICE]);
 }

@@ -160,5 +160,5 @@ fn streams_and_submissions_cross_a_recovery() {
         assert_eq!(told.map(|part| count(&watch, part)), [warnings, 1], "{:#?}", watch.seen);
     }
     done(&cluster, "admin", &["compare", &cluster.api(0), &cluster.api(1)]);
-    done(&cluster, "admin", &["introduction", "--out", "introduction.json"]);
+    done(&cluster, "admin", &["membership-proof", "--out", "introduction.json"]);
 }

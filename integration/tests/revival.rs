@@ -14,6 +14,8 @@ use minidlt_integration::{Cluster, Load, Memory, Mode, Plan, checker, program, r
 use minidlt_protocol::types::RulesVersion;
 use serde_json::Value;
 
+use crate::archive::make_recovery;
+
 const NODES: usize = 4;
 /// Longer than a round.
 const HALTED_FOR: Duration = Duration::from_secs(3);
@@ -70,9 +72,6 @@ const UNCHANGED: [&str; 3] = ["users", "organisations", "policies"];
 /// keys. The keys of its members are of this kind.
 fn halted(mode: Mode, keys: &str, gone: &[usize]) -> Revival {
     let mut cluster = Cluster::init_with(NODES, mode, &["--keys", keys]);
-    if mode == Mode::Bft {
-        cluster.change_genesis(|genesis| genesis.rules = RulesVersion::SECOND);
-    }
     cluster.start_all();
     let memory = load(&cluster, &[], 2, 100);
     let trader = cluster.user("trader");
@@ -142,8 +141,8 @@ impl Revival {
         let made = done(
             &self.cluster,
             &[
-                &"revive",
-                &"make",
+                &"recover",
+                &"create",
                 &"--from",
                 &from,
                 &"--genesis",
@@ -169,7 +168,7 @@ impl Revival {
             let said = done(
                 &self.cluster,
                 &[
-                    &"revive",
+                    &"recover",
                     &"sign",
                     &self.successor,
                     &"--as",
@@ -244,26 +243,6 @@ impl Revival {
         for node in self.left.clone() {
             assert_eq!(self.cluster.stop_node(node), 0);
             run(program(&[]).arg("verify").arg(self.cluster.node(node)));
-            // As earlier releases did, older rules keep the old chain apart, too. The new genesis
-            // file verifies it.
-            let kept = fs::read_dir(self.cluster.node(node).join("data/predecessors"))
-                .into_iter()
-                .flatten()
-                .flatten();
-            let kept: Vec<PathBuf> = kept.map(|entry| entry.path()).collect();
-            assert_eq!(kept.len(), usize::from(self.cluster.genesis().rules < RulesVersion::THIRD));
-            for kept in kept {
-                let said = run(program(&[])
-                    .arg("verify")
-                    .arg("--data")
-                    .arg(kept)
-                    .arg("--genesis")
-                    .arg(&self.genesis));
-                assert!(
-                    said.contains("101 transactions") && said.contains("carried on after block "),
-                    "{said}"
-                );
-            }
         }
     }
 }
@@ -286,6 +265,29 @@ fn recovery_genesis_continues_with_two_nodes_in_bft() {
     revival.carries_on(&[0, 1]);
 }
 
+#[test]
+#[ignore = "full"]
+fn ledger_under_the_first_rules_recovers_and_then_adopts_the_newest() {
+    let mut cluster = Cluster::start_with_first_rules(1, Mode::Bft);
+    let admin = cluster.user("admin");
+    let roles = "submitter,auditor";
+    done(&cluster, &[&"user", &"change", &"trader@Org01", &"--roles", &roles, &"--as", &admin]);
+    cluster.wait_agreed();
+    cluster.kill_node(0);
+
+    make_recovery(&cluster);
+    let next = cluster.directory.path().join("next.yaml");
+    fs::rename(next, cluster.network().join("genesis.yaml")).expect("it takes its place");
+    let node = cluster.node(0);
+    done(&cluster, &[&"restore", &node, &"--from", &node.join("data/ledger")]);
+    cluster.start_all();
+    assert_eq!(cluster.genesis().rules, RulesVersion::FIRST);
+
+    let newest = RulesVersion::LATEST.get();
+    done(&cluster, &[&"rules", &"adopt", &newest.to_string(), &"--as", &admin]);
+    until("they are in force", || cluster.get(0, "/v1/status")["rules"]["version"] == newest);
+}
+
 /// Before an admin signs, the program compares the recovery genesis with the admin's own copy of
 /// the ledger. A file that does not fit is refused.
 #[test]
@@ -294,7 +296,7 @@ fn recovery_genesis_that_does_not_fit_is_not_signed() {
     let revival = halted(Mode::FullConsent, "secp256k1", &[3]);
     let cluster = &revival.cluster;
     let sign = |file: &PathBuf, from: &PathBuf| {
-        refused(cluster, &[&"revive", &"sign", file, &"--as", &revival.admin(1), &"--from", from])
+        refused(cluster, &[&"recover", &"sign", file, &"--as", &revival.admin(1), &"--from", from])
     };
     let genesis = sign(&revival.genesis, &revival.ledger(1));
     assert!(genesis.contains("not a recovery genesis"), "{genesis}");
@@ -314,7 +316,7 @@ fn recovery_genesis_that_does_not_fit_is_not_signed() {
     let stranger = refused(
         cluster,
         &[
-            &"revive",
+            &"recover",
             &"sign",
             &revival.successor,
             &"--as",
@@ -327,8 +329,8 @@ fn recovery_genesis_that_does_not_fit_is_not_signed() {
     let out = minidlt(
         cluster,
         &[
-            &"revive",
-            &"make",
+            &"recover",
+            &"create",
             &"--from",
             &revival.ledger(0),
             &"--genesis",
@@ -357,7 +359,16 @@ fn recovery_genesis_that_lacks_blocks_is_not_signed() {
         let out = cluster.directory.path().join(name);
         done(
             &cluster,
-            &[&"revive", &"make", &"--from", &ledger(node), &"--genesis", &genesis, &"--out", &out],
+            &[
+                &"recover",
+                &"create",
+                &"--from",
+                &ledger(node),
+                &"--genesis",
+                &genesis,
+                &"--out",
+                &out,
+            ],
         );
         out
     };
@@ -365,7 +376,7 @@ fn recovery_genesis_that_lacks_blocks_is_not_signed() {
     let refuses = |file: &PathBuf, words: &str| {
         let before = fs::read(file).expect("the successor");
         let sign: &[&dyn AsRef<Path>] =
-            &[&"revive", &"sign", file, &"--as", &admin, &"--from", &ledger(1)];
+            &[&"recover", &"sign", file, &"--as", &admin, &"--from", &ledger(1)];
         let output = minidlt(&cluster, sign);
         let said = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.code() == Some(1) && said.contains(words), "{words}: {output:?}");
@@ -386,7 +397,7 @@ fn recovery_genesis_that_lacks_blocks_is_not_signed() {
     turn.lock().expect("locked");
     let mut first = program(&[]);
     first
-        .args(["revive", "sign"])
+        .args(["recover", "sign"])
         .arg(&whole)
         .arg("--as")
         .arg(cluster.user("admin"))
@@ -396,7 +407,7 @@ fn recovery_genesis_that_lacks_blocks_is_not_signed() {
     let first = first.spawn().expect("started");
     let copy = cluster.network().join("copy.yaml");
     fs::copy(&whole, &copy).expect("copied");
-    done(&cluster, &[&"revive", &"sign", &copy, &"--as", &admin, &"--from", &ledger(1)]);
+    done(&cluster, &[&"recover", &"sign", &copy, &"--as", &admin, &"--from", &ledger(1)]);
     fs::rename(&copy, &whole).expect("moved");
     turn.unlock().expect("unlocked");
     let said = first.wait_with_output().expect("its output").stdout;

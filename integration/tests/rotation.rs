@@ -225,7 +225,7 @@ fn membership_proof_readmits_a_node_after_all_cas_changed() {
     done(
         &cluster,
         "admin",
-        &["introduction", "--out", &file, "--ca", &trusts, "--node", &cluster.api(0)],
+        &["membership-proof", "--out", &file, "--ca", &trusts, "--node", &cluster.api(0)],
     );
     // An edited proof is refused with a reason.
     let edited = cluster.node(3).join("edited.json");

@@ -1,5 +1,5 @@
-//! An application changes in its second year, on a network that adopts rules 6 on the way. The
-//! simulator has the variety.
+//! An application changes in its second year. Its first definitions are from rules 5. The simulator
+//! has the variety.
 
 use std::fs;
 
@@ -79,10 +79,12 @@ fn order_type() -> Value {
 #[test]
 fn application_changes_in_its_second_year() {
     let mut firms = Firms::start();
+    adopt_newest_rules(&mut firms);
+
     let mut order = order_type();
     firms.order(50, "", &["1 new"]);
 
-    // An optional field does not stop a correction, also under rules 5.
+    // An optional field does not stop a correction.
     order["schema"]["properties"]["remark"] = json!({"type": "string"});
     firms.set("order", order.clone(), "");
     firms.order(60, " --amend", &["1 amended"]);
@@ -93,18 +95,16 @@ fn application_changes_in_its_second_year() {
     firms.run(ALDER, "record set order O-1 colour=red", 0, &[]);
     firms.run(ALDER, "record show order O-1 --json", 0, &[r#""terms":2"#]);
 
-    let risk = "under rules 5, no check reads refs.receipt";
-    let checked = firms.0.minidlt(&["record-type", "check", "order.yaml", "--rules", "5"]);
-    assert!(String::from_utf8_lossy(&checked.stderr).contains(risk), "{checked:?}");
-    adopt_rules_6(&mut firms);
     add_approver(&firms, &mut order);
     add_holder(&firms, order);
 }
 
 /// The node and a mirror must know the pinned links without having seen the adoption themselves.
-fn adopt_rules_6(firms: &mut Firms) {
-    firms.run(BANK, "rules adopt 6", 0, &["type receipt can then no longer be suspended"]);
-    until("rules 6 are in force", || firms.0.get(0, "/v1/status")["rules"]["version"] == 6);
+fn adopt_newest_rules(firms: &mut Firms) {
+    let newest = RulesVersion::LATEST.get();
+    let adopt = format!("rules adopt {newest}");
+    firms.run(BANK, &adopt, 0, &["type receipt can then no longer be suspended"]);
+    until("they are in force", || firms.0.get(0, "/v1/status")["rules"]["version"] == newest);
     firms.run(BANK, "mirror --to copy.sqlite --once", 0, &[]);
 
     assert_eq!(firms.0.stop_node(0), 0);

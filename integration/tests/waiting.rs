@@ -23,7 +23,7 @@ fn commands_say_what_they_wait_for() {
         (&["transactions"], &an_answer),
         (&["receipt", &id], &an_answer),
         (&["state-proof", "user/trader@Org01"], &an_answer),
-        (&["introduction"], &an_answer),
+        (&["membership-proof"], &an_answer),
         (&["user", "list"], &an_answer),
         (&["policy", "list"], &an_answer),
         (&["record-type", "list"], &an_answer),

@@ -285,9 +285,8 @@ impl From<LayoutError> for Failure {
             | LayoutError::Genesis(_)
             | LayoutError::Ca(_)
             | LayoutError::OtherBeginning(_)
-            | LayoutError::OldRules { .. }
+            | LayoutError::OldRules(_)
             | LayoutError::NoOrganisation(_)
-            | LayoutError::NoHosting(_)
             | LayoutError::OtherHosting(_)
             | LayoutError::Founder(_)
             | LayoutError::NoKey(_)

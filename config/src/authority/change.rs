@@ -44,7 +44,6 @@ impl From<BadChange> for ChangeRefused {
 
 /// Checks that a transaction gives no organisation a CA with which none of its members would be
 /// trusted. Nodes and the sandbox make this check on arrival.
-#[doc(hidden)]
 pub fn check_ca(transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
     let Effect::Change(change) = &transaction.effect else { return Ok(()) };
 
@@ -112,9 +111,8 @@ pub fn check_change<'a>(
         .map_err(|wrong| bad_change(wrong.fault))
 }
 
-/// Refuses a CA that does not suit the rules in force: an intermediate CA while older programs may
-/// take part, because they trust only a root, and from version 5 on one that could never approve a
-/// new admin.
+/// Refuses a CA that does not suit the rules in force: an intermediate CA before version 4, and from
+/// version 5 on one that could never approve a new admin.
 pub fn check_root(change: &Change, rules: RulesVersion) -> Result<(), ChangeRefused> {
     let Some((organisation, Some(ca))) = given_ca(change) else { return Ok(()) };
     let what = match ca::check_by(ca, rules) {

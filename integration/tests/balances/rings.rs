@@ -8,17 +8,7 @@ use super::*;
 fn private_books_settle_as_public_ones() {
     let mut market = Market::start(true);
     bad_rows_move_nothing(&market);
-    rows_match_in_either_order_and_at_once(&market);
-    a_break_is_shown_to_both_and_corrected(&market);
-    agreed_terms_bind_both(&market);
-
-    // The run must give the results of a public book.
-    market.1 = false;
-    a_run_settles_chains_and_circles(&market);
-    market.1 = true;
-
-    a_signed_proposal_does_not_wait_for_funds(&market);
-    proposing_what_waits_signs_it(&market);
+    trade(&market);
     a_refusal_tells_no_balance_and_spares_other_rows(&market);
     each_party_sees_and_checks_its_own_accounts(&market);
     a_private_type_needs_a_private_book(&market);

@@ -6,7 +6,7 @@ use std::{
     process::{Command, Output},
 };
 
-use minidlt_integration::{Author, Cluster, Mode, not_run, program, run};
+use minidlt_integration::{Author, Cluster, Mode, not_run, program};
 
 use super::{
     Client, Tally, copy,
@@ -24,8 +24,7 @@ const POINTS_OF_START: usize = 1;
 #[test]
 #[ignore = "full"]
 fn recovery_loses_nothing_after_any_disk_fault() {
-    // With these rules, it also leaves a copy for earlier releases.
-    let mut cluster = Cluster::init_with(1, Mode::Bft, &["--rules", "2"]);
+    let mut cluster = Cluster::init(1, Mode::Bft);
     let node = cluster.node(0);
     let genesis = cluster.network().join("genesis.yaml");
     let [next, halted, handed_over] =
@@ -68,12 +67,6 @@ fn recovery_loses_nothing_after_any_disk_fault() {
     };
     assert!(hand_over(disk.program(None)).status.success());
     let changes = disk.changes();
-    let kept = fs::read_dir(data.join("predecessors"))
-        .expect("it is there")
-        .next()
-        .expect("a copy")
-        .unwrap()
-        .path();
     copy(&data, &handed_over);
     for point in points(&changes, POINTS_OF_HANDOVER) {
         copy(&halted, &data);
@@ -85,9 +78,6 @@ fn recovery_loses_nothing_after_any_disk_fault() {
         assert!(status.success(), "{}", String::from_utf8_lossy(&stderr));
         let has_no_votes = String::from_utf8_lossy(&stdout).contains("--vote-from 1");
         goes_on(&mut cluster, &mut client, if has_no_votes { &["--vote-from", "1"] } else { &[] });
-        let said =
-            run(program(&[]).arg("verify").arg("--data").arg(&kept).arg("--genesis").arg(&genesis));
-        assert!(said.contains(" 2 transactions"), "{said}");
     }
 
     copy(&handed_over, &data);

@@ -265,21 +265,6 @@ await ledger.close();";
 
 #[test]
 #[ignore = "full"]
-fn older_rules_have_no_requests() {
-    let mut cluster = Cluster::init_with(1, Mode::Bft, &["--rules", "3"]);
-    cluster.start_all();
-    ask_host(&cluster, "Farm", "Farm", 0, "");
-    expect(
-        &cluster,
-        "admin",
-        "organisation admit Farm/request.json",
-        1,
-        &["needs version 4 of the rules"],
-    );
-}
-
-#[test]
-#[ignore = "full"]
 fn admission_certifies_only_the_key_that_the_member_asked_for() {
     let cluster = Cluster::start(1, Mode::Bft);
     let file = |name: &str| cluster.directory.path().join(name);

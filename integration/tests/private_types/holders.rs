@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use minidlt_integration::{Memory, checker, until};
+use minidlt_integration::{Memory, checker};
 use serde_json::json;
 
 use super::{BANK, BUYER, LOAD, Market, READER, SELLER};
@@ -61,31 +61,6 @@ fn bank_joins_gets_the_attachments_acts_and_leaves() {
     let history = market.run(BANK, "record history invoice A", &["agreed", "financed", "repaid"]);
     assert!(!history.contains("haggling") && !history.contains("archived"), "{history}");
     market.fails(BANK, "record set invoice A note=again", 1, &["hold"]);
-}
-
-#[test]
-#[ignore = "wrong result: it demands that a purge destroys the revisions of a former holder that \
-            did not sign"]
-fn purge_needs_the_current_holders_and_destroys_one_record_everywhere() {
-    let market = Market::start();
-    market.load("A,Org02,open B,Org02,open", &["2 new"]);
-    let first = market.private_id("A");
-    market.join(BANK, "record set invoice A buyer=Org03");
-    let second = market.private_id("A");
-    market.lists(READER, "A:open B:open");
-    market.lists(BUYER, "A:open B:open");
-
-    let purge = format!("private purge {first}");
-    market.fails(SELLER, &purge, 1, &["admin of Org03"]);
-    market.fails(BUYER, &purge, 1, &["only organisations that the record names"]);
-    market.agree(&purge, &[BANK]);
-    for (who, left) in [(SELLER, "B:open"), (BUYER, "B:open"), (BANK, ""), (READER, "B:open")] {
-        market.lists(who, left);
-        for path in [&first, &second].map(|id| format!("/v1/transactions/{id}/private")) {
-            until("it is destroyed", || [403, 404].contains(&market.get(who, &path).0));
-        }
-    }
-    market.fails(SELLER, LOAD, 2, &["line 2", "its key stays taken"]);
 }
 
 #[test]

@@ -122,21 +122,6 @@ impl Model {
         assert!(!joins || marks_in(&shown).is_subset(&invoice.marks(party)), "{shown}");
     }
 
-    fn purge_while_a_node_is_down(&mut self, at: usize) {
-        let invoice = &mut self.invoices[at];
-        let (holders, others): (Vec<_>, Vec<_>) =
-            (BUYER..=READER).partition(|who| invoice.parties.contains(who));
-        let victim = *self.random.choose(&others);
-        self.market.0.kill_node(victim);
-        self.market.agree(
-            &format!("private purge {}", self.random.choose(&invoice.revisions).id),
-            &holders,
-        );
-        self.market.start_node(victim);
-        self.market.0.wait_agreed();
-        invoice.revisions.iter_mut().for_each(|one| one.recipients.clear());
-    }
-
     /// The same, where former holders keep their revisions, and so does the reader.
     fn purge_without_former_holders(&mut self, at: usize) {
         let before: Vec<_> = self.invoices[at]
@@ -229,26 +214,15 @@ impl Model {
 }
 
 #[test]
-#[ignore = "wrong result: it demands that a purge destroys the revisions of a former holder that \
-            did not sign"]
-fn organisations_find_exactly_their_own_marks() {
-    compare_marks(Model::purge_while_a_node_is_down);
-}
-
-#[test]
 #[ignore = "full"]
 fn organisations_find_exactly_the_marks_that_they_keep() {
-    compare_marks(Model::purge_without_former_holders);
-}
-
-fn compare_marks(purge: fn(&mut Model, usize)) {
     let mut model =
         Model { market: Market::start(), random: Random::seeded(), invoices: vec![], marks: 0 };
     for _ in 0..figures::knob("TEST_PRIVATE_ROUNDS", 1) {
         model.load_while_a_node_is_killed();
         let purged = model.choose();
         (0..2).for_each(|_| model.change_a_party(purged));
-        purge(&mut model, purged);
+        model.purge_without_former_holders(purged);
         let kept = model.choose();
         (0..4).for_each(|_| model.change_a_party(kept));
     }

@@ -8,9 +8,10 @@ use std::{fs, process::Command};
 
 use minidlt_integration::{
     Cluster, Foreground, Mode, PATIENCE,
-    commands::{agree, done, minidlt, refused},
+    commands::{done, minidlt, refused},
     program, until,
 };
+use minidlt_protocol::types::RulesVersion;
 use serde_json::json;
 
 const POLICY: &str = r#"{"majority": "admin"}"#;
@@ -116,33 +117,36 @@ fn signature_with_another_key_than_that_on_the_ledger_is_refused() {
 
 #[test]
 #[ignore = "full"]
-fn proposals_under_earlier_rules_wait_a_day_and_refuse_what_came_later() {
+fn ledger_under_the_first_rules_adopts_the_newest_by_a_proposal_that_waits_a_day() {
     let cluster = Cluster::start_with_first_rules(2, Mode::Bft);
-    let id = propose(&cluster, "one");
+    let newest = RulesVersion::LATEST.get();
+    let adopt = format!("rules adopt {newest} --propose");
+    for (command, reason) in [
+        (format!("{adopt} --lifetime 25h"), "at most 24h"),
+        ("rules adopt 5 --propose".into(), "version 5 cannot be adopted"),
+    ] {
+        let (code, said) = minidlt(&cluster, "admin", &words(&command));
+        assert!(code == 2 && said.contains(reason), "{command}: {said}");
+    }
+    assert!(done(&cluster, "admin", &["status"]).contains("takes no records until it adopts"));
+
+    done(&cluster, "admin", &words(&format!("policy set old '{POLICY}' --out old.json")));
+    done(&cluster, "admin", &words(&adopt));
     let listed = &cluster.get(0, "/v1/proposals")["proposals"][0];
     assert_eq!(
         listed["expires"].as_u64(),
         listed["created"].as_u64().map(|created| created + 24 * 3_600_000)
     );
-    fs::write(cluster.directory.path().join("record.json"), "{}").expect("written");
-    let policy = format!("policy set two '{POLICY}' --propose");
-    for (user, command) in [
-        ("admin", format!("{policy} --lifetime 25h")),
-        ("admin", format!("{policy} --replaces {id}")),
-        ("trader", "submit record.json --propose --private-to Org02".into()),
-    ] {
-        let (code, said) = minidlt(&cluster, user, &words(&command));
-        assert!(code == 2 && said.contains("requires version 3 of the rules"), "{command}: {said}");
-    }
-    assert!(done(&cluster, "admin", &["proposals", "withdraw", &id]).contains("does not bind"));
-    until_there(&cluster, &[0, 1], &[]);
+
+    let id = listed["id"].as_str().expect("an id");
+    until_there(&cluster, &[0, 1], &[id]);
+    done(&cluster, "admin-Org02", &["proposals", "sign", id]);
+    until("the newest rules are in force", || {
+        (0..2).all(|node| cluster.get(node, "/v1/status")["rules"]["version"] == newest)
+    });
+    assert!(!done(&cluster, "admin", &["status"]).contains("takes no records"));
 
     // What was signed under earlier rules can be withdrawn under later ones.
-    done(&cluster, "admin", &words(&format!("policy set old '{POLICY}' --out old.json")));
-    agree(&cluster, 0, &["rules", "adopt", "4"], "admin", &["admin-Org02"]);
-    until("rules 4 are in force", || {
-        (0..2).all(|node| cluster.get(node, "/v1/status")["rules"]["version"] == 4)
-    });
     done(&cluster, "admin", &words("proposals withdraw --file old.json"));
     done(&cluster, "admin-Org02", &words("endorse old.json"));
     assert!(refused(&cluster, "admin", &words("send old.json")).contains("was withdrawn"));
@@ -158,7 +162,7 @@ fn withdrawn_proposal_comes_back_from_no_node() {
     let said = refused(&cluster, "admin-Org02", &["proposals", "withdraw", &first]);
     assert!(said.contains("only admin@Org01 and admins of Org01 can withdraw it"), "{said}");
     cluster.kill_node(3);
-    // As clients of release 0.3.0 do: at the nodes only.
+    // This route closes it at the nodes only.
     assert_eq!(
         cluster
             .ask(0, "admin", &format!("/v1/proposals/{first}/withdraw"), &["--request", "POST"])

@@ -7,7 +7,6 @@ use crate::manual::{PidFile, type_at};
 
 const NETWORK: &str = "
 network: clearing
-rules: 5
 organisations: [Centre, Alder, Birch, Cedar]
 nodes: [{organisation: Centre}, {organisation: Birch}]
 hosted: [{organisation: Alder, host: Birch}, {organisation: Cedar, host: Centre}]

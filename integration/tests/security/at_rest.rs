@@ -63,7 +63,7 @@ fn data_directory_is_useless_without_the_wrapping_key() {
         minidlt user enrol second@Org01 --new users/second --roles admin $A
         minidlt policy set policies '{"organisation": "Org01", "role": "admin", "count": 2}' $A
         id=$(minidlt policy set plan '{"majority": "admin"}' --propose $A | sed 's/.* //'); echo $id >id
-        minidlt proposals remark $id 'quoted-price' $A; grep -rq quoted-price node0/data"#,
+        minidlt proposals comment $id 'quoted-price' $A; grep -rq quoted-price node0/data"#,
         0,
         "",
     );

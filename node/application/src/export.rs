@@ -9,7 +9,6 @@ use std::{
 use minidlt_config::{TypeFile, computed};
 use minidlt_protocol::{
     governance::{SetBook, SetRecordType},
-    keyed,
     limits::MAX_VALIDATORS,
     registry::{Control, MemberStatus, Move, Policy, Registry, default_policy, policies},
     types::{Identity, Name, RulesVersion},
@@ -103,8 +102,8 @@ fn members(network: &Name, registry: &Registry) -> Result<Mapping> {
 
     let mut manifest = Mapping::new();
     manifest.insert("network".into(), to_value(network)?);
-    // Under the first rules, a network cannot begin with record types.
-    if (keyed::SINCE..RulesVersion::LATEST).contains(&registry.rules) {
+    // A new network cannot begin with rules before version 6.
+    if (RulesVersion::SIXTH..RulesVersion::LATEST).contains(&registry.rules) {
         manifest.insert("rules".into(), to_value(registry.rules)?);
     }
     manifest.insert("organisations".into(), to_value(organisations)?);

@@ -24,7 +24,20 @@ impl Application {
         // A member that could not be read would be reported again, as missing.
         let source = self.network.is_whole.then_some(&self.network.source)?;
         let members = self.network.value.clone().members(&source.path, DEFAULT_BASE_PORT);
-        members.inspect_err(|error| mistakes.add(source.mistake_of(error))).ok()
+        let mut members =
+            members.inspect_err(|error| mistakes.add(source.mistake_of(error))).ok()?;
+
+        // A folder that was exported from a network on earlier rules must still open.
+        if members.rules < RulesVersion::SIXTH {
+            let cause = format!(
+                "a ledger under version {} takes no records, so the newest rules are used; remove \
+                 this line",
+                members.rules
+            );
+            mistakes.warn(source.mistake("rules", cause));
+            members.rules = RulesVersion::LATEST;
+        }
+        Some(members)
     }
 
     /// Its members, with the validated definitions of this or another folder.

@@ -8,7 +8,7 @@ use std::{
 use minidlt_protocol::{
     block::{Block, CertifiedBlock, Header},
     genesis::Genesis,
-    types::{Hash, Height, Round, Timestamp},
+    types::{Hash, Height, Round, RulesVersion, Timestamp},
     vote::Certificate,
 };
 use tempfile::tempdir;
@@ -34,7 +34,7 @@ fn grow(writer: &mut Writer, last: u64, round: u32) {
             transactions_root: zero,
             results_root: zero,
             state_root: zero,
-            rules: Default::default(),
+            rules: RulesVersion::LATEST,
         };
         let block = header.hash(&writer.position().network);
         let certificate =

@@ -6,7 +6,6 @@ use std::{error, fmt};
 const QUOTED_CHARS: usize = 100;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DocumentError {
     /// The file, the place in it, the cause, and what to do.
     pub message: String,

@@ -87,7 +87,6 @@ pub struct Mapper {
 
 /// What was read from one document.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
-#[non_exhaustive]
 pub struct MappedDocument {
     pub records: Vec<MappedRecord>,
     /// The fields that the mapping gives. A record on the ledger keeps its others, such as its
@@ -111,7 +110,6 @@ pub struct MappedDocument {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize)]
-#[non_exhaustive]
 pub struct MappedRecord {
     /// The file's name and, if it has several records, the place in it.
     pub place: String,

@@ -2,10 +2,7 @@
 //! readers that it adds.
 
 use minidlt_client::{ClientError, NodeClient};
-use minidlt_protocol::{
-    governance::{Change, SetDefinitions, SetRecordType, TypeAcceptance},
-    registry::OptionError,
-};
+use minidlt_protocol::governance::{Change, SetDefinitions, SetRecordType};
 
 use crate::say;
 
@@ -30,20 +27,12 @@ impl AcceptFlag {
             set.accept_additions(|name| types.get(name)?.private.as_ref());
         }
 
-        if !set.accepts.is_empty() {
-            let rules = node.status().await?.rules.version;
-            if self.accept && rules < TypeAcceptance::SINCE {
-                return Err(ClientError::Usage(OptionError::SixthRules(rules).to_string()));
-            }
-            if !self.accept && rules >= TypeAcceptance::SINCE {
-                say::note("with --accept, each admin who signs this would accept its new parties");
-            }
-        }
-        if !self.accept {
+        if !self.accept && !set.accepts.is_empty() {
+            say::note("with --accept, each admin who signs this would accept its new parties");
             set.accepts.clear();
         }
 
-        // Earlier rules and clients know only single changes.
+        // A single change is valid under every version of the rules.
         if set.keys().count() > 1 || !set.accepts.is_empty() {
             return Ok(Some(Change::SetDefinitions(set)));
         }

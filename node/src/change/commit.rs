@@ -25,7 +25,7 @@ use minidlt_protocol::{
     draft::Draft,
     state::ExecutionResult,
     transaction::Operation,
-    types::{Hash, Height, Name, RulesVersion},
+    types::{Hash, Height, Name},
 };
 use minidlt_wire::{Objection, PolicyReport};
 use thiserror::Error;
@@ -53,14 +53,6 @@ enum NotDone {
 #[derive(Debug, Error)]
 #[error("this needs the signature of {0}; use --propose to collect signatures")]
 pub struct NeedsPeople(pub String);
-
-/// Returns the error for a feature that needs a later version of the rules than the one in force.
-pub fn needs_rules(what: &str, needed: RulesVersion, in_force: RulesVersion) -> ClientError {
-    ClientError::Usage(format!(
-        "{what} requires version {needed} of the rules, and version {in_force} is in force; the \
-         members can upgrade (minidlt rules adopt {needed})"
-    ))
-}
 
 /// Warns of a refusal that endorsements cannot prevent, before others endorse the transaction. This
 /// is no error, because the reason may be gone by the time it is sent.
@@ -227,19 +219,11 @@ pub enum NotCommitted {
 /// Proposes a transaction. If no person has to sign it, it is submitted.
 pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failure> {
     let Proposer { session, node, replaces, .. } = *proposer;
-    if replaces.is_some() {
-        let rules = session.rules_up_to(RulesVersion::THIRD).await?;
-        if rules < RulesVersion::THIRD {
-            return Err(needs_rules("--replaces", RulesVersion::THIRD, rules).into());
-        }
-    } else {
+    if replaces.is_none() {
         let PolicyReport { refusal, waits_for, .. } = node.explain(draft).await?;
         match refusal {
             Some(refusal) if !is_lack_of_signatures(&refusal.kind) => warn_if_hopeless(&refusal),
-            // Under earlier rules, the node may be one that does not tell whom it waits for.
-            Some(_)
-                if !waits_for.is_empty()
-                    || session.rules_up_to(RulesVersion::THIRD).await? < RulesVersion::THIRD => {}
+            Some(_) if !waits_for.is_empty() => {}
             _ => return submit(&session.nodes, draft, proposer.attached).await,
         }
     }

@@ -39,9 +39,8 @@ pub fn warn_of_ambiguous_checks(name: &Name, record_type: &RecordType) {
 }
 
 async fn warn_of_balances(organisation: &Name, session: Session) -> Result<(), ClientError> {
-    let (node, status) = session.first_alive().await?;
-    let books =
-        if status.rules.version < Book::SINCE { Vec::new() } else { node.books().await?.books };
+    let (node, _) = session.first_alive().await?;
+    let books = node.books().await?.books;
     for NamedEntry { name: book, entry: Book { keeper, authority, .. } } in &books {
         if keeper.as_ref() == Some(organisation) {
             say::warn(format_args!(

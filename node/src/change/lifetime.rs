@@ -3,12 +3,7 @@
 use std::time::Duration;
 
 use minidlt_client::{ClientError, Session};
-use minidlt_protocol::{
-    limits::{MAX_LIFETIME_MILLIS, PROPOSAL_LIFETIME_MILLIS, max_lifetime_millis},
-    types::RulesVersion,
-};
-
-use super::commit::needs_rules;
+use minidlt_protocol::limits::{MAX_LIFETIME_MILLIS, PROPOSAL_LIFETIME_MILLIS};
 
 /// If the user gives no time, and no people have to sign.
 const LIFETIME_MILLIS: u64 = 3_600_000;
@@ -20,17 +15,21 @@ pub async fn lifetime_millis(
     is_for_people: bool,
     session: &Session,
 ) -> Result<u64, ClientError> {
-    match given.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)) {
-        None if !is_for_people => Ok(LIFETIME_MILLIS),
-        None => Ok(PROPOSAL_LIFETIME_MILLIS.min(max_lifetime_millis(
-            session.rules_up_to(RulesVersion::THIRD).await.unwrap_or_default(),
-        ))),
-        Some(millis) if millis <= MAX_LIFETIME_MILLIS => Ok(millis),
-        Some(millis) => match session.rules_up_to(RulesVersion::THIRD).await {
-            Ok(rules) if millis > max_lifetime_millis(rules) => {
-                Err(needs_rules("a --lifetime above 24h", RulesVersion::THIRD, rules))
-            }
-            _ => Ok(millis),
-        },
+    let Some(given) = given else {
+        if !is_for_people {
+            return Ok(LIFETIME_MILLIS);
+        }
+        let most = session.max_lifetime_millis().await.unwrap_or(MAX_LIFETIME_MILLIS);
+        return Ok(PROPOSAL_LIFETIME_MILLIS.min(most));
+    };
+
+    let millis = u64::try_from(given.as_millis()).unwrap_or(u64::MAX);
+    if millis > MAX_LIFETIME_MILLIS
+        && session.max_lifetime_millis().await.is_ok_and(|most| millis > most)
+    {
+        let what = "before version 3 of the rules, a transaction lives for at most 24h; give a \
+                    shorter --lifetime";
+        return Err(ClientError::Usage(what.into()));
     }
+    Ok(millis)
 }

@@ -11,7 +11,6 @@ use minidlt_client_core::{
 use minidlt_import::{Fields, Type};
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
-    registry::Book,
     types::Name,
 };
 use minidlt_wire::{RecordsQuery, limits::PAGE_RECORDS};
@@ -89,8 +88,7 @@ async fn fetch_definitions(
 ) -> Result<CurrentDefinitions, ClientError> {
     let rules = node.status().await?.rules.version;
     let catalog = node.type_catalog().await?;
-    let mut current = CurrentDefinitions::default();
-    current.rules = Some(rules);
+    let mut current = CurrentDefinitions { rules: Some(rules), ..CurrentDefinitions::default() };
 
     for listed in node.record_types().await? {
         let name = listed.name;
@@ -105,10 +103,8 @@ async fn fetch_definitions(
             .extend(catalog.versions(&name).map(|versions| (name.clone(), versions.current)));
     }
 
-    if rules >= Book::SINCE {
-        let books = node.books().await?.books.into_iter();
-        current.keepers.extend(books.filter_map(|book| Some((book.name, book.entry.keeper?))));
-    }
+    let books = node.books().await?.books.into_iter();
+    current.keepers.extend(books.filter_map(|book| Some((book.name, book.entry.keeper?))));
     Ok(current)
 }
 

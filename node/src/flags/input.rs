@@ -8,7 +8,7 @@ use minidlt_client::{
     submission::{
         Requirements, Survey,
         input::{self, Input, InputFile},
-        look_through_with,
+        look_through,
     },
 };
 use minidlt_import::{
@@ -119,7 +119,7 @@ pub fn check(
     wanted: &Requirements,
     of: Option<&RecordType>,
 ) -> Result<Survey, ClientError> {
-    let seen = look_through_with(records, file.name(), wanted, of).map_err(list_faults)?;
+    let seen = look_through(records, file.name(), wanted, of).map_err(list_faults)?;
     if seen.count == 0 {
         say::warn(format_args!("{}: the file contains no records", file.name()));
     }

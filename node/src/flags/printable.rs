@@ -7,7 +7,7 @@ use minidlt_client::{
     files::{read, write_private},
     proofs::statements::{Question, fetch},
 };
-use minidlt_client_core::printable::{Format, MAX_PROOF_BYTES, render_as};
+use minidlt_client_core::printable::{MAX_PROOF_BYTES, check_format, render};
 use minidlt_protocol::{genesis::Genesis, statement::Summary, types::Name};
 use tempfile::NamedTempFile;
 
@@ -18,7 +18,7 @@ pub struct Printable {
     /// Write one HTML file that people can read and print, and that contains the proof
     #[arg(long)]
     printable: bool,
-    /// Its format; release 0.5.0 verifies only 1
+    /// Its format; only 2 is written
     #[arg(long, value_name = "NUMBER", requires = "printable", default_value_t = 2)]
     printable_format: u32,
 }
@@ -54,8 +54,8 @@ impl Printable {
     }
 
     fn page(self, proof: &[u8], genesis: &Genesis) -> Result<String, ClientError> {
-        Format::numbered(self.printable_format)
-            .and_then(|format| render_as(format, proof, genesis))
+        check_format(self.printable_format)
+            .and_then(|()| render(proof, genesis))
             .map_err(|what| ClientError::Usage(format!("--printable: {what}")))
     }
 }

@@ -11,7 +11,7 @@ pub struct NodeFlags {
     genesis: Option<String>,
     /// Use this file from `minidlt membership-proof`, if members were replaced while the node was
     /// offline
-    #[arg(long = "membership-proof", alias = "introduction", value_name = "FILE")]
+    #[arg(long = "membership-proof", value_name = "FILE")]
     introduction: Option<String>,
     /// Keep the ledger and the vote log in this directory
     #[arg(long, value_name = "DIR")]

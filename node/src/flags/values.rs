@@ -45,16 +45,21 @@ pub fn count(text: &str) -> Result<usize, String> {
     count.ok_or_else(|| "expected a number above 0".into())
 }
 
-/// Parses a version of the rules that this program knows.
+/// Parses a version of the rules under which this program runs a network.
 pub fn known_rules(text: &str) -> Result<RulesVersion, String> {
-    let first = RulesVersion::FIRST;
     let latest = RulesVersion::LATEST;
-    let version = text
-        .parse()
-        .ok()
-        .map(RulesVersion::new)
-        .filter(|version| (first..=latest).contains(version));
-    version.ok_or_else(|| format!("this program supports versions {first} to {latest}"))
+    let version = text.parse().ok().map(RulesVersion::new).filter(|version| *version <= latest);
+    let Some(version) = version else {
+        return Err(format!("expected a version of the rules, of which {latest} is the newest"));
+    };
+
+    if version < RulesVersion::SIXTH {
+        return Err(format!(
+            "a ledger before version 6 of the rules takes no records; write {latest}, or leave \
+             this flag out"
+        ));
+    }
+    Ok(version)
 }
 
 /// The consensus mode, as an argument.
@@ -76,6 +81,18 @@ impl From<Consensus> for ConsensusMode {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rules_before_the_sixth_are_refused_with_what_to_write() {
+        let newest = RulesVersion::LATEST;
+        assert_eq!(known_rules("6"), Ok(RulesVersion::SIXTH));
+        assert_eq!(known_rules(&newest.to_string()), Ok(newest));
+
+        assert!(known_rules("5").unwrap_err().contains(&format!("write {newest}")));
+        for unknown in ["99", "six"] {
+            assert!(known_rules(unknown).unwrap_err().ends_with("is the newest"));
+        }
+    }
 
     #[test]
     fn roles_of_users_and_nodes_are_not_mixed() {

@@ -6,7 +6,7 @@ use minidlt_protocol::{
     private::Purge,
     types::{Hash, RulesVersion},
 };
-use minidlt_wire::{KeptRevisions, ProblemKind};
+use minidlt_wire::KeptRevisions;
 
 use super::status::{Reporter, Work};
 
@@ -18,13 +18,7 @@ pub async fn revisions(
     session: &Session,
     reporter: &Reporter,
 ) -> KeptRevisions {
-    let attempt = async || match ask(&session.nodes, id).await {
-        // Releases that know only earlier rules lack the endpoint.
-        Err(error) if rules < Purges::CONSENT_SINCE && error.is(ProblemKind::NotFound) => {
-            Ok(KeptRevisions::default())
-        }
-        answer => Ok(answer?),
-    };
+    let attempt = async || Ok(ask(&session.nodes, id).await?);
     let mut revisions = reporter.insist(Work::Blocks, attempt).await;
 
     // If the block itself shows that nothing stays, no node can say otherwise.

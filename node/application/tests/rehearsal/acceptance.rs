@@ -1,4 +1,4 @@
-//! The action `accept`. Under rules version 5, signing a change accepts nothing.
+//! The action `accept`.
 
 use expect_test::expect;
 
@@ -19,7 +19,6 @@ const LOAD: &str = "{as: alder, load: request, rows: [{id: W-1, owner: Alder, wa
 /// Runs steps after a change that adds the holder `/warehouse` and the reader Operator.
 fn second_year(steps: &[&str]) -> String {
     let folder = Folder::example("empty");
-    folder.edit("network.yaml", "nodes:", "rules: 5\nnodes:");
     folder.add_type(
         "request",
         &REQUEST.replace("[/owner]", "[/owner, /warehouse], readers: [Operator]"),

@@ -6,6 +6,7 @@ use minidlt_config::network::{DEFAULT_BASE_PORT, Network};
 use minidlt_protocol::{
     governance::{self, Change},
     registry::Registry,
+    types::RulesVersion,
 };
 use serde_json::json;
 
@@ -47,13 +48,16 @@ fn hosted_members_keep_their_hosts_and_votes() {
 }
 
 #[test]
-fn check_that_only_earlier_rules_accept_is_tested_under_those() {
-    let folder = Folder::example("empty");
-    folder.edit("network.yaml", "nodes:", "rules: 4\nnodes:");
-    folder.add_type("offer", "{schema: {}, checks: [{rule: self.low < self.high}]}");
+fn folder_from_earlier_rules_is_tested_under_the_newest() {
+    let mut registry = Folder::example("empty").registry();
+    registry.rules = RulesVersion::FIFTH;
+    let folder = exported(&registry);
+    assert!(!folder.read("network.yaml").contains("rules:"));
 
-    let copy = exported(&folder.registry());
-    assert_eq!(copy.test(), "");
-    copy.edit("network.yaml", "rules: 4", "");
-    assert!(copy.test().contains("amounts as text"));
+    // Release 0.6.0 exported this line.
+    folder.edit("network.yaml", "organisations:", "rules: 5\norganisations:");
+    let printed = folder.test();
+    assert!(printed.starts_with("warning: network.yaml:"), "{printed}");
+    assert!(printed.ends_with("so the newest rules are used; remove this line\n"), "{printed}");
+    assert_eq!(folder.registry().rules, RulesVersion::LATEST);
 }

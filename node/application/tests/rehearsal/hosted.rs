@@ -39,7 +39,6 @@ fn impossible_hosting_is_a_mistake() {
         ["Cedar, host", "Alder, host"],
         ["- organisation: Birch", "- {organisation: Birch, roles: [orderer]}"],
         ["  - {organisation: Alder, host: Birch}\n", ""],
-        ["hosted:", "rules: 3\nhosted:"],
     ] {
         let folder = clearing();
         folder.edit("network.yaml", from, to);
@@ -53,7 +52,6 @@ fn impossible_hosting_is_a_mistake() {
         network.yaml:9: hosted.1.organisation: appears twice; keep one
         network.yaml:8: hosted.0.host: Birch has no node with the role peer, so it cannot host Alder; name another host
         network.yaml:4: scenarios need a node for each organisation; add one for Alder, or list it under `hosted`
-        network.yaml:1: version 3 of the rules has no hosted members; use version 4 or later, or give each organisation a node
     "#]].assert_eq(&lines);
 }
 

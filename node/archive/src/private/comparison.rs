@@ -27,7 +27,6 @@ use crate::{Archive, ArchiveError};
 
 /// A content or an attachment of the inventory that an archive lacks.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MissingObject {
     /// The id under which a vault stores it. An attachment has its leaf in place of the root.
     pub id: ContentId,
@@ -57,7 +56,6 @@ impl fmt::Display for MissingObject {
 }
 
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Comparison {
     /// The contents that match the ledger, including secrets and extracts.
     pub records: usize,

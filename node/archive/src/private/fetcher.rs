@@ -19,7 +19,7 @@ use minidlt_protocol::{
 };
 use minidlt_wire::{
     ArchivedContent, ArchivedContents, ProblemKind,
-    limits::{ARCHIVED_CONTENTS, ARCHIVED_PART_BYTES, PAGE_BYTES},
+    limits::{ARCHIVED_CONTENTS, ARCHIVED_PART_BYTES},
 };
 
 use super::{
@@ -101,8 +101,7 @@ impl Transfer<'_> {
             let ids: Vec<_> = asked.iter().map(|object| object.id()).collect();
             let mut page =
                 match self.node.archived_contents(self.fetcher.recipient.pem(), &ids).await {
-                    Ok(Some(page)) => page,
-                    Ok(None) => self.page_of_old_node(asked).await?,
+                    Ok(page) => page,
                     Err(error) if error.is(ProblemKind::NotReady) => {
                         // The node may have these contents, so they must not be skipped.
                         *self.failure = Some(error);
@@ -119,41 +118,6 @@ impl Transfer<'_> {
             wanted = &wanted[page.contents.len()..];
         }
         Ok(())
-    }
-
-    /// Assembles a page from a node of release 0.4.0 or earlier. Such a node provides one content
-    /// at a time, and no contents of hosted members.
-    async fn page_of_old_node(&self, objects: &[&Object]) -> Result<ArchivedContents, ClientError> {
-        let mut page = ArchivedContents::default();
-        let mut bytes = 0;
-        for object in objects {
-            let request = async {
-                if !object.recipients.contains(&self.fetcher.own) {
-                    return Ok(ArchivedContent::Refused);
-                }
-                if object.holding.kind == ContentKind::Secret {
-                    let secret = self
-                        .node
-                        .encrypted_secret(&object.id(), self.fetcher.recipient.fingerprint)
-                        .await?;
-                    bytes += secret.len();
-                    return Ok(ArchivedContent::Secret(secret.into()));
-                }
-                let content = self.node.private(&object.id()).await?.content;
-                bytes += content.size();
-                Ok(ArchivedContent::Plain(content.into()))
-            };
-
-            page.contents.push(match self.node.within(ANSWER_TIME, request).await {
-                Err(error) if error.is(ProblemKind::NotFound) => ArchivedContent::NotHeld,
-                Err(error) if error.is(ProblemKind::NotReady) => ArchivedContent::Missing,
-                content => content?,
-            });
-            if bytes >= PAGE_BYTES {
-                break;
-            }
-        }
-        Ok(page)
     }
 
     /// Marks each content that contradicts the ledger as missing. Only `verify` can check the

@@ -40,7 +40,7 @@ impl LoginWriter {
             let url = node.url().to_string();
             match node.archived_logins(fetcher.recipient.pem(), self.known.get(&url).copied()).await
             {
-                Ok(Some(ArchivedLogins { buckets, list: Some((name, list)), .. })) => {
+                Ok(ArchivedLogins { buckets, list: Some((name, list)), .. }) => {
                     let buckets = buckets
                         .iter()
                         .map(|(hash, bucket)| (path_of(&fetcher.folder, hash, ENDING), bucket));
@@ -71,7 +71,6 @@ impl LoginWriter {
 }
 
 /// The logins that a node had at one time. Whoever takes them checks the signature of the message.
-#[non_exhaustive]
 pub struct LoginList {
     pub path: PathBuf,
     pub message: Message,

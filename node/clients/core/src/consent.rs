@@ -326,7 +326,7 @@ impl ConsentGuard {
 
 impl Case<'_> {
     /// Returns whether it is an amendment that changes no move, and takes no step towards payment.
-    /// Nodes before 0.6.0 add consent even to a dispute.
+    /// It states no terms, so consent that a node proposes for it must not pass unjudged.
     fn is_remark(&self) -> bool {
         let rules = self.moves.rules;
         let is_dispute = |step| rules.states.iter().any(|states| states.is_dispute(step));

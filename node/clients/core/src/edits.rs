@@ -45,7 +45,6 @@ pub struct HeldEdit {
 
 /// What the user has stated about some edits.
 #[derive(Debug, Clone, Copy, Default)]
-#[non_exhaustive]
 pub struct EditOptions {
     /// Whether to accept new keys, assets and sub-accounts that look damaged, or like others.
     pub accept_keys: bool,
@@ -311,11 +310,7 @@ impl<H: Host> EditChecker<'_, H> {
             return Ok(verdict);
         }
 
-        match self.send(held_edit, Rows { attach: true, ..request.clone() }).await {
-            // Nodes of release 0.3 need a change of the content.
-            Err(error) if error.is("bad-request") => Ok(verdict),
-            result => result,
-        }
+        self.send(held_edit, Rows { attach: true, ..request.clone() }).await
     }
 
     /// Returns whether a refusal is about references that the gateway should judge instead. Another

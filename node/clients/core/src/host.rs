@@ -87,10 +87,6 @@ pub async fn compare_all<H: Host>(
     compare_all_under(host, record_type, None, asked).await
 }
 
-#[cfg(feature = "unstable-types")]
-const TOO_OLD_TO_DECLINE: &str =
-    "the node is older than 0.6.0, and cannot leave out your consent; use an upgraded one";
-
 /// Returns the verdict on each row, in as many requests as it takes. `version` is the type version
 /// that the rows are to get, if any.
 pub(crate) async fn compare_all_under<H: Host>(
@@ -114,18 +110,6 @@ pub(crate) async fn compare_all_under<H: Host>(
             }
             Ok(_) => return Err(Error::Node("a comparison of other rows")),
             Err(error) if error.is_oversized() && most > 1 => most /= 2,
-            // Nodes before 0.6.0 do not know the field, and always propose consent.
-            #[cfg(feature = "unstable-types")]
-            Err(error) if error.is("bad-request") && asked.consent == Some(true) => {
-                asked.consent = None;
-            }
-            #[cfg(feature = "unstable-types")]
-            Err(error) if error.is("bad-request") && asked.consent == Some(false) => {
-                // Any other fault of the request shows without the field.
-                let without_choice = Rows { consent: None, ..asked };
-                host.compare(record_type, &without_choice).await?;
-                return Err(Error::refused("bad-request", TOO_OLD_TO_DECLINE));
-            }
             Err(error) => return Err(error),
         }
     }
@@ -139,9 +123,7 @@ pub struct ListPage {
     pub(crate) records: Option<Vec<Record>>,
     proposals: Option<Vec<Value>>,
     next: Option<String>,
-    gaps: Value,
-    /// Earlier nodes only count their gaps.
-    lacking: Option<usize>,
+    gaps: Gaps,
 }
 
 /// Reads all pages of a list. Returns what it lacks.
@@ -155,10 +137,7 @@ pub(crate) async fn for_each_page<H: Host>(
     let mut after = String::new();
     for _ in 0..MAX_PAGES {
         let mut page = host.get_page(&format!("{path}{after}")).await?;
-        gaps.merge(
-            Gaps::deserialize(&page.gaps)
-                .unwrap_or_else(|_| Gaps::unnamed(page.lacking.unwrap_or(0))),
-        );
+        gaps.merge(mem::take(&mut page.gaps));
         let next = page.next.take();
         each(page)?;
         let Some(next) = next else { return Ok(gaps) };

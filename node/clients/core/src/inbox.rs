@@ -586,7 +586,7 @@ pub async fn outdated_breaks<H: Host>(
     Ok(drafts((host, types), listed, read).await?.into_iter().flatten().collect())
 }
 
-/// Says what to do if the user may not withdraw an outdated break, as under version 4 of the rules.
+/// Says what to do if the user may not withdraw an outdated break.
 pub fn explain_withdrawal<E>(
     Withdrawal { proposal, user, .. }: &Withdrawal,
     error: Error<E>,

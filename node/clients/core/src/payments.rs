@@ -13,7 +13,6 @@ use serde::Serialize;
 use crate::{
     catalog::{EditMoves, TypeCatalog},
     effects::{EffectKind, Entry, effects},
-    host::KeyedTypes,
     private::creation,
 };
 
@@ -33,17 +32,7 @@ pub struct Payment {
     pub text: String,
 }
 
-/// Right only for records at the current version of their types. Prefer [`TypeCatalog::payments`].
-pub fn payments<'a>(
-    edits: impl IntoIterator<Item = &'a Edit>,
-    author: &Name,
-    organisation: &Name,
-    types: &KeyedTypes,
-) -> Result<Vec<Payment>, EditRefusal> {
-    TypeCatalog::from(types.clone()).payments(edits, author, organisation)
-}
-
-/// Adds up [`payments`] of edits that are not in memory together.
+/// Adds up [payments](TypeCatalog::payments) of edits that are not in memory together.
 #[derive(Debug, Default)]
 pub(crate) struct PaymentSums(BTreeMap<Entry, Decimal>);
 
@@ -132,17 +121,6 @@ impl PaymentSums {
         }
         payments
     }
-}
-
-/// Right only for records at the current version of their types. Prefer
-/// [`TypeCatalog::payments_of`].
-pub fn payments_of(
-    draft: &Draft,
-    private: &[Option<Edit>],
-    organisation: &Name,
-    types: &KeyedTypes,
-) -> Result<Vec<Payment>, String> {
-    TypeCatalog::from(types.clone()).payments_of(draft, private, organisation)
 }
 
 impl TypeCatalog {

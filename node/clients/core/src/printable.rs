@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Nothing but the proof goes into the page, so no word or style of it can be altered. For the same
-//! reason, the wording in these modules is a format: a change needs a new [`Format`], beside the
+//! reason, the wording in these modules is a format: a change needs a new `Format`, beside the
 //! code for the old ones.
 //!
 //! | module | holds |
@@ -39,20 +39,14 @@ const ADVICE: &str =
 
 /// The layout and wording of a page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Format {
+enum Format {
+    /// Files in this format are only verified.
     First = 1,
-    /// Releases before 0.6.0 cannot verify it.
     Second = 2,
 }
 
 impl Format {
     const ALL: [Self; 2] = [Self::First, Self::Second];
-
-    pub fn numbered(number: u32) -> Result<Self, String> {
-        let found = Self::ALL.into_iter().find(|format| *format as u32 == number);
-        found.ok_or_else(|| format!("there is no printable format {number}; use 1 or 2"))
-    }
 
     fn layout(self) -> page::Layout {
         match self {
@@ -67,13 +61,20 @@ impl Format {
     }
 }
 
-/// Like [`render_as`], in the first format.
-pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
-    render_as(Format::First, proof, genesis)
+/// Refuses any format but the one that [`render`] writes.
+pub fn check_format(number: u32) -> Result<(), String> {
+    if number == Format::Second as u32 {
+        return Ok(());
+    }
+    Err(format!("printable format {number} cannot be written; use 2, which is the default"))
 }
 
 /// Verifies the proof of a record, or any statement, and returns its page.
-pub fn render_as(format: Format, proof: &[u8], genesis: &Genesis) -> Result<String, String> {
+pub fn render(proof: &[u8], genesis: &Genesis) -> Result<String, String> {
+    render_as(Format::Second, proof, genesis)
+}
+
+fn render_as(format: Format, proof: &[u8], genesis: &Genesis) -> Result<String, String> {
     if proof.len() > MAX_PROOF_BYTES {
         return Err(TOO_LARGE.into());
     }

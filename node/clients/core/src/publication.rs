@@ -98,16 +98,12 @@ pub fn has_field(record: &Value, field: &str) -> bool {
 /// What becomes of a row that names no holders, and has the key of a private record.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum PrivateMatches {
     /// It is compared with that record, and may amend it.
     #[default]
     Compare,
     /// It is a public row, which only force publishes. This is the option `public-only`.
     Ignore,
-    /// For `insist`. Release 0.3.0 published such a row, and 0.4.0 amended the private record.
-    /// Neither can be undone.
-    Refuse,
 }
 
 impl PrivateMatches {
@@ -120,12 +116,5 @@ impl PrivateMatches {
             return Err(Error::refused("bad-request", detail));
         }
         Ok(())
-    }
-
-    pub(crate) fn refusal(verdict: ComparedRow) -> ComparedRow {
-        let detail = "a private record has this key";
-        let refusal =
-            Objection { kind: HELD_PRIVATELY.into(), detail: detail.into(), errors: Vec::new() };
-        refused(verdict.name, refusal)
     }
 }

@@ -13,7 +13,6 @@ use crate::differences::fingerprint;
 
 /// A revision that the user has seen. A record as the API shows it has this form, too.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ReviewedRecord {
     /// `KEY@OWNER`, or the key if the type's keys are common.
     pub name: String,

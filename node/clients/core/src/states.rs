@@ -3,26 +3,8 @@
 
 use minidlt_core::content::Content;
 pub use minidlt_rules::advice::with_first_state;
-use minidlt_rules::{advice, api::rows::ComparedRow, keyed::Edit, registry::KeyRules};
+use minidlt_rules::{api::rows::ComparedRow, keyed::Edit, registry::KeyRules};
 use serde_json::Value;
-
-/// Gives a row without a state that of its record, for nodes before 0.6.0, which refuse such a row.
-/// It comes back without its record's version, so the steps of all `versions` count.
-pub(crate) fn keep_state<'a>(
-    versions: impl Iterator<Item = &'a KeyRules>,
-    row: &mut Value,
-    record: &Value,
-) {
-    let given = row.clone();
-    for rules in versions {
-        let mut completed = given.clone();
-        for field in advice::keep_state(rules, &mut completed, record) {
-            if let Some(value) = completed.get(field) {
-                row[field] = value.clone();
-            }
-        }
-    }
-}
 
 /// Adds advice to the refusal of a row that still has a first state.
 pub(crate) fn advise(rules: &KeyRules, verdict: &mut ComparedRow) {

@@ -62,7 +62,6 @@ pub struct StepReport<T, E = RowError> {
 
 /// A report, with what a check shows besides.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct StepOutcome<T, E = RowError> {
     pub report: StepReport<T, E>,
     /// In a check: the records that would take the step, for a later run to take just these.

@@ -6,7 +6,6 @@
 //! ```
 
 pub mod keeper_targets;
-pub mod rules_5;
 #[cfg(all(test, feature = "unstable-types"))]
 mod tests;
 mod warnings;
@@ -19,14 +18,12 @@ use minidlt_core::{
 };
 use minidlt_rules::{
     governance::{Change, SetRecordType},
-    inventory::Purges,
     registry::{Entry, RecordType, Registry},
 };
 use serde::{Deserialize, Serialize};
 
 /// What a node says of the definitions before the change. It is empty if no node was asked.
 #[derive(Debug, Default, Deserialize)]
-#[non_exhaustive]
 pub struct CurrentDefinitions {
     pub rules: Option<RulesVersion>,
     /// At least those that the change sets, that have references, or that are private.
@@ -38,7 +35,6 @@ pub struct CurrentDefinitions {
 }
 
 #[derive(Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct TypeReview {
     /// Whether it gets a new version, while its records keep theirs.
     pub is_new_version: bool,
@@ -75,9 +71,6 @@ impl CurrentDefinitions {
             review.warnings.extend(keeper_targets::warnings(name, &types, &keepers));
             review.warnings.extend(keeper_targets::link_warnings(name, &types, &keepers));
             review.warnings.extend(warnings::absent_signers(after));
-            if self.rules.is_some_and(|rules| rules < Purges::CONSENT_SINCE) {
-                review.warnings.extend(warnings::removable_holders(after));
-            }
             if let Some(before) = self.types.get(name) {
                 review.add_terms(before, after, self.versions.get(name));
                 review.notes.extend(warnings::added_parties(name, before, after, change));

@@ -33,7 +33,6 @@ use crate::{
 
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct UpgradeRun {
     /// Each is `FIELD:OP:VALUE`.
     #[serde(rename = "where")]
@@ -50,7 +49,6 @@ pub struct UpgradeRun {
 }
 
 #[derive(Debug, Clone, Default, Serialize)]
-#[non_exhaustive]
 pub struct UpgradeReport {
     /// The current version of the type.
     pub version: u64,

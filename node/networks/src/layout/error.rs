@@ -4,9 +4,8 @@ use std::{io, path::PathBuf};
 
 use minidlt_config::{ConfigError, authority::BadCa};
 use minidlt_protocol::{
-    crypto::{KeyKind, NotSigned},
+    crypto::NotSigned,
     genesis::GenesisError,
-    governance::JoinRequest,
     limits::CLOCK_WINDOW_MILLIS,
     types::{Identity, InvalidName, Name, RulesVersion},
 };
@@ -54,17 +53,10 @@ pub enum LayoutError {
              remove genesis.yaml and ca.crt, and run this again", .0.display())]
     OtherBeginning(PathBuf),
     #[error(
-        "version {rules} of the rules does not support {kind} keys; use --rules {} or later, or \
-         another kind of key",
-        kind.since()
+        "the network file has `rules: {0}`, but a ledger before version 6 of the rules takes no \
+         records; remove that line to begin with the newest"
     )]
-    OldRules { rules: RulesVersion, kind: KeyKind },
-    #[error(
-        "version {0} of the rules has no hosted members; use version {since} or later, or give \
-         each organisation a node",
-        since = JoinRequest::SINCE
-    )]
-    NoHosting(RulesVersion),
+    OldRules(RulesVersion),
     #[error(
         "the file of {0} and the network file disagree on whether it is hosted; create its files \
          again from this network file"

@@ -9,9 +9,8 @@ use minidlt_config::{
 use minidlt_protocol::{
     crypto::PublicKey,
     genesis::{Genesis, Timeouts},
-    governance::JoinRequest,
     registry::{Hosting, Node, Organisation, Policy, User, default_policy, policies},
-    types::{Identity, InvalidName, Name, Timestamp},
+    types::{Identity, InvalidName, Name, RulesVersion, Timestamp},
 };
 use openssl::error::ErrorStack;
 
@@ -26,13 +25,8 @@ pub fn assemble(
     created: Timestamp,
 ) -> Result<Genesis, LayoutError> {
     let rules = network.rules;
-    if let Some(kind) =
-        node_keys.iter().chain(user_keys).map(PublicKey::kind).find(|kind| kind.since() > rules)
-    {
-        return Err(LayoutError::OldRules { rules, kind });
-    }
-    if !network.hosted.is_empty() && rules < JoinRequest::SINCE {
-        return Err(LayoutError::NoHosting(rules));
+    if rules < RulesVersion::SIXTH {
+        return Err(LayoutError::OldRules(rules));
     }
 
     let nodes: Vec<Node> = network

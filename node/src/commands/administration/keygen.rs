@@ -25,7 +25,7 @@ pub struct Keygen {
     /// Write the key to this file, which must not exist
     #[arg(long, value_name = "FILE", default_value = "user.key")]
     out: PathBuf,
-    /// Key algorithm: secp256k1, ed25519 or p256; the last two require rules version 2 or later
+    /// Key algorithm: secp256k1, ed25519 or p256
     #[arg(long, value_name = "KIND", default_value_t)]
     kind: KeyKind,
     /// Encrypt the key with a passphrase, from the terminal or the file in MINIDLT_PASSPHRASE_FILE

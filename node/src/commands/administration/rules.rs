@@ -36,7 +36,7 @@ enum Action {
 struct Adopt {
     #[command(flatten)]
     author: Author,
-    /// The version to adopt
+    /// The version to adopt, 6 or later
     #[arg(value_name = "VERSION")]
     version: u32,
     /// Take effect at this height instead of at the next block
@@ -83,7 +83,14 @@ impl Adopt {
                     Ok(None)
                 };
             }
-            if agreed.version <= version || agreed.version > known {
+            if agreed.version < RulesVersion::SIXTH {
+                return Err(ClientError::Usage(format!(
+                    "version {} cannot be adopted, because a ledger before version 6 of the rules \
+                     takes no records; run: minidlt rules adopt {known}",
+                    agreed.version
+                )));
+            }
+            if agreed.version > known {
                 return Err(ClientError::Usage(format!(
                     "version {version} of the rules is in force, and this node supports up to \
                      version {known}"
@@ -99,7 +106,7 @@ impl Adopt {
             }
             note("it waits until these validators are connected and support it", &waits_for);
             note("these nodes must be upgraded to keep following the ledger", &left_behind);
-            if version < PINNED_LINKS_SINCE && agreed.version >= PINNED_LINKS_SINCE {
+            if version < PINNED_LINKS_SINCE {
                 note_pinned_types(node).await?;
             }
             set(node, agreed, agreed.policy().1).await.map(Some)

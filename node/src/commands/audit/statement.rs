@@ -120,10 +120,7 @@ impl StatementCommand {
             if error.is(ProblemKind::NotFound)
                 && matches!(&question, Question::Record(_, it) if it.holders.is_none())
             {
-                say::note(
-                    "for a purged private record, or at an older node, name its other holders with \
-                     --private-to",
-                );
+                say::note("for a purged private record, name its other holders with --private-to");
             }
         })?;
         writeln!(say::lines(), "{}: {}", one_line(&out.display().to_string()), told(&summary))?;

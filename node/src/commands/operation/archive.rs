@@ -54,7 +54,7 @@ pub struct ArchiveCommand {
     private: Option<PathBuf>,
     /// Skip and report documents and private records that no node has; later runs save them if they
     /// return
-    #[arg(long = "skip-missing", alias = "without-lost", conflicts_with = "follow")]
+    #[arg(long = "skip-missing", conflicts_with = "follow")]
     without_lost: bool,
     /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3404
     #[arg(long, value_name = "ADDRESS", requires = "follow")]

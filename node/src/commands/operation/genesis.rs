@@ -23,8 +23,8 @@ pub struct GenesisCommand {
     /// Your organisation's directory, created by `minidlt init --network FILE --organisation NAME`
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Initial rules version, which must be the same for all organisations [default: from the
-    /// network file, or the newest]
+    /// Initial rules version, 6 or later, which must be the same for all organisations [default:
+    /// from the network file, or the newest]
     #[arg(long, value_name = "VERSION", value_parser = known_rules)]
     rules: Option<RulesVersion>,
     /// The files written by `minidlt init`, one per organisation, including your own

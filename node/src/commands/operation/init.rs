@@ -1,4 +1,4 @@
-//! `minidlt init`: writes the files of a new network, or of an organisation that joins one.
+//! `minidlt init`: writes the files of a new network, or of one of its founders.
 
 use std::{
     io::Write,
@@ -6,18 +6,15 @@ use std::{
 };
 
 use actix_rt::task::spawn_blocking;
-use clap::{ArgGroup, Args};
+use clap::Args;
 use minidlt_client::{ClientError, block_on};
 use minidlt_config::{
-    load_genesis,
-    network::{DEFAULT_BASE_PORT, Local, Network, Newcomer},
+    network::{DEFAULT_BASE_PORT, Local, Network},
     typed,
 };
 use minidlt_networks::{
     interrupt::Interrupts,
-    layout::{
-        LayoutError, RECOVERY_KEY_FILE, Stop, lay_out, lay_out_joining, lay_out_own, leftovers,
-    },
+    layout::{LayoutError, RECOVERY_KEY_FILE, Stop, lay_out, lay_out_own, leftovers},
 };
 use minidlt_protocol::{
     crypto::KeyKind,
@@ -32,7 +29,7 @@ use crate::{
     say,
 };
 
-/// Create the files for a new network or a joining organisation
+/// Create the files for a new network
 ///
 /// DIR will contain the public files genesis.yaml and ca.crt; each CA, or a hosted member's
 /// recovery.key, in organisations/NAME; a directory per node with config.yaml, the signing key
@@ -51,7 +48,6 @@ use crate::{
 /// power failure can leave .DIR.init-PID next to it. Remove that directory, because it contains
 /// private keys.
 #[derive(Debug, Args)]
-#[command(group(ArgGroup::new("of").args(["join", "network"])))]
 pub struct Init {
     /// Number of nodes, one per organisation, all on this machine
     #[arg(long, value_name = "N", default_value_t = 4, conflicts_with = "network")]
@@ -60,24 +56,12 @@ pub struct Init {
     /// manual
     #[arg(long, value_name = "FILE")]
     network: Option<PathBuf>,
-    /// Prepare to join the network with this genesis file, if its rules are older than version 4;
-    /// otherwise use `minidlt join`
-    #[arg(
-        long,
-        value_name = "FILE",
-        requires = "organisation",
-        conflicts_with_all = ["network", "nodes", "consensus"]
-    )]
-    join: Option<PathBuf>,
-    /// The joining organisation or, with --network, one of the organisations in the file
+    /// One of the organisations in the network file
     ///
-    /// With --network, only this organisation's CA and members are created, so that each founder
+    /// Only this organisation's CA and members are created, so that each founder
     /// generates its own keys. Continue with `minidlt genesis`.
-    #[arg(long, value_name = "NAME", requires = "of")]
+    #[arg(long, value_name = "NAME", requires = "network")]
     organisation: Option<Name>,
-    /// Host name or IP address at which peers reach the joining node
-    #[arg(long, value_name = "HOST", requires = "join", default_value = "127.0.0.1")]
-    host: String,
     /// The output directory, which must be empty or not exist
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
@@ -92,19 +76,17 @@ pub struct Init {
     /// Signing key algorithm: secp256k1, ed25519 or p256
     #[arg(long, value_name = "KIND", default_value_t)]
     keys: KeyKind,
-    /// Initial rules version; an older one lets nodes of earlier releases take part [default: from
-    /// the network file, or the newest]
-    #[arg(long, value_name = "VERSION", value_parser = known_rules, conflicts_with = "join")]
+    /// Initial rules version, 6 or later [default: from the network file, or the newest]
+    #[arg(long, value_name = "VERSION", value_parser = known_rules)]
     rules: Option<RulesVersion>,
 }
 
 impl Init {
     pub fn run(self) -> Result<(), Failure> {
         warn_of_leftovers(&self.dir);
-        match (&self.join, &self.organisation) {
-            (Some(genesis), Some(organisation)) => self.join(genesis, organisation),
-            (None, Some(organisation)) => self.own_members(organisation),
-            _ => self.new_network(),
+        match &self.organisation {
+            Some(organisation) => self.own_members(organisation),
+            None => self.new_network(),
         }
     }
 
@@ -177,67 +159,6 @@ impl Init {
             lay_out_new(network, &self.dir, &mut Interrupts::listen()?).await.map_err(Failure::from)
         })?;
         writeln!(say::lines(), "{}", laid_out(&genesis, &self.dir))?;
-        Ok(())
-    }
-
-    fn join(&self, path: &Path, organisation: &Name) -> Result<(), Failure> {
-        let genesis = load_genesis(path)?;
-        if genesis.organisations.iter().any(|other| other.name == *organisation) {
-            let known = format!(
-                "{organisation} is already an organisation of this network; choose another name"
-            );
-            return Err(ClientError::Usage(known).into());
-        }
-        let network = Network::joining(Newcomer {
-            network: genesis.network.clone(),
-            nodes: genesis.nodes.len(),
-            organisation: organisation.clone(),
-            host: self.host.clone(),
-            base_port: self.base_port,
-        })?;
-        let network = Network { keys: self.keys, ..network };
-        let node = network.nodes[0].clone();
-        let admin = network.users[0].name.clone();
-        let name = genesis.network.clone();
-        let id = genesis.id();
-        let at = self.dir.clone();
-        let lay_out = move |stop: &Stop| lay_out_joining(&network, &genesis, &at, stop);
-        let keys = block_on(async {
-            run_until_interrupted(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from)
-        })?;
-        let dir = self.dir.display();
-        let node_key = &keys.nodes[0];
-        let admin_key = &keys.users[0];
-        let address = node.at(node.peers_port());
-        let node = &node.name;
-        let mut out = say::lines();
-        writeln!(
-            out,
-            "organisation {organisation} in {dir}, to join network {name}, genesis {id}"
-        )?;
-        let own =
-            format!("--as {} --node URL", typed(&self.dir.join("users").join(admin.as_str())));
-        writeln!(
-            out,
-            "1. give the others {dir}/organisations/{organisation}/ca.crt; their admins add the \
-             organisation:\n   minidlt organisation add {organisation} --ca ca.crt --admin {admin} \
-             --admin-key {admin_key} --admin-gateways NODE@ORGANISATION --out add.json --as \
-             DIR/users/NAME\n   minidlt endorse add.json --as DIR/users/NAME      # admins of more \
-             than half of the organisations\n   minidlt send add.json --as DIR/users/NAME"
-        )?;
-        writeln!(
-            out,
-            "2. enrol the node, and submit through it from now on; URL is that of the node that \
-             --admin-gateways names:\n   minidlt node enrol {node}@{organisation} --key {node_key} \
-             --address {address} --roles peer {own}\n   minidlt user change {admin}@{organisation} \
-             --gateways {node}@{organisation} {own}"
-        )?;
-        writeln!(out, "3. start it: minidlt start {}", typed(&self.dir.join(node.as_str())))?;
-        writeln!(
-            out,
-            "4. to let it vote, have this endorsed and sent, as in 1:\n   minidlt node change \
-             {node}@{organisation} --roles peer,orderer --out vote.json {own}"
-        )?;
         Ok(())
     }
 }

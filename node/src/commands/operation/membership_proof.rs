@@ -10,7 +10,6 @@ use crate::{failure::Failure, flags::proof::ProofFlags};
 /// A node needs this if the members it knows were replaced while it was offline. Start that node
 /// with --membership-proof FILE.
 #[derive(Debug, clap::Args)]
-#[command(alias = "introduction")]
 pub struct MembershipProofCommand {
     #[command(flatten)]
     proof: ProofFlags,

@@ -59,7 +59,6 @@ const PAUSE: Duration = Duration::from_millis(100);
 ///
 /// Members create and sign a recovery genesis, which continues the ledger without the lost nodes.
 #[derive(Debug, Args)]
-#[command(alias = "revive")]
 pub struct Recover {
     #[command(subcommand)]
     step: Step,
@@ -67,7 +66,6 @@ pub struct Recover {
 
 #[derive(Debug, Subcommand)]
 enum Step {
-    #[command(alias = "make")]
     Create(Create),
     Sign(Sign),
 }
@@ -407,10 +405,9 @@ fn show(path: &Path, successor: &Genesis) -> Result<(), Failure> {
     writeln!(out, "created    {}", rfc3339(successor.created))?;
     writeln!(out, "without    {}", list(&predecessor.without))?;
     let validators = successor.registry().orderers();
-    // Release 0.1.0 calls validators "voters", and scripts read this label.
     writeln!(
         out,
-        "voters     {}",
+        "validators {}",
         list(validators.as_slice().iter().map(|voter| &voter.identity))
     )?;
     writeln!(

@@ -24,9 +24,6 @@ use crate::{
 
 /// Most lines on what a book lacks. `book check` has more.
 const GAP_LINES: usize = 5;
-const UNBOUND_TERMS: &str = "under version 4, a majority can change the terms of records that move \
-                             books, and a party can block a private settlement; to prevent both: \
-                             minidlt rules adopt 5";
 
 /// Show the status of a node and its peers
 ///
@@ -49,11 +46,6 @@ impl StatusCommand {
                 writeln!(say::lines(), "{status:#}")?;
             } else {
                 write!(say::lines(), "{}", report(&status))?;
-                if status.rules.version == RulesVersion::FOURTH
-                    && node.books().await.is_ok_and(|all| !all.books.is_empty())
-                {
-                    writeln!(say::out(), "rules      {UNBOUND_TERMS}")?;
-                }
 
                 for book in status.books.iter().filter(|book| book.behind > 0 || !book.whole) {
                     // The status must be shown even if the node cannot tell more.
@@ -120,6 +112,13 @@ fn report(status: &Status) -> String {
         ));
     }
     lines.push(rules_line(rules));
+    if rules.version < RulesVersion::SIXTH {
+        lines.push(format!(
+            "RULES      this ledger takes no records until it adopts version 6 or later: minidlt \
+             rules adopt {}",
+            RulesVersion::LATEST
+        ));
+    }
 
     let Certificates { own, ca, former_ca, next, renewal } = certificates;
     let organisation = &node.organisation;

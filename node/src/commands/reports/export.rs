@@ -94,7 +94,7 @@ pub struct ExportCommand {
     )]
     lines: Option<String>,
     /// Skip and report private records that the node cannot provide; they may be permanently lost
-    #[arg(long = "skip-missing", alias = "without-lost")]
+    #[arg(long = "skip-missing")]
     without_lost: bool,
 }
 

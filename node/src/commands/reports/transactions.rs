@@ -19,9 +19,7 @@ use minidlt_protocol::{
     transaction::{Operation, readable},
     types::{Height, Identity, Name, Timestamp},
 };
-use minidlt_wire::{
-    FoundTransaction, FoundTransactions, Gaps, Order, TransactionsQuery, limits::PAGE_TRANSACTIONS,
-};
+use minidlt_wire::{FoundTransaction, Order, TransactionsQuery, limits::PAGE_TRANSACTIONS};
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -202,11 +200,6 @@ impl Transactions {
             let found = node.find_with_gaps(&query).await?;
             let page = found.answer;
 
-            // Gaps are private records that the node lacks. Nodes before 0.5.0 do not name them, so
-            // they are counted from the page.
-            if found.gaps.records.is_empty() {
-                report.add(Gaps::unnamed(not_here(&page)))?;
-            }
             report.add(found.gaps)?;
             if page.partial && self.completeness.complete {
                 let what = format!(
@@ -306,16 +299,6 @@ impl Transactions {
         }
         strangers
     }
-}
-
-/// Counts the private records that the node is still fetching. In a search without conditions, they
-/// are on the page, but without their content.
-fn not_here(page: &FoundTransactions<Value>) -> usize {
-    let transactions = page.transactions.iter().map(|found| &found["transaction"]);
-    let records =
-        transactions.flat_map(|one| one["private"].as_array().into_iter().flatten().chain([one]));
-    page.lacking.unwrap_or_default()
-        + records.filter(|one| one.get("content").is_some_and(Value::is_null)).count()
 }
 
 /// Formats a transaction as one line, with its position, time, author and operation. The line shows
@@ -434,29 +417,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-
-    #[test]
-    fn private_records_that_are_not_here_are_counted() {
-        let page = |transaction: Value| {
-            let found = json!({"transaction": transaction});
-            not_here(
-                &serde_json::from_value(json!({
-                    "transactions": [found],
-                    "next": null,
-                    "from": 1,
-                    "to": 2,
-                    "partial": false,
-                    "looked_at": 0,
-                    "lacking": 2
-                }))
-                .unwrap(),
-            )
-        };
-        assert_eq!(
-            [json!({"content": null}), json!({"content": {"a": 1}}), json!({})].map(page),
-            [3, 2, 2]
-        );
-    }
 
     #[test]
     fn operations_to_find_are_all_that_transactions_have() {

@@ -30,7 +30,7 @@ pub struct DeliveryOptions {
     pub rows_per_transaction: usize,
 }
 
-/// When a load commits the rows that its proposals refer to. Both orders are released behaviour.
+/// When a load commits the rows that its proposals refer to.
 #[derive(Debug, Clone, Copy)]
 pub enum Prerequisites {
     /// The command line commits them first, one transaction at a time. Breaks that it finds

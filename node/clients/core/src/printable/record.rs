@@ -14,7 +14,7 @@ const PRIVATE: &str = "The record is private: only the chosen fields are in this
                        its holders checked them. Other holders may have a record with the same \
                        key.";
 
-pub fn render(format: Format, proof: &[u8], genesis: &Genesis) -> Result<String, String> {
+pub(super) fn render(format: Format, proof: &[u8], genesis: &Genesis) -> Result<String, String> {
     let proof = RecordProof::from_text(&String::from_utf8_lossy(proof))
         .map_err(|error| error.to_string())?;
     let ProvenRecord { height, until, revision, private, .. } =

@@ -19,7 +19,7 @@ const OF_RECORDS: &str = "Of private records, only the chosen fields are in this
 const OF_RECOVERIES: &str = "Anything that a recovery of the network lost is missing.";
 
 /// Verifies a statement against the genesis, and returns its page.
-pub fn render(format: Format, proof: &[u8], genesis: &Genesis) -> Result<String, String> {
+pub(super) fn render(format: Format, proof: &[u8], genesis: &Genesis) -> Result<String, String> {
     let mut verifier = Verifier::new(genesis.clone());
     let mut entries = Vec::new();
     let mut movements = Vec::new();

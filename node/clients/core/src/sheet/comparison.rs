@@ -20,7 +20,7 @@ use crate::{
     merge::complete,
     move_fields::locate,
     publication::{Permission, PrivateMatches},
-    states::{advise, keep_state, with_first_state},
+    states::advise,
     verdict::{refused, takes_step},
 };
 
@@ -124,19 +124,17 @@ impl Sheet {
         }
 
         let private_verdicts = match self.fetch_verdicts(host, &candidates, Lookup::ByKey).await {
-            // Nodes of release 0.3 need the holders.
-            Err(error) if error.is("bad-request") || error.is("forbidden") => return Ok(()),
+            // The user may not read private records, so the first verdicts stand.
+            Err(error) if error.is("forbidden") => return Ok(()),
             result => result?,
         };
 
-        let refuses_matches = self.options.private_matches == PrivateMatches::Refuse;
         for (index, verdict) in indices.into_iter().zip(private_verdicts) {
             verdicts[index] = match verdict.status {
                 // The row means no private record, so its first verdict stands.
                 RowStatus::New => continue,
                 RowStatus::Changed if verdict.private.is_none() => continue,
 
-                RowStatus::Changed if refuses_matches => PrivateMatches::refusal(verdict),
                 RowStatus::Changed | RowStatus::Refused => verdict,
 
                 // There is nothing to send, but the survey must know that the record is private.
@@ -187,18 +185,11 @@ impl Sheet {
         rows: &[InputRow],
         lookup: Lookup<'_>,
     ) -> Result<Vec<ComparedRow>, H::Error> {
-        // Without a match step, `matching` only has the node fill in the first state of new rows.
-        let fills_state = !self.is_matching() && self.rules_for(None).states.is_some();
+        // Without a match step, `matching` only has the node fill in the states that rows omit.
+        let fills_state = self.state_rules().any(|rules| rules.states.is_some());
         let mut request = self.request(given_rows(rows), lookup);
         request.matching |= fills_state;
-
-        match self.send(host, request).await {
-            // Nodes of release 0.3 do not know `matching`.
-            Err(error) if fills_state && error.is("bad-request") => {
-                self.send(host, self.request(given_rows(rows), lookup)).await
-            }
-            result => result,
-        }
+        self.send(host, request).await
     }
 
     /// Completes the rows that turned out to lack something, and replaces their verdicts.
@@ -225,15 +216,10 @@ impl Sheet {
         Ok(())
     }
 
-    /// Returns a row's content with its first state, or with the values that it keeps from its
-    /// record. Returns `None` if there is nothing to add.
+    /// Returns a row's content with the values that it keeps from its record. Returns `None` if
+    /// there is nothing to add.
     fn complete_content(&self, row: &SheetRow, verdict: &ComparedRow) -> Option<Content> {
-        let is_refused = verdict.status == RowStatus::Refused;
-        if is_refused && verdict.changes.is_empty() && row.revision.is_none() {
-            // An older node does not fill in the first state.
-            return with_first_state(self.rules_for(None), &row.content);
-        }
-        if !is_refused && self.options.columns.is_empty() {
+        if self.options.columns.is_empty() {
             return None;
         }
 
@@ -248,9 +234,6 @@ impl Sheet {
 
         let mut content = given.clone();
         complete(&mut content, &record, &self.options.columns);
-        if is_refused {
-            keep_state(self.state_rules(), &mut content, &record);
-        }
 
         if content == given { None } else { Some(Content::from_json(&content)) }
     }

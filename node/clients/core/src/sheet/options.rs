@@ -17,8 +17,7 @@ use crate::{
 pub struct Options {
     /// All holders of the rows, in order. `None` if the type and the existing records decide.
     pub holders: Option<Vec<Name>>,
-    /// Whether private rows share transactions even if their type is not private. This needs
-    /// version 4 of the rules.
+    /// Whether private rows share transactions even if their type is not private.
     pub batch: bool,
 
     /// The rules of the type's current version.

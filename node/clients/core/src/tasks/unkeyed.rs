@@ -6,7 +6,7 @@
 use std::{cell::RefCell, collections::BTreeMap};
 
 use minidlt_core::content::Content;
-use minidlt_rules::{api::rows::ComparedRow, keyed::Edit};
+use minidlt_rules::keyed::Edit;
 use serde_json::{Value, json};
 
 use super::{
@@ -21,7 +21,7 @@ use crate::{
     error::{Error, Reason},
     host::Host,
     inbox::take_offered,
-    proposals::{UNDER_WAY, items},
+    proposals::UNDER_WAY,
     sheet::{Change, InputRow},
 };
 
@@ -29,15 +29,7 @@ use crate::{
 pub async fn parties(job: &Job, records: Vec<Content>) -> Result<Vec<Vec<Change>>, Failure> {
     let records = records.into_iter().enumerate();
     let rows: Vec<_> = records.map(|(number, record)| InputRow::whole(number, record)).collect();
-    let verdicts = match compare(job, &rows).await {
-        Ok(verdicts) => verdicts,
-        // An older node lacks this route. It refuses a submitted record that needs other signers,
-        // and says why.
-        Err(error) if error.is("not-found") && type_exists(job).await? => {
-            vec![ComparedRow::default(); rows.len()]
-        }
-        Err(error) => return Err(error.into()),
-    };
+    let verdicts = compare(job, &rows).await?;
 
     let mut errors = RowErrors::default();
     for (row, verdict) in verdicts.iter().enumerate() {
@@ -55,12 +47,6 @@ pub async fn parties(job: &Job, records: Vec<Content>) -> Result<Vec<Vec<Change>
         changes.push(Change { targets: vec![], ..Change::new(row.number, edit, verdict) });
     }
     Ok(by_parties(changes))
-}
-
-async fn type_exists(job: &Job) -> Result<bool, Failure> {
-    let answer = job.get("/v1/record-types").await?;
-    let name = job.sheet.record_type.as_str();
-    Ok(items(&answer["record_types"]).any(|record_type| record_type["name"] == name))
 }
 
 /// Commits or proposes records without a key. Returns the rows of each request, whatever its

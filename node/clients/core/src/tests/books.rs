@@ -13,7 +13,7 @@ use minidlt_rules::{
 use serde_json::{Value, json};
 
 use super::{author, decode, read, run};
-use crate::payments::payments;
+use crate::{catalog::TypeCatalog, host::KeyedTypes};
 
 fn rules() -> Value {
     let steps = json!([
@@ -240,6 +240,10 @@ fn names(errors: &Value) -> Value {
     errors.as_array().unwrap().iter().map(|error| error["name"].clone()).collect()
 }
 
+fn catalog() -> TypeCatalog {
+    read::<KeyedTypes>(&json!({"lot": rules()})).into()
+}
+
 #[test]
 fn load_finds_all_shortfalls_and_sends_funds_first() {
     let mut node = Node::default();
@@ -398,7 +402,7 @@ fn signer_is_told_what_is_paid_and_when() {
     let told = |from, to, own: &str| {
         let edit: Edit = read(&amendment(&trade("a", 600, from), &trade("a", 600, to)));
         let own = read(&json!(own));
-        let all = payments([&edit, &edit], &own, &own, &read(&json!({"lot": rules()}))).unwrap();
+        let all = catalog().payments([&edit, &edit], &own, &own).unwrap();
         all.into_iter().map(|payment| payment.text).collect::<Vec<_>>()
     };
     assert_eq!(
@@ -494,7 +498,7 @@ fn signer_is_told_all_cents() {
         content["sum"] = sum.into();
         let edit: Edit = read(&json!({"type": "lot", "content": content}));
         let own = read(&json!("Org01"));
-        let all = payments([&edit], &own, &own, &read(&json!({"lot": rules()}))).unwrap();
+        let all = catalog().payments([&edit], &own, &own).unwrap();
         assert_eq!(all[0].text, format!("Org01 pays {shown} of EUR (book cash) now"));
     }
 }

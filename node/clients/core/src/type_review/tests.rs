@@ -3,7 +3,7 @@ use serde_json::{Value, from_value, json};
 use super::*;
 
 /// The checks of `order` read `tariff`.
-fn current(rules: u32) -> CurrentDefinitions {
+fn current() -> CurrentDefinitions {
     let tariff = json!({
         "schema": true,
         "revision": 0,
@@ -19,7 +19,7 @@ fn current(rules: u32) -> CurrentDefinitions {
     });
     let types = json!({"tariff": tariff, "order": order});
     from_value(json!({
-        "rules": rules,
+        "rules": RulesVersion::LATEST,
         "types": types,
         "versions": {"tariff": 0, "order": 2},
         "keepers": {},
@@ -27,8 +27,8 @@ fn current(rules: u32) -> CurrentDefinitions {
     .unwrap()
 }
 
-fn review(rules: u32, lists: Value) -> Value {
-    json!(current(rules).review(&from_value(json!({"set_definitions": lists})).unwrap()))
+fn review(lists: Value) -> Value {
+    json!(current().review(&from_value(json!({"set_definitions": lists})).unwrap()))
 }
 
 #[test]
@@ -37,10 +37,10 @@ fn type_gets_a_version_with_the_type_that_it_reads() {
         let name: Name = name.parse().unwrap();
         SetRecordType {
             indexes: vec!["id".into()],
-            ..SetRecordType::of(name.clone(), current(5).types[&name].clone())
+            ..SetRecordType::of(name.clone(), current().types[&name].clone())
         }
     });
-    let indexed = review(5, json!({"record_types": [tariff]}));
+    let indexed = review(json!({"record_types": [tariff]}));
     assert_eq!(
         indexed["tariff"]["notes"],
         json!(["it stays at version 0; consent and proposals stay valid"])
@@ -49,7 +49,7 @@ fn type_gets_a_version_with_the_type_that_it_reads() {
 
     tariff.checks.clear();
     for types in [json!([tariff]), json!([order, tariff])] {
-        let reviews = review(5, json!({"record_types": types}));
+        let reviews = review(json!({"record_types": types}));
         let note = "this makes version 3, because its checks depend on tariff; pending proposals \
                     of new records lapse";
         assert_eq!(reviews["order"]["notes"], json!([note]));
@@ -81,15 +81,10 @@ fn book_and_target_of_the_same_change_count() {
         "books": [{"name": "cash", "decimals": 0, "keeper": "Bank"}],
         "record_types": [escrow, lot],
     });
-    let reviews = review(5, lists.clone());
+    let reviews = review(lists);
     assert!(
         reviews["escrow"]["warnings"].to_string().contains("add Bank to that type's holders"),
         "{reviews}"
     );
     assert_eq!(reviews["lot"]["warnings"], json!([]));
-    assert!(
-        review(4, lists)["lot"]["warnings"]
-            .to_string()
-            .contains("others can remove the holder in /farm")
-    );
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use minidlt_core::types::Name;
 use minidlt_rules::{
     governance::Change,
-    registry::{Check, ComputedField, KeyRules, Policy, RecordType, SignerRole},
+    registry::{Check, ComputedField, KeyRules, Policy, RecordType},
 };
 
 pub fn added_parties(
@@ -95,48 +95,4 @@ pub fn new_references(name: &Name, before: &RecordType, after: &RecordType) -> V
         )
     };
     added.map(warning).collect()
-}
-
-/// Up to version 4 of the rules, a purge needs only the current holders, and reaches former ones.
-pub fn removable_holders(after: &RecordType) -> Vec<String> {
-    let mut warnings = Vec::new();
-    let Some((rules, privacy)) = after.keyed.as_ref().zip(after.privacy()) else { return warnings };
-    for pointer in privacy.pointers() {
-        let covers = |field: &String| {
-            format!("{pointer}/").starts_with(&format!("/{}/", field.replace('.', "/")))
-        };
-        let steps = rules.states.iter().flat_map(|states| &states.steps);
-        let mut of_steps =
-            steps.filter(|step| step.fields.iter().any(covers)).flat_map(|step| &step.policy);
-        let signs = rules
-            .amend
-            .as_ref()
-            .or(after.policy.as_ref())
-            .is_some_and(|policy| requires(policy, pointer))
-            && of_steps.all(|policy| requires(policy, pointer));
-        if !signs && !rules.key.iter().chain(&rules.fixed).any(covers) {
-            warnings.push(format!(
-                "others can remove the holder in {pointer} without its signature, and then purge \
-                 its copy; add the field to `fixed`, require that holder in `amend` and in each \
-                 step that changes the field, or adopt version 5 of the rules"
-            ));
-        }
-    }
-    warnings
-}
-
-/// Whether a policy cannot be met without a user of the organisation in this field. Nodes sign
-/// unasked.
-fn requires(policy: &Policy, pointer: &str) -> bool {
-    let without = policy.parts().iter().filter(|part| !requires(part, pointer)).count();
-    match policy {
-        Policy::Any { .. } => without == 0,
-        Policy::All { all } => without < all.len(),
-        Policy::AtLeast { at_least, .. } => without < *at_least,
-        Policy::Named { organisation_in, role }
-        | Policy::SeveralNamed { organisation_in, role, .. } => {
-            organisation_in == pointer && matches!(role, SignerRole::User(_))
-        }
-        _ => false,
-    }
 }

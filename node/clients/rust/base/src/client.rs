@@ -29,7 +29,7 @@ use crate::{
     },
     changes::{decide_with, result_of},
     error::ClientError,
-    keyed::{EditOptions, Request, StepOptions, StepReport, StepRun, changes_with, step_all_with},
+    keyed::{EditOptions, Request, StepOptions, StepReport, StepRun, changes_of, step_all},
     notices::Notices,
     proofs::{
         receipts,
@@ -164,8 +164,7 @@ impl Client {
     /// Creates, amends or cancels records with a key, all or none. `None` if they are all so
     /// already.
     pub async fn revise(&self, requests: &[Request]) -> Result<Option<Commit>, ClientError> {
-        let mut options = EditOptions::default();
-        options.accept_keys = true;
+        let options = EditOptions { accept_keys: true, ..EditOptions::default() };
         self.revise_with(requests, options).await
     }
 
@@ -183,7 +182,7 @@ impl Client {
         if edits.is_empty() {
             return Ok(None);
         }
-        let (changes, node) = changes_with(&edits, &mut session, node, options).await?;
+        let (changes, node) = changes_of(&edits, &mut session, node, options).await?;
         let public: Vec<_> =
             changes.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()).collect();
         if !public.is_empty() {
@@ -215,7 +214,7 @@ impl Client {
         run: &StepRun,
         options: StepOptions,
     ) -> Result<StepReport, ClientError> {
-        step_all_with(&self.session, record_type, run, options, &mut ()).await
+        step_all(&self.session, record_type, run, options, &mut ()).await
     }
 
     /// Takes open records to the current version of their type, and proposes what others must sign.

@@ -147,7 +147,6 @@ impl ClientError {
         }
     }
 
-    #[doc(hidden)]
     pub fn no_node() -> Self {
         Self::Usage("no node is configured; specify one with --node https://HOST:PORT".into())
     }

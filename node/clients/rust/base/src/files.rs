@@ -127,7 +127,6 @@ fn write_synced(path: &Path, mode: Option<u32>, content: &[u8]) -> io::Result<()
 }
 
 /// Gives a temporary file its name. Fails with `AlreadyExists` if another file has that name.
-#[doc(hidden)]
 pub fn persist_new(file: NamedTempFile, path: &Path) -> io::Result<()> {
     // Closed first: a mount of an object store uploads a file only then.
     file.into_temp_path()
@@ -138,7 +137,6 @@ pub fn persist_new(file: NamedTempFile, path: &Path) -> io::Result<()> {
 /// For file systems with neither hard links nor `RENAME_NOREPLACE`, such as mounts of rclone. They
 /// refuse those with various errors. This is not atomic: a file that appears between the check and
 /// the rename is replaced.
-#[doc(hidden)]
 pub fn rename_if_free(file: &Path, path: &Path) -> io::Result<()> {
     match path.symlink_metadata() {
         Ok(_) => Err(io::ErrorKind::AlreadyExists.into()),

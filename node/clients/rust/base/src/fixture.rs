@@ -51,7 +51,7 @@ pub fn genesis() -> Genesis {
     Genesis {
         network: name("made-up"),
         created: Timestamp::from_millis(0),
-        rules: Default::default(),
+        rules: RulesVersion::LATEST,
         consensus: ConsensusMode::Bft,
         timeouts: Timeouts::default(),
         synchronise: Default::default(),
@@ -112,7 +112,7 @@ pub fn receipt(genesis: &Genesis, at: usize) -> Receipt {
         transactions_root: merkle::root(&leaves),
         results_root: merkle::root(&[]),
         state_root: head.state_root,
-        rules: RulesVersion::FIRST,
+        rules: genesis.rules,
     };
     let registry = Arc::new(genesis.registry());
     let none = Arc::new(Empty);

@@ -1,6 +1,5 @@
 //! Connects to a network, signs, submits and verifies. Applications use it through the crate
-//! `minidlt-client`, whose documentation says which items are stable, and lists the superseded
-//! ones. Items marked `#[doc(hidden)]` are only for minidlt's own crates.
+//! `minidlt-client`, whose documentation says which items are stable.
 
 #![forbid(unsafe_code)]
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
@@ -32,7 +31,6 @@ mod transport;
 #[cfg(test)]
 extern crate self as minidlt_client_base;
 
-#[doc(hidden)]
 pub use self::transport::node::http_client;
 pub use minidlt_protocol as protocol;
 pub use minidlt_wire as wire;

@@ -10,6 +10,7 @@ use minidlt_config::user::{self, UserSettings};
 use minidlt_protocol::{
     keyed::Calculator,
     limits::CLOCK_WINDOW_MILLIS,
+    limits::max_lifetime_millis,
     types::{Name, RulesVersion},
 };
 use minidlt_wire::Status;
@@ -166,25 +167,16 @@ impl Session {
         Err(untrusted.unwrap_or_else(|| ClientError::none_answers(self.nodes.len(), last)))
     }
 
-    /// The version of the rules in force. No node is asked if the network began with the newest. If
-    /// none answers and it began with version 3 or later, that version is assumed: transactions can
-    /// be signed offline.
-    pub async fn rules(&self) -> Result<RulesVersion, ClientError> {
-        let initial = self.user.genesis.rules;
-        match self.rules_up_to(RulesVersion::LATEST).await {
-            Err(_) if initial >= RulesVersion::THIRD => Ok(initial),
-            found => found,
+    /// The longest lifetime that the rules in force allow a transaction. No node is asked if the
+    /// genesis settles it, so that transactions can be signed offline.
+    pub async fn max_lifetime_millis(&self) -> Result<u64, ClientError> {
+        let initial = max_lifetime_millis(self.user.genesis.rules);
+        if initial == max_lifetime_millis(RulesVersion::LATEST) {
+            return Ok(initial);
         }
-    }
 
-    /// The version of the rules in force, or `needed` if that is older. No node is asked if the
-    /// genesis settles it.
-    pub async fn rules_up_to(&self, needed: RulesVersion) -> Result<RulesVersion, ClientError> {
-        if self.user.genesis.rules >= needed {
-            return Ok(needed);
-        }
         let (_, status) = self.first_answering().await?;
-        Ok(status.rules.version.min(needed))
+        Ok(max_lifetime_millis(status.rules.version))
     }
 
     /// Checks that a node serves the network of the user's genesis file.

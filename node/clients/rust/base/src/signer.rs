@@ -1,7 +1,4 @@
 //! Signs records and other operations as transactions.
-//!
-//! [`Signer::sign_edits`] is superseded by [`Signer::sign_changes`], which also signs changes of
-//! private records.
 
 use std::{fmt::Display, time::Duration};
 
@@ -244,11 +241,6 @@ impl Signer {
             )));
         }
         Ok(Envelope { bytes: item.into(), ..prepared })
-    }
-
-    /// Signs edits of records with a key, which take effect together.
-    pub fn sign_edits(&mut self, edits: Vec<Edit>) -> Result<Envelope, ClientError> {
-        self.sign_with_contents(Operation::Revise(edits), vec![], time::now())
     }
 
     /// Signs a transaction with any operation.

@@ -165,13 +165,9 @@ impl Question {
                 Ok(Disclosure::new(receipt, &content, &fields).map_err(text)?.to_text().into())
             }
             Self::Printable { genesis, proof, format } => {
-                let format = printable::Format::numbered(format)?;
-                printable::render_as(
-                    format,
-                    &STANDARD.decode(proof).map_err(text)?,
-                    &read(&genesis)?,
-                )
-                .map(Value::from)
+                printable::check_format(format)?;
+                let proof = STANDARD.decode(proof).map_err(text)?;
+                printable::render(&proof, &read(&genesis)?).map(Value::from)
             }
             Self::VerifyPrintable { genesis, html } => printable::verify(&html, &read(&genesis)?)
                 .map(|proof| STANDARD.encode(proof).into()),

@@ -14,7 +14,10 @@ use minidlt_config::{
     user,
 };
 use minidlt_protocol::{
-    governance::ca, registry::default_policy, types::Name, vote::ConsensusMode,
+    governance::ca,
+    registry::default_policy,
+    types::{Name, RulesVersion},
+    vote::ConsensusMode,
 };
 use openssl::{nid::Nid, pkcs12::Pkcs12, pkey::PKey, x509::X509};
 
@@ -45,6 +48,19 @@ fn list(root: &Path, at: &Path, found: &mut BTreeSet<String>) {
             list(root, &path, found);
         }
     }
+}
+
+#[test]
+fn network_does_not_begin_with_rules_that_take_no_records() {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("network");
+
+    let refusal = lay_out(&Network { rules: RulesVersion::FIFTH, ..local(1) }, &dir).unwrap_err();
+    assert!(refusal.to_string().contains("`rules: 5`"), "{refusal}");
+    assert!(!dir.exists());
+
+    let genesis = lay_out(&Network { rules: RulesVersion::SIXTH, ..local(1) }, &dir).unwrap();
+    assert_eq!(genesis.rules, RulesVersion::SIXTH);
 }
 
 #[test]

@@ -1,24 +1,17 @@
 //! `minidlt app diff` and `apply`: the one change that gives a network the definitions of a folder.
 
 use std::{
-    collections::BTreeSet,
     io::Write as _,
     path::{Path, PathBuf},
 };
 
 use minidlt_application::{Application, Mistakes};
-use minidlt_client::{
-    ClientError, NodeClient, Session, api::record_types::earlier_versions, block_on, counted,
-    time::now,
-};
-use minidlt_client_core::type_review::rules_5;
+use minidlt_client::{ClientError, NodeClient, Session, block_on, counted};
 use minidlt_config::typed;
 use minidlt_protocol::{
     codec,
-    governance::{self, Change, MAX_DEFINITIONS, SetDefinitions},
+    governance::{Change, MAX_DEFINITIONS, SetDefinitions},
     limits::MAX_TRANSACTION_BYTES,
-    registry::{Entry, OptionError, Registry},
-    types::RulesVersion,
 };
 use thiserror::Error;
 
@@ -135,54 +128,16 @@ async fn compare(
     for difference in application.remainder(&registry) {
         say::note(format_args!("left alone: {difference}"));
     }
-    warn_of_risks(change.as_ref(), &registry, node).await?;
 
     if let Some(Change::SetDefinitions(set)) = &change {
-        check_fit(set, registry.rules)?;
+        check_fit(set)?;
     }
     Ok(change)
 }
 
-/// Names the types that are at risk until the network adopts rules 6, as the change leaves them.
-async fn warn_of_risks(
-    change: Option<&Change>,
-    registry: &Registry,
-    node: &NodeClient,
-) -> Result<(), ClientError> {
-    if registry.rules != RulesVersion::FIFTH {
-        return Ok(());
-    }
-
-    let mut types = registry.record_types.clone();
-    if let Some(change) = change {
-        for entry in governance::entries(change, registry, now()).unwrap_or_default() {
-            if let Entry::RecordType(name, record_type) = entry {
-                types.insert(name, record_type);
-            }
-        }
-    }
-
-    for (name, record_type) in types {
-        // Open records keep the risks of their versions.
-        let mut versions = earlier_versions(node, &name).await?;
-        versions.extend(registry.record_types.get(&name).cloned());
-        versions.push(record_type);
-
-        let warnings =
-            versions.iter().flat_map(|version| rules_5::warnings(version, registry.rules));
-        for warning in warnings.collect::<BTreeSet<_>>() {
-            say::warn(format_args!("record type {name}: {warning}"));
-        }
-    }
-    Ok(())
-}
-
 /// Whether one transaction can set them all.
-fn check_fit(set: &SetDefinitions, rules: RulesVersion) -> Result<(), ClientError> {
+fn check_fit(set: &SetDefinitions) -> Result<(), ClientError> {
     let count = set.keys().count();
-    if rules < SetDefinitions::SINCE {
-        return Err(ClientError::Usage(OptionError::SeveralDefinitions(rules).to_string()));
-    }
     let bytes = codec::encode(set).len() + ENVELOPE_BYTES;
     if count <= MAX_DEFINITIONS && bytes <= MAX_TRANSACTION_BYTES {
         return Ok(());

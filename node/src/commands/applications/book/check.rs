@@ -74,11 +74,7 @@ impl BookCheck {
 
         let mut lines = Vec::new();
         for book in &books {
-            let gaps = match node.book_gaps(&book.name).await {
-                // A node of release 0.4.0 has no such route.
-                Err(error) if error.is(ProblemKind::NotFound) => BookGaps::default(),
-                gaps => gaps?,
-            };
+            let gaps = node.book_gaps(&book.name).await?;
             let found = self.findings(&node, &book.name).await?;
             if self.json {
                 let mut line = json!(book);
@@ -122,10 +118,6 @@ impl BookCheck {
     async fn findings(&self, node: &NodeClient, book: &Name) -> Result<BookFindings, ClientError> {
         let found = match node.book_findings(book).await {
             Err(error) if self.proofs.is_some() => return Err(error),
-            Err(error) if error.is(ProblemKind::NotFound) => {
-                say::warn(format!("this node checks no signatures in book {book}; upgrade it"));
-                BookFindings::default()
-            }
             Err(error) if error.is(ProblemKind::Forbidden) => {
                 say::note(format!(
                     "only a user who may read private records sees the findings in book {book}"

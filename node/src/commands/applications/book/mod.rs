@@ -9,13 +9,13 @@ use minidlt_client::block_on;
 use minidlt_protocol::{
     day::Day,
     governance::{Change, CloseBook, SetBook},
-    registry::{Book, EntryKey, Role},
+    registry::{EntryKey, Role},
     types::Name,
 };
 
 use self::{check::BookCheck, restate::BookRestate};
 use crate::{
-    change::{author::Author, commit::needs_rules},
+    change::author::Author,
     entries::{EntryAction, Kind},
     failure::Failure,
     say,
@@ -50,8 +50,7 @@ struct Set {
     /// this YAML file
     ///
     /// Only `issue` and `authority` can be changed later, and only a new book can get an authority.
-    /// A `unit`, which is shown beside amounts, can be added once. Programs of release 0.5.0 then
-    /// cannot verify the book's proofs.
+    /// A `unit`, which is shown beside amounts, can be added once.
     #[arg(long, value_name = "FILE")]
     from: PathBuf,
 }
@@ -79,10 +78,6 @@ impl Close {
         // one.
         let may_skip = !author.asks_others();
         author.make_if_needed(async |node| {
-            let rules = node.status().await?.rules.version;
-            if rules < Book::OPTIONS_SINCE {
-                return Err(needs_rules("closing a book", Book::OPTIONS_SINCE, rules));
-            }
             if may_skip
                 && node
                     .current_book(&name)
@@ -115,17 +110,6 @@ impl BookCommand {
             ));
         }
         author.make(async |node| {
-            let rules = node.status().await?.rules.version;
-            if rules < Book::SINCE {
-                return Err(needs_rules("a book", Book::SINCE, rules));
-            }
-            if rules < Book::OPTIONS_SINCE && (book.authority.is_some() || book.dated) {
-                return Err(needs_rules(
-                    "a book with 'authority' or 'dated'",
-                    Book::OPTIONS_SINCE,
-                    rules,
-                ));
-            }
             let revision = node.revision(&EntryKey::Book(name.clone())).await?;
             Ok(Change::SetBook(SetBook::new(name, revision, book)))
         })

@@ -12,18 +12,13 @@ use minidlt_client::{
 use minidlt_protocol::{
     bookkeeping::Worksheet,
     draft::{Draft, MAX_DRAFT_BYTES},
-    restatement::Restatement,
     types::{Hash, Name},
 };
 use minidlt_wire::WorksheetQuery;
 use serde_json::json;
 
 use crate::{
-    change::{author::Delivery, commit::needs_rules},
-    failure::Failure,
-    flags::connect::ConnectNode,
-    output::to_device,
-    say,
+    change::author::Delivery, failure::Failure, flags::connect::ConnectNode, output::to_device, say,
 };
 
 /// Restate accounts of a private book after an extract or a record is lost for good
@@ -60,10 +55,6 @@ impl BookRestate {
     pub async fn run(self) -> Result<(), Failure> {
         let mut session = self.connect.session()?;
         let node = session.own_node().await?;
-        let rules = node.status().await?.rules.version;
-        if rules < Restatement::SINCE {
-            return Err(needs_rules("a restatement", Restatement::SINCE, rules).into());
-        }
         let sheet = self.sheet(&node).await?;
         if let Some(path) = &self.worksheet {
             return write(&sheet, path);

@@ -10,7 +10,7 @@ use minidlt_application::{months, step_fields};
 use minidlt_client::{
     ClientError, api::record_types::fields, counted, submission::input, time::now,
 };
-use minidlt_client_core::type_review::{keeper_targets::veto_warning, rules_5};
+use minidlt_client_core::type_review::keeper_targets::veto_warning;
 use minidlt_client_core::{
     move_fields::locate, move_options, sheet::InputRow, states::with_first_state,
 };
@@ -21,7 +21,7 @@ use minidlt_protocol::{
     keyed::{Edit, MAX_KEYED_RECORD_BYTES, demands, matching_row, references},
     limits::MAX_TRANSACTION_BYTES,
     record_type::{Fit, RecordType, Schema},
-    registry::{DefinitionError, Move, Organisation, Registry},
+    registry::{DefinitionError, Organisation, Registry},
     rows::Objection,
     transaction::Content,
     types::{Name, RulesVersion},
@@ -54,8 +54,7 @@ pub struct TypeCheck {
     /// A file of records, or - for standard input
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Judge the type's checks by this rules version; before 5, an ambiguous one is only a warning
-    /// [default: the newest]
+    /// Judge the type by this rules version, 6 or later [default: the newest]
     #[arg(long, value_name = "VERSION", value_parser = known_rules)]
     rules: Option<RulesVersion>,
     #[command(flatten)]
@@ -73,16 +72,11 @@ impl TypeCheck {
         let rules = self.rules.unwrap_or(RulesVersion::LATEST);
 
         of.validate_new_checks(&name, &targets, rules).map_err(|error| invalid(path, error))?;
-        of.ambiguous_checks()
-            .for_each(|error| say::warn(format_args!("{}: {error}", path.display())));
         for warning in months::warnings(&of, &targets) {
             say::warn(format_args!("{}: {warning}", path.display()));
         }
         for warning in step_fields::warnings(&of) {
             say::warn(format_args!("{}: {}", path.display(), warning.text));
-        }
-        for warning in rules_5::warnings(&of, rules) {
-            say::warn(format_args!("{}: {warning}", path.display()));
         }
         check_conditions(path, &of)?;
         check_moves(path, &of, &name, rules)?;
@@ -219,9 +213,7 @@ fn check_moves(
 ) -> Result<(), ClientError> {
     let mut name = name.clone();
     let mut registry = Registry::new(ConsensusMode::Bft, []);
-    if of.moves().iter().any(Move::needs_fifth_rules) {
-        registry.rules = rules;
-    }
+    registry.rules = rules;
 
     for one in of.moves() {
         for name in one.from.iter().chain(&one.to).filter_map(|account| organisation_of(account)) {
@@ -356,14 +348,11 @@ checks:
     }
 
     #[test]
-    fn ambiguous_check_passes_by_the_rules_that_allow_it() {
+    fn ambiguous_check_is_refused() {
         let directory = tempfile::tempdir().unwrap();
         let definition = "{schema: {properties: {a: {type: string}, b: {type: string}}}, checks: \
                           [{rule: self.a < self.b}]}";
         assert!(command(directory.path(), definition).run().is_err());
-        TypeCheck { rules: Some(RulesVersion::FOURTH), ..command(directory.path(), definition) }
-            .run()
-            .unwrap();
     }
 
     #[test]

@@ -9,7 +9,7 @@ use std::{io::Write as _, path::PathBuf};
 
 use minidlt_client::{
     ClientError, NodeClient,
-    api::record_types::{existing_type, record_type, type_version},
+    api::record_types::{existing_type, type_version},
     block_on,
 };
 use minidlt_config::{SchemaFile, TypeFile};
@@ -183,13 +183,6 @@ impl Set {
         };
         let policy = policy.as_deref().map(policy::parse).transpose()?;
 
-        // An invalid schema is ignored here, because the node refuses it.
-        let inexact =
-            from.clone().or(path.clone()).zip(schema.as_ref()).and_then(|(path, schema)| {
-                let error = Schema::compile(&schema.plain).ok()?.check_bounds().err()?;
-                Some(ClientError::Content { path, what: error.to_string() })
-            });
-
         author.make_if_needed(async |node| {
             let rules = node.status().await?.rules.version;
             let given = |schema| {
@@ -209,14 +202,6 @@ impl Set {
                 }
             };
 
-            if let Some(error) = inexact
-                && rules.is_first()
-                && record_type(node, &name)
-                    .await?
-                    .is_none_or(|(known, _)| *known.schema.content() != set.schema)
-            {
-                return Err(error);
-            }
             if let Some((path, compiled)) = from.as_ref().or(path.as_ref()).zip(set.compile().ok())
             {
                 check_conditions(path, &compiled)?;

@@ -126,8 +126,8 @@ impl Place {
     }
 
     /// A free port after its others, unless it has an address for signing in: by default 3404, or
-    /// 3407 if an archive's service has that. It is not written to the node's file, which earlier
-    /// releases would then refuse.
+    /// 3407 if an archive's service has that. It is not written to the node's file, because it
+    /// may be taken at the next start.
     pub fn free_for_sign_in(&self, all: &[Self]) -> Option<SocketAddr> {
         let ports = [1, 4].into_iter().filter_map(|after| self.health.port().checked_add(after));
         let ports = ports

@@ -212,9 +212,12 @@ fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding
             "add validators of other organisations",
         ),
         finding(
-            registry.rules < RulesVersion::FOURTH,
-            format!("under rules version {}, certificates cannot be revoked", registry.rules),
-            "minidlt rules adopt 4",
+            registry.rules < RulesVersion::SIXTH,
+            format!(
+                "under rules version {}, the ledger takes no records until it adopts 6 or later",
+                registry.rules
+            ),
+            format!("minidlt rules adopt {}", RulesVersion::LATEST),
         ),
     ]
     .into_iter()

@@ -71,8 +71,7 @@ impl Target {
                 "{name} {key} is public; select a private one with --private-to"
             ))
         };
-        // Nodes of release 0.3 have no batches, and give no private id.
-        record.private_id.or(query.holders.map(|_| record.transaction)).ok_or_else(public)
+        record.private_id.ok_or_else(public)
     }
 
     fn change(
@@ -124,7 +123,7 @@ struct ShareCommand {
 ///
 /// An admin of each current holder must sign. The ledger still shows that the record existed, its
 /// author and its holders. For a keyed record, they delete all revisions and the key cannot be
-/// reused. From rules version 5 on, a former holder keeps its revisions until it runs this, too.
+/// reused. A former holder keeps its revisions until it runs this, too.
 #[derive(Debug, clap::Args)]
 struct PurgeCommand {
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `minidlt proposals sign`, `decline`, `remark` and `withdraw`.
+//! `minidlt proposals sign`, `decline`, `comment` and `withdraw`.
 
 use std::{
     cell::{Cell, RefCell},
@@ -17,14 +17,13 @@ use minidlt_client::{
     },
     changes::{read_draft, result_of},
     keyed::Keys,
-    proposals::{NOT_BINDING, Review, add_note, withdraw, withdrawal_of},
+    proposals::{Review, add_note, withdraw, withdrawal_of},
 };
 use minidlt_protocol::{
     proposals::{NoteKind, Outcome},
     state::ExecutionResult,
     transaction::Operation,
     types::{Hash, Identity},
-    withdrawal,
 };
 
 use super::{
@@ -98,9 +97,6 @@ pub struct Remark {
 /// Waits until the withdrawal is committed, and fails if the proposal was committed first. If you
 /// endorsed someone else's proposal, your signature is withdrawn. An admin withdraws all of the
 /// organisation's signatures.
-///
-/// Before rules version 4, the proposal is only closed on the nodes, and anyone with a copy can
-/// still submit it.
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("ids", |ids| ids.required_unless_present("file")))]
 pub struct Withdraw {
@@ -337,46 +333,33 @@ impl Withdraw {
         Delivery::to(self.out).carry_out(session, &node, operation).await
     }
 
-    /// Withdraws each chosen proposal: on the ledger if the rules version allows it, otherwise only
-    /// at the nodes.
+    /// Withdraws each chosen proposal on the ledger.
     async fn each(&self, session: &Session, node: &NodeClient) -> Result<(), Failure> {
         let keys = Keys::of_node(node).await;
-        let binds = session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE;
-        if !binds {
-            say::warn(NOT_BINDING);
-        }
-
         let act = async |choice: &Choice| -> Result<String, Failure> {
-            if binds || self.several.from.is_some() {
-                let review = choice.fetch(node, &session.user.network).await?;
-                // The private content of a withdrawn proposal is gone, so its line in the `--from`
-                // file cannot be checked.
-                let has_ended = review
-                    .proposal
-                    .ended
-                    .as_ref()
-                    .is_some_and(|ending| ending.outcome == Outcome::Withdrawn);
-                if !has_ended {
-                    choice.check(&review, &session.user.identity.organisation, &keys)?;
-                }
-
-                // The withdrawal is submitted even if the proposal has ended: an older client may
-                // have withdrawn it only at the nodes.
-                if binds {
-                    let withdrawal = withdrawal_of(&review.draft, &session.user.identity);
-                    let signer = withdrawal.user.clone();
-                    withdraw(session, withdrawal).await?;
-                    if signer != review.draft.body.author {
-                        return Ok(format!("no longer has the signature of {signer}"));
-                    }
-                }
-                if has_ended && self.several.from.is_some() {
-                    return Ok("withdrawn before".into());
-                }
+            let review = choice.fetch(node, &session.user.network).await?;
+            // The private content of a withdrawn proposal is gone, so its line in the `--from` file
+            // cannot be checked.
+            let has_ended = review
+                .proposal
+                .ended
+                .as_ref()
+                .is_some_and(|ending| ending.outcome == Outcome::Withdrawn);
+            if !has_ended {
+                choice.check(&review, &session.user.identity.organisation, &keys)?;
             }
 
-            if !binds {
-                node.withdraw_proposal(&choice.id).await?;
+            // The withdrawal is submitted even if the proposal has ended, because it may have been
+            // closed only at the nodes, which does not bind.
+            let withdrawal = withdrawal_of(&review.draft, &session.user.identity);
+            let signer = withdrawal.user.clone();
+            withdraw(session, withdrawal).await?;
+
+            if signer != review.draft.body.author {
+                return Ok(format!("no longer has the signature of {signer}"));
+            }
+            if has_ended && self.several.from.is_some() {
+                return Ok("withdrawn before".into());
             }
             Ok("withdrawn".into())
         };

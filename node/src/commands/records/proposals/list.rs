@@ -162,14 +162,13 @@ impl List {
         }
     }
 
-    /// Returns the proposals that match the flags. `--mine` and `--ended` are applied here too,
-    /// because a node before release 0.3 does not filter by folder.
+    /// Returns the proposals that match the flags.
     async fn chosen(
         &self,
         mut proposals: Vec<Proposal>,
         node: &NodeClient,
     ) -> Result<Vec<Proposal>, ClientError> {
-        proposals.retain(|one| (one.asks_you || !self.mine) && one.ended.is_some() == self.ended);
+        proposals.retain(|one| one.asks_you || !self.mine);
         proposals.retain(|one| self.author.as_ref().is_none_or(|author| *author == one.author));
 
         // The list omits large operations and contents, so they are fetched if a filter needs them.

@@ -27,7 +27,7 @@ enum What {
     Show(show::Show),
     Sign(answer::Sign),
     Decline(answer::Decline),
-    #[command(name = "comment", alias = "remark")]
+    #[command(name = "comment")]
     Remark(answer::Remark),
     Withdraw(answer::Withdraw),
 }

@@ -11,7 +11,7 @@ use minidlt_client::{
     },
     block_on,
     files::read_text,
-    keyed::{Audiences, Change, EditOptions, HeldEdit, Keys, Request, changes_with, first_refused},
+    keyed::{Audiences, Change, EditOptions, HeldEdit, Keys, Request, changes_of, first_refused},
     proposals::sign_equal,
 };
 use minidlt_client_core::audience::outsiders;
@@ -112,8 +112,8 @@ pub struct Apply {
     file: PathBuf,
     /// Publish a record even if your organisation holds a private one with the same key, or no node
     /// can tell; implies --accept-keys and --public-only for new records
-    #[arg(long = "force", alias = "insist")]
-    insist: bool,
+    #[arg(long)]
+    force: bool,
     /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
     #[arg(long)]
     accept_keys: bool,
@@ -137,21 +137,18 @@ impl One {
         make: impl AsyncFnOnce(&NodeClient, &Record) -> Result<Option<Edit>, ClientError>,
     ) -> Result<(), Failure> {
         let Self { target: Target { record_type, key }, privacy, .. } = self;
-        let mut options = EditOptions::default();
-        options.accept_keys = true;
-        options.public_only = privacy.public_only;
+        let options = EditOptions {
+            accept_keys: true,
+            public_only: privacy.public_only,
+            ..EditOptions::default()
+        };
 
         revise(signing, (privacy, &[record_type]), options, async |node, session| {
             let current = node.held_record(record_type, key, &privacy.query(session)).await?;
             warn_of_other_owners(&current);
             warn_if_superseded(&current);
             let edit = make(node, &current).await?;
-            // Nodes of release 0.3 do not tell the holders.
-            let holders = if current.holders.is_empty() {
-                privacy.holders.names(session)
-            } else {
-                current.holders
-            };
+            let holders = current.holders;
             Ok(edit.map(|edit| HeldEdit { edit, holders }).into_iter().collect::<Vec<_>>())
         })
     }
@@ -241,10 +238,12 @@ impl Apply {
         let requests = items.iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
         let types: Vec<_> = requests.iter().map(|request| &request.record_type).collect();
 
-        let mut options = EditOptions::default();
-        options.accept_keys = self.insist || self.accept_keys;
-        options.public_only = self.insist || self.public_only;
-        options.force = self.insist;
+        let options = EditOptions {
+            accept_keys: self.force || self.accept_keys,
+            public_only: self.force || self.public_only,
+            force: self.force,
+            ..EditOptions::default()
+        };
 
         revise(self.signing, (&Privacy::default(), &types), options, async |node, session| {
             let all = Request::held_edits(&requests, node, Some(!self.public_only)).await?;
@@ -267,24 +266,12 @@ async fn objection(
     let node = session.clone().node_for_edits(node.clone(), edits, &types, options).await?;
 
     let without_holders = edits.iter().filter(|one| one.holders.is_empty());
-    let mut edits: Vec<_> = without_holders.map(|one| one.edit.clone()).collect();
+    let edits: Vec<_> = without_holders.map(|one| one.edit.clone()).collect();
     if !options.accept_keys
         && let Some((record, why)) =
             first_refused(&edits, ProblemKind::SuspiciousKey, &node).await?
     {
         return Ok(Some(format!("{record}: {why}; nothing was signed without --accept-keys")));
-    }
-
-    // The client core judges the mixed types, but nodes before 0.6.0 do not say which those are.
-    edits.retain(|edit| {
-        let is_public = types.get(&edit.record_type).is_none_or(|rules| rules.private.is_none());
-        is_public && !types.is_mixed(&edit.record_type)
-    });
-    if !options.force
-        && let Some((record, _)) = first_refused(&edits, ProblemKind::HeldPrivately, &node).await?
-    {
-        let advice = "to keep that, use submit or record set; to publish permanently, add --force";
-        return Ok(Some(format!("{record} is held privately; {advice}")));
     }
     Ok(None)
 }
@@ -310,7 +297,7 @@ fn revise(
             return Ok(writeln!(say::out(), "nothing would change; nothing was signed")?);
         }
 
-        let (all, node) = changes_with(&edits, &mut session, node, options).await?;
+        let (all, node) = changes_of(&edits, &mut session, node, options).await?;
         let public: Vec<_> =
             all.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()).collect();
         if !public.is_empty() {

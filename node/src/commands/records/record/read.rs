@@ -10,8 +10,8 @@ use minidlt_client::{
 };
 use minidlt_protocol::keyed::{Document, terms_of};
 use minidlt_wire::{
-    HistoricRecord, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordProofQuery,
-    RecordQuery, RevisionsQuery,
+    HistoricRecord, OneRecordQuery, Record, RecordHistory, RecordProofQuery, RecordQuery,
+    RevisionsQuery,
 };
 use serde_json::json;
 
@@ -247,18 +247,8 @@ impl Proof {
             let disclose = (!self.disclose.is_empty()).then(|| self.disclose.join(","));
             let query = RecordProofQuery { holders, private, disclose };
 
-            let text = match records::fetch_with(&node, record_type, key, &query, genesis).await {
-                // Nodes of release 0.3 prove only public records.
-                Err(error)
-                    if error.is(ProblemKind::BadRequest)
-                        && private.is_some()
-                        && query.disclose.is_none() =>
-                {
-                    records::fetch(&node, record_type, key, genesis).await
-                }
-                fetched => fetched,
-            };
-            self.printable.record_proof(text?, genesis)
+            let text = records::fetch(&node, record_type, key, &query, genesis).await?;
+            self.printable.record_proof(text, genesis)
         })?;
         self.proof.write(&text)
     }

@@ -57,10 +57,12 @@ impl Argument {
 
 impl RunFlags {
     pub fn scope(&self, keys: Vec<String>) -> Result<RunScope, ClientError> {
-        let mut scope = RunScope::default();
-        scope.keys = keys;
-        scope.private_to.clone_from(&self.privacy.holders.private_to);
-        scope.public_only = self.privacy.public_only;
+        let mut scope = RunScope {
+            keys,
+            private_to: self.privacy.holders.private_to.clone(),
+            public_only: self.privacy.public_only,
+            ..RunScope::default()
+        };
 
         if let Some(path) = &self.reviewed {
             if !scope.keys.is_empty() {

@@ -72,10 +72,12 @@ impl Step {
             }
         }
 
-        let mut options = StepOptions::default();
-        options.consent = self.agreement.consent;
-        options.no_consent = self.agreement.no_consent;
-        options.scope = self.flags.scope(keys)?;
+        let options = StepOptions {
+            consent: self.agreement.consent,
+            no_consent: self.agreement.no_consent,
+            scope: self.flags.scope(keys)?,
+            signer: None,
+        };
 
         let mut progress = Meter::new("records");
         let stepping = run_step(&session, &self.record_type, &run, options, &mut progress);

@@ -59,10 +59,12 @@ impl Upgrade {
         let scope = flags.scope(keys)?;
         let session = connect.session()?;
         let fields = fields(&existing_type(&session.first_alive().await?.0, &record_type).await?);
-        let mut run = UpgradeRun::default();
-        run.conditions.clone_from(&flags.conditions);
-        run.check = check;
-        run.consent = consent;
+        let mut run = UpgradeRun {
+            conditions: flags.conditions.clone(),
+            check,
+            consent,
+            ..UpgradeRun::default()
+        };
         for (field, text) in set {
             if text.is_empty() {
                 run.remove.push(field);

@@ -16,7 +16,7 @@ use minidlt_client::{
 use minidlt_client_core::private::holders;
 use minidlt_config::user::UserSettings;
 use minidlt_import::Records;
-use minidlt_protocol::types::{Hash, Identity, Name, RulesVersion};
+use minidlt_protocol::types::{Hash, Identity, Name};
 use openssl::sha::sha256;
 
 use crate::{
@@ -83,10 +83,6 @@ pub struct Submit {
     /// that resemble a private type.
     #[arg(long, help_heading = "Keyed records")]
     pub force: bool,
-    /// The former name of --force. It amends a private record only if --private-to or the type
-    /// names the holders
-    #[arg(long, hide = true, conflicts_with = "force", help_heading = "Keyed records")]
-    pub insist: bool,
     /// Treat all rows as public, also if no node can tell whether they are private; never amend a
     /// private record, and with --force publish a row that has its key
     #[arg(
@@ -132,8 +128,7 @@ pub struct Submit {
     /// `minidlt proposals`
     ///
     /// Records that need the same signers share a proposal. Records that need no other signature
-    /// are submitted directly. Records already in one of your pending proposals are skipped. Before
-    /// rules version 3, all records must fit in one transaction.
+    /// are submitted directly. Records already in one of your pending proposals are skipped.
     #[arg(
         long,
         conflicts_with_all = ["wait", "blocks", "receipts", "out"],
@@ -184,7 +179,7 @@ pub struct Submit {
     /// Time after which an uncommitted transaction expires, such as 30s; 14d if omitted with
     /// --propose or --out [default: 1h]
     ///
-    /// The maximum is 90d, or 24h before rules version 3.
+    /// The maximum is 90d.
     #[arg(long, value_name = "TIME", value_parser = lifetime, help_heading = "Submitting")]
     pub lifetime: Option<Duration>,
     #[command(flatten)]
@@ -233,17 +228,13 @@ impl Submit {
 
     /// Whether the input may be an export of private records.
     pub fn allows_private(&self) -> bool {
-        let may_publish = self.is_forced() && (self.public_only || self.record_type.is_none());
+        let may_publish = self.force && (self.public_only || self.record_type.is_none());
         may_publish || !self.private_to.is_empty()
     }
 
     /// Whether other people may sign the records, too.
     pub fn asks_others(&self) -> bool {
         self.propose || self.out.is_some()
-    }
-
-    pub fn is_forced(&self) -> bool {
-        self.force || self.insist
     }
 
     /// How many records without a key share a transaction.
@@ -289,13 +280,8 @@ impl Submit {
 
     /// Returns a signer whose transactions live long enough for their purpose.
     pub async fn signer(&self, session: &Session, purpose: Purpose) -> Result<Signer, ClientError> {
-        let travels = self.out.is_some()
-            && session
-                .rules_up_to(RulesVersion::THIRD)
-                .await
-                .is_ok_and(|rules| rules >= RulesVersion::THIRD);
         let user = &*session.user;
-        let is_for_people = purpose == Purpose::Propose || travels;
+        let is_for_people = purpose == Purpose::Propose || self.out.is_some();
         let millis = lifetime_millis(self.lifetime, is_for_people, session).await?;
         // A private record that is committed after its term would be of no use.
         let millis = self

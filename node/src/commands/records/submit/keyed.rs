@@ -16,9 +16,7 @@ use minidlt_client_core::load::{
     delivery::{DeliveryOptions, Prerequisites, deliver},
 };
 use minidlt_import::{Layout, Options};
-use minidlt_protocol::{
-    draft::Draft, keyed::Edit, record_type::RecordType, registry::Privacy, types::Name,
-};
+use minidlt_protocol::{draft::Draft, keyed::Edit, record_type::RecordType, types::Name};
 use minidlt_wire::limits::COMPARED_ROWS;
 
 use super::{
@@ -56,7 +54,7 @@ impl KeyedSubmission<'_> {
     pub async fn run(mut self) -> Result<(), Failure> {
         let Self { flags, file, attached, .. } = self;
         self.check_flags()?;
-        let options = self.survey_options().await?;
+        let options = self.survey_options();
         let layout = self.layout()?;
 
         let node = self.choose_node().await?;
@@ -70,7 +68,7 @@ impl KeyedSubmission<'_> {
             layout: &layout,
             record_type: self.name,
             amend: flags.amend,
-            insist: flags.is_forced(),
+            insist: flags.force,
             holders: if has_holders { Some(&holders) } else { None },
             documents: if has_holders { &[] } else { attached },
         };
@@ -117,30 +115,20 @@ impl KeyedSubmission<'_> {
         Err(ClientError::Usage(format!("records of type {} have a key: {reason}", self.name)))
     }
 
-    async fn survey_options(&self) -> Result<SurveyOptions, ClientError> {
+    fn survey_options(&self) -> SurveyOptions {
         let flags = self.flags;
-        let mut options = SurveyOptions::default();
-        options.accept_keys = flags.accept_keys;
-        options.version = flags.type_version;
-        options.may_sign = flags.out.is_none() && flags.replaces.is_none();
-        options.propose = flags.propose;
-        options.consent = flags.agreement.choice();
+        let private_matches =
+            if flags.public_only { PrivateMatches::Ignore } else { PrivateMatches::Compare };
 
-        if flags.public_only {
-            options.private_matches = PrivateMatches::Ignore;
-        } else if flags.insist {
-            options.private_matches = PrivateMatches::Refuse;
+        SurveyOptions {
+            accept_keys: flags.accept_keys,
+            batch: flags.records_per_transaction.is_some(),
+            may_sign: flags.out.is_none() && flags.replaces.is_none(),
+            propose: flags.propose,
+            private_matches,
+            version: flags.type_version,
+            consent: flags.agreement.choice(),
         }
-
-        if flags.records_per_transaction.is_some() {
-            options.batch = self.session.rules_up_to(Privacy::SINCE).await? >= Privacy::SINCE;
-            if !options.batch && !flags.private_to.is_empty() {
-                let what = "--private-to cannot be used with --records-per-transaction before \
-                            version 4 of the rules";
-                return Err(ClientError::Usage(what.into()));
-            }
-        }
-        Ok(options)
     }
 
     /// Finds out how to read the file as records of the type.

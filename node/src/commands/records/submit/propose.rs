@@ -4,7 +4,7 @@
 use minidlt_client::{
     ClientError, NodeClient, Progress as _, Session,
     api::attachments::AttachmentFile,
-    keyed::WaitingRows,
+    keyed::ProposalLimit,
     proposals::{Batch, Proposer, check_public},
     signer::{Envelope, Private, Signer},
     submission::{Hider, Openings},
@@ -17,7 +17,7 @@ use minidlt_protocol::{
     keyed::Edit,
     record_type::RecordType,
     transaction::{Content, Operation},
-    types::{Hash, Name, RulesVersion},
+    types::{Hash, Name},
 };
 use minidlt_wire::{Rows, SheetRow, limits::COMPARED_ROWS};
 use serde_json::Value;
@@ -27,9 +27,7 @@ use super::{
     flags::{Per, Purpose, Submit},
     proposal_report::ProposalReport,
 };
-use crate::{
-    change::commit::needs_rules, failure::Failure, flags::input::list_faults, progress::Meter,
-};
+use crate::{failure::Failure, flags::input::list_faults, progress::Meter};
 
 /// All records of a file, after a node has told who must sign each.
 struct Comparison {
@@ -39,31 +37,6 @@ struct Comparison {
 }
 
 impl Submit {
-    /// Returns whether all records are proposed as one transaction, as under the rules before
-    /// version 3. Refuses the flags that those rules do not support.
-    pub async fn proposes_whole(&self, session: &Session) -> Result<bool, ClientError> {
-        if !self.propose {
-            return Ok(false);
-        }
-        let rules = session.rules_up_to(RulesVersion::THIRD).await?;
-        if rules >= RulesVersion::THIRD {
-            return Ok(false);
-        }
-
-        let unsupported_flag = if !self.private_to.is_empty() {
-            "--propose with --private-to"
-        } else if !self.attach.is_empty() {
-            "--propose with --attach"
-        } else if self.per.is_some() {
-            "--per"
-        } else if self.replaces.is_some() {
-            "--replaces"
-        } else {
-            return Ok(true);
-        };
-        Err(needs_rules(unsupported_flag, RulesVersion::THIRD, rules))
-    }
-
     /// Refuses to replace a private proposal with a public one. This comes before any row is shown
     /// to a node that may not see private ones.
     pub async fn check_former(&self, session: &Session) -> Result<(), ClientError> {
@@ -135,7 +108,7 @@ impl Submit {
     ) -> Result<Comparison, ClientError> {
         let mut progress = Meter::new("records");
 
-        let mut limit = WaitingRows::default();
+        let mut limit = ProposalLimit::default();
         let mut edits = Vec::new();
         let mut rows = Vec::new();
         let mut places = Vec::new();
@@ -207,7 +180,7 @@ impl Submit {
             holders,
             most: rows_per_proposal,
             openings: Openings::read(&self.openings()).unwrap_or_default(),
-            insist: self.is_forced(),
+            insist: self.force,
         }
     }
 }
@@ -225,7 +198,7 @@ impl UnkeyedProposer<'_> {
     /// Proposes records until a signal comes. The next run skips those that were proposed.
     async fn propose(mut self, changes: Vec<Change>) -> Result<(), Failure> {
         let mut report = ProposalReport::new(changes.len(), self.batch.most);
-        let work = self.batch.propose_changes(
+        let work = self.batch.propose(
             (changes, self.places),
             |part| self.sign(part),
             |group| report.add(&group, &group.first.to_string()),

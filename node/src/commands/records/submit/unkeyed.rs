@@ -14,7 +14,6 @@ use minidlt_client::{
     changes::write_new_draft,
     counted,
     proofs::receipts::ReceiptCounts,
-    proposals::Proposer,
     signer::Signer,
     submission::{
         Carryover, Checkpoint, Options, Outcome, Source, Survey, check_old_networks, input::Input,
@@ -36,10 +35,7 @@ use super::{
     outcome::{IDS_KEPT, Incomplete, conclude, fetch_receipts, print},
 };
 use crate::{
-    change::{
-        author::next_step,
-        commit::{NeedsPeople, propose},
-    },
+    change::{author::next_step, commit::NeedsPeople},
     failure::Failure,
     output::to_device,
     progress::Meter,
@@ -80,14 +76,13 @@ impl UnkeyedSubmission<'_> {
                         has a key";
             return Err(ClientError::Usage(what.into()).into());
         }
-        let proposes_whole = flags.proposes_whole(&self.session).await?;
         let is_stream = matches!(input, Input::Stream(_));
-        let signs_anew = proposes_whole || flags.out.is_some();
+        let signs_anew = flags.out.is_some();
         let checked = flags
             .check_input(input, definition.as_ref(), &self.session, self.attached, signs_anew)
             .await?;
         let Some((mut records, survey)) = checked else { return Ok(()) };
-        if flags.propose && !proposes_whole {
+        if flags.propose {
             match flags
                 .propose_records(records, definition.clone(), self.attached, &mut self.session)
                 .await?
@@ -97,12 +92,10 @@ impl UnkeyedSubmission<'_> {
             }
         }
 
-        let purpose = if proposes_whole { Purpose::Propose } else { Purpose::Commit };
-        let signer = flags.signer(&self.session, purpose).await?.with_type(definition);
+        let signer = flags.signer(&self.session, Purpose::Commit).await?.with_type(definition);
         let unsigned = UnsignedRecords { records, is_stream, signer };
         match &flags.out {
             Some(out) => self.write_out(unsigned, out).await,
-            None if proposes_whole => self.propose_whole(unsigned).await,
             None => self.send(unsigned, survey).await,
         }
     }
@@ -118,7 +111,7 @@ impl UnkeyedSubmission<'_> {
             &mut Checkpoint::default(),
             &[],
         )?;
-        let (count, draft) = one_transaction(source, &user.network, "--out").await?;
+        let (count, draft) = one_transaction(source, &user.network).await?;
         write_new_draft(&draft, out, nodes, to_device).await?;
         writeln!(
             say::out(),
@@ -128,17 +121,6 @@ impl UnkeyedSubmission<'_> {
             next_step(&draft)
         )?;
         Ok(())
-    }
-
-    async fn propose_whole(&self, unsigned: UnsignedRecords) -> Result<(), Failure> {
-        let (node, _) = self.session.first_to_sign_for().await?;
-        let source = self.source(unsigned, &mut Checkpoint::default())?;
-        let (_, draft) = one_transaction(source, &self.session.user.network, "--propose").await?;
-        propose(
-            &Proposer { session: &self.session, node: &node, attached: &[], replaces: None },
-            &draft,
-        )
-        .await
     }
 
     fn source(
@@ -334,19 +316,14 @@ async fn name_people(outcome: &Outcome, network: &Hash, node: &NodeClient) {
 }
 
 /// Signs the records as one transaction. Returns their number, too.
-async fn one_transaction(
-    source: Source,
-    network: &Hash,
-    flag: &str,
-) -> Result<(usize, Draft), Failure> {
+async fn one_transaction(source: Source, network: &Hash) -> Result<(usize, Draft), Failure> {
     let mut signed = source.start();
     let first = signed.recv().await.transpose()?;
     let first = first.ok_or_else(|| ClientError::Usage("there is no record".into()))?;
     if signed.recv().await.transpose()?.is_some() {
-        let what = format!(
-            "{flag} requires all records to fit in one transaction; see --records-per-transaction"
-        );
-        return Err(ClientError::Usage(what).into());
+        let what = "--out requires all records to fit in one transaction; see \
+                    --records-per-transaction";
+        return Err(ClientError::Usage(what.into()).into());
     }
     Ok((first.records, Draft::of(first.bytes, network).map_err(Failure::usage)?))
 }

@@ -12,24 +12,21 @@ use crate::{
 };
 
 impl NodeClient {
-    /// The first of these contents, at least one. `None` from a node of release 0.4.0 or earlier.
-    #[doc(hidden)]
+    /// The first of these contents, at least one.
     pub async fn archived_contents(
         &self,
         certificate: &str,
         ids: &[Hash],
-    ) -> Result<Option<ArchivedContents>, ClientError> {
+    ) -> Result<ArchivedContents, ClientError> {
         let listed = ids.iter().map(Hash::to_string).collect::<Vec<_>>().join(",");
         let query = json!({"certificate": certificate, "ids": listed});
-        match self.archived::<ArchivedContents>("contents", &query).await? {
-            Some(page) if !(1..=ids.len()).contains(&page.contents.len()) => {
-                Err(self.unexpected("a wrong number of private records"))
-            }
-            page => Ok(page),
+        let page: ArchivedContents = self.archived("contents", &query).await?;
+        if !(1..=ids.len()).contains(&page.contents.len()) {
+            return Err(self.unexpected("a wrong number of private records"));
         }
+        Ok(page)
     }
 
-    #[doc(hidden)]
     pub async fn archived_attachment(
         &self,
         certificate: &str,
@@ -41,13 +38,11 @@ impl NodeClient {
         self.archived_bytes(&format!("attachments/{record}"), &query).await
     }
 
-    /// `None` from a node of release 0.4.0 or earlier.
-    #[doc(hidden)]
     pub async fn archived_logins(
         &self,
         certificate: &str,
         known: Option<Hash>,
-    ) -> Result<Option<ArchivedLogins>, ClientError> {
+    ) -> Result<ArchivedLogins, ClientError> {
         self.archived("logins", &json!({"certificate": certificate, "known": known})).await
     }
 
@@ -55,15 +50,10 @@ impl NodeClient {
         &self,
         what: &str,
         query: &Value,
-    ) -> Result<Option<T>, ClientError> {
-        let body = match self.archived_bytes(what, query).await {
-            Err(ClientError::Refused { problem, .. }) if problem.status == 404 => return Ok(None),
-            body => body?,
-        };
+    ) -> Result<T, ClientError> {
+        let body = self.archived_bytes(what, query).await?;
         // The reason could quote private content.
-        codec::decode(&body, body.len())
-            .map(Some)
-            .map_err(|_| self.unexpected(&format!("malformed {what}")))
+        codec::decode(&body, body.len()).map_err(|_| self.unexpected(&format!("malformed {what}")))
     }
 
     async fn archived_bytes(&self, what: &str, query: &Value) -> Result<Vec<u8>, ClientError> {

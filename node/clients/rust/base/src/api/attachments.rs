@@ -23,7 +23,6 @@ use crate::{
 };
 
 /// What is read at once.
-#[doc(hidden)]
 pub const CHUNK: usize = 256 << 10;
 
 /// A file that belongs to a record.
@@ -193,7 +192,6 @@ impl NodeClient {
 
     /// Downloads an attachment into `file`. The digest is checked only at the end, so after an
     /// error `file` may hold false bytes.
-    #[doc(hidden)]
     pub async fn write_attachment<'a>(
         &self,
         record: impl Into<FileOwner<'a>>,

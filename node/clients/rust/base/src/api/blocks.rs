@@ -33,7 +33,6 @@ pub struct RawBlock<T = Value> {
 }
 
 /// A page of blocks as JSON that is not read yet, so that the next one can be asked for first.
-#[doc(hidden)]
 pub struct BlockPage {
     pub text: Vec<u8>,
     pub blocks: u64,
@@ -95,7 +94,6 @@ impl NodeClient {
     }
 
     /// A page of blocks, each transaction with its result.
-    #[doc(hidden)]
     pub async fn blocks_with_results(
         &self,
         from: Height,

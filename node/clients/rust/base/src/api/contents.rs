@@ -13,9 +13,7 @@ use crate::{
 const PAGE_TIME: Duration = Duration::from_secs(30);
 
 impl NodeClient {
-    /// The contents for whose private ids `root_of` has a root, checked against it. From release
-    /// 0.4 on.
-    #[doc(hidden)]
+    /// The contents for whose private ids `root_of` has a root, checked against it.
     pub async fn private_contents(
         &self,
         transaction: &Hash,
@@ -29,7 +27,6 @@ impl NodeClient {
             .contents)
     }
 
-    #[doc(hidden)]
     pub async fn private_contents_with_gaps(
         &self,
         transaction: &Hash,

@@ -14,12 +14,10 @@ use crate::{
 };
 
 /// Limit: the time for a node to give one content, or its status.
-#[doc(hidden)]
 pub const ANSWER_TIME: Duration = Duration::from_secs(60);
 
 impl NodeClient {
     /// Stops the node. Only its administrators may.
-    #[doc(hidden)]
     pub async fn stop(&self) -> Result<(), ClientError> {
         self.post::<serde_json::Value>("/v1/admin/stop", "application/json", Vec::new())
             .await

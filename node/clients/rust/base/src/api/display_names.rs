@@ -1,6 +1,5 @@
 //! What users are called. That is not on the ledger, so nothing proves it.
 
-use awc::http::StatusCode;
 use minidlt_protocol::{display_names::DisplayName, types::Identity};
 use minidlt_wire::DisplayNames;
 use serde_json::json;
@@ -11,16 +10,9 @@ use crate::{
 };
 
 impl NodeClient {
-    /// The display names of all organisations' users. A node of an older release has none.
+    /// The display names of all organisations' users.
     pub async fn display_names(&self) -> Result<DisplayNames, ClientError> {
-        match self.get("/v1/display-names").await {
-            Err(ClientError::Refused { problem, .. })
-                if problem.status == StatusCode::NOT_FOUND.as_u16() =>
-            {
-                Ok(DisplayNames::default())
-            }
-            answer => answer,
-        }
+        self.get("/v1/display-names").await
     }
 
     /// Sets a user's display name, or erases it. Only a node of the user's organisation can.

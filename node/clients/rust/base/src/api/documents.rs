@@ -32,7 +32,6 @@ pub fn attach(operation: &mut Operation, files: &[AttachmentFile]) -> Result<(),
 
 /// Asks one node after another for a document. The error is `not-ready` only if each says that it
 /// lacks it.
-#[doc(hidden)]
 pub async fn from_any<T>(
     nodes: &[NodeClient],
     request: impl AsyncFn(&NodeClient) -> Result<T, ClientError>,

@@ -12,8 +12,8 @@ use crate::{
 
 #[derive(Deserialize)]
 struct Omissions {
-    gaps: Option<Gaps>,
-    lacking: Option<usize>,
+    #[serde(default)]
+    gaps: Gaps,
 }
 
 impl NodeClient {
@@ -22,11 +22,8 @@ impl NodeClient {
         body: &[u8],
     ) -> Result<WithGaps<T>, ClientError> {
         let answer = self.json(body)?;
-        let Omissions { gaps, lacking } = self.json(body)?;
-        Ok(WithGaps::new(
-            answer,
-            gaps.unwrap_or_else(|| Gaps::unnamed(lacking.unwrap_or_default())),
-        ))
+        let Omissions { gaps } = self.json(body)?;
+        Ok(WithGaps::new(answer, gaps))
     }
 
     pub(super) async fn get_with_gaps<T: DeserializeOwned>(

@@ -4,8 +4,8 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_client_core::host::MAX_PAGES;
 use minidlt_protocol::{crypto::Signature, draft::Draft, proposals::Note, types::Hash};
 use minidlt_wire::{
-    CBOR, Explanation, Folder, GivenNote, NeededPolicy, ProblemKind, ProposalQuery, ProposalsQuery,
-    WaitingProposal, WaitingProposals, WholeProposal, WithGaps,
+    CBOR, Folder, GivenNote, ProblemKind, ProposalQuery, ProposalsQuery, WaitingProposal,
+    WaitingProposals, WholeProposal, WithGaps,
 };
 use serde_json::{Value, json};
 
@@ -27,7 +27,8 @@ pub type Proposal = WaitingProposal<Value>;
 pub fn missing(proposal: &Proposal) -> String {
     match proposal.waits_for.as_str() {
         _ if proposal.complete => "nobody any more".into(),
-        "" => lacking_of(&proposal.policies),
+        // The words name only people.
+        "" => "the signatures of nodes".into(),
         words => words.into(),
     }
 }
@@ -35,41 +36,6 @@ pub fn missing(proposal: &Proposal) -> String {
 /// Whether endorsements can mend a refusal of this kind.
 pub fn is_lack_of_signatures(kind: &str) -> bool {
     [ProblemKind::PolicyNotMet, ProblemKind::PrivateNotHeld].iter().any(|lack| lack.name() == kind)
-}
-
-/// The signatures that these policies still need, for a node before release 0.3, which has no words
-/// for that.
-fn lacking_of(policies: &[NeededPolicy]) -> String {
-    let mut missing: Vec<String> = Vec::new();
-    for needed in policies.iter().filter(|needed| !needed.explanation.met) {
-        let lacks = lacking(&needed.explanation);
-        if !missing.contains(&lacks) {
-            missing.push(lacks);
-        }
-    }
-    missing.join(", ")
-}
-
-/// What a part that is not met still needs.
-fn lacking(part: &Explanation) -> String {
-    let open: Vec<&Explanation> = part.parts.iter().filter(|part| !part.met).collect();
-    let met = part.parts.len() - open.len();
-    let needed = part.at_least.map_or(open.len(), |least| least.saturating_sub(met));
-    let each = |between| {
-        let is_several =
-            |part: &Explanation| part.parts.iter().filter(|part| !part.met).count() > 1;
-        let text = |part: &&Explanation| {
-            if is_several(part) { format!("({})", lacking(part)) } else { lacking(part) }
-        };
-        open.iter().map(text).collect::<Vec<_>>().join(between)
-    };
-    match (needed, open.len()) {
-        (_, 0) => part.rule.clone(),
-        (_, 1) => lacking(open[0]),
-        (needed, open) if needed >= open => each(", "),
-        (1, _) => each(" or "),
-        (needed, _) => format!("{needed} of {}", each(", ")),
-    }
 }
 
 impl NodeClient {
@@ -82,8 +48,7 @@ impl NodeClient {
         self.proposals_in(None, changes).await
     }
 
-    /// Returns the [proposals](Self::proposals) in one folder. A node before release 0.3 has no
-    /// folders, and lists all that wait.
+    /// Returns the [proposals](Self::proposals) in one folder.
     pub async fn proposals_in(
         &self,
         folder: Option<Folder>,
@@ -128,14 +93,7 @@ impl NodeClient {
         &self,
         query: ProposalsQuery,
     ) -> Result<WithGaps<WaitingProposals<Proposal>>, ClientError> {
-        match self.get_with_gaps(&with_query("/v1/proposals", &query)).await {
-            // A node before release 0.3 knows no other parameter.
-            Err(error) if error.is(ProblemKind::BadRequest) && query.after.is_none() => {
-                let query = ProposalsQuery { changes: query.changes, ..ProposalsQuery::default() };
-                self.get_with_gaps(&with_query("/v1/proposals", &query)).await
-            }
-            page => page,
-        }
+        self.get_with_gaps(&with_query("/v1/proposals", &query)).await
     }
 
     /// A proposal that waits.
@@ -145,14 +103,8 @@ impl NodeClient {
 
     /// A proposal that waits, or has ended lately.
     pub async fn proposal_or_ended(&self, id: &Hash) -> Result<WholeProposal<Value>, ClientError> {
-        match self
-            .get(&with_query(&format!("/v1/proposals/{id}"), &ProposalQuery { ended: Some(true) }))
-            .await
-        {
-            // A node before release 0.3 keeps none that have ended.
-            Err(error) if error.is(ProblemKind::BadRequest) => self.proposal(id).await,
-            found => found,
-        }
+        let query = ProposalQuery { ended: Some(true) };
+        self.get(&with_query(&format!("/v1/proposals/{id}"), &query)).await
     }
 
     /// Proposes a signed transaction, or adds its endorsements to the one that is there. A private
@@ -172,48 +124,5 @@ impl NodeClient {
     ) -> Result<Proposal, ClientError> {
         let given = json!(GivenNote { note, signature: STANDARD.encode(signature.as_bytes()) });
         self.post(&format!("/v1/proposals/{id}/notes"), JSON, given.to_string().into_bytes()).await
-    }
-
-    /// Ends a proposal at the nodes, which does not bind whoever has a copy.
-    /// [`crate::proposals::withdraw`] does.
-    pub async fn withdraw_proposal(&self, id: &Hash) -> Result<(), ClientError> {
-        let request = self.http()?.post(self.address(&format!("/v1/proposals/{id}/withdraw")));
-        self.answer(request, Vec::new()).await.map(drop)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn missing_signatures_tell_alternatives_from_what_all_must_sign() {
-        let admin = |organisation: u8, met: bool| {
-            json!({
-                "met": met,
-                "rule": format!("admin of Org0{organisation}"),
-            })
-        };
-        let parts = |at_least: usize, parts: [Value; 2]| {
-            json!({
-                "met": false,
-                "rule": "",
-                "at_least": at_least,
-                "parts": parts,
-            })
-        };
-        let either = parts(1, [admin(2, false), admin(3, false)]);
-        let cases = [
-            (either.clone(), "admin of Org02 or admin of Org03"),
-            (parts(2, [admin(1, false), admin(2, false)]), "admin of Org01, admin of Org02"),
-            (parts(2, [admin(1, true), either.clone()]), "admin of Org02 or admin of Org03"),
-            (
-                parts(2, [admin(1, false), either]),
-                "admin of Org01, (admin of Org02 or admin of Org03)",
-            ),
-        ];
-        for (part, expected) in cases {
-            assert_eq!(lacking(&serde_json::from_value(part).unwrap()), expected);
-        }
     }
 }

@@ -20,8 +20,8 @@ use minidlt_protocol::{
     types::{Hash, Name},
 };
 use minidlt_wire::{
-    ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, ProblemKind, Record, RecordHistory,
-    RecordLinks, RecordPage, RecordQuery, RecordsQuery, RevisionsQuery, Rows, WithGaps,
+    ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, Record, RecordHistory, RecordLinks,
+    RecordPage, RecordQuery, RecordsQuery, RevisionsQuery, Rows, WithGaps,
 };
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -30,7 +30,6 @@ use tokio::time::sleep;
 use super::retry::patiently;
 use crate::{
     error::ClientError,
-    notices::counted,
     signer::random_seed,
     transport::{
         node::{JSON, NodeClient},
@@ -59,7 +58,8 @@ impl NodeClient {
             .await
     }
 
-    /// A page of the records that the links of one lead to. [`crate::keyed::walk`] gets all.
+    /// A page of the records that the links of one lead to. [`crate::keyed::walk_with_gaps`] gets
+    /// all.
     pub async fn record_links(
         &self,
         of: &Name,
@@ -104,19 +104,6 @@ impl NodeClient {
         Ok(self.get_records(&record_path(of, name), query).await?.answer)
     }
 
-    /// A page of a record's revisions.
-    pub async fn record_history(
-        &self,
-        record_type: &Name,
-        name: &str,
-        query: &RevisionsQuery,
-    ) -> Result<RecordHistory, ClientError> {
-        Ok(self
-            .get_records(&format!("{}/history", record_path(record_type, name)), query)
-            .await?
-            .answer)
-    }
-
     /// Returns a page of a record's revisions. Missing revisions are named, and are not an error.
     pub async fn record_history_with_gaps(
         &self,
@@ -126,44 +113,16 @@ impl NodeClient {
     ) -> Result<WithGaps<RecordHistory>, ClientError> {
         let path = format!("{}/history", record_path(record_type, name));
         let mut query = json!(query);
-        match self.get_records(&path, &query).await {
-            // Nodes before 0.5.0 refuse this parameter.
-            Err(error) if error.is(ProblemKind::NotReady) => {
-                query["complete"] = false.into();
-                self.get_records(&path, &query).await.or(Err(error))
-            }
-            answer => answer,
-        }
+        query["complete"] = false.into();
+        self.get_records(&path, &query).await
     }
 
-    /// Nodes of release 0.3 refuse the parameter `private`. They find private records only by their
-    /// holders.
     async fn get_records<T: DeserializeOwned>(
         &self,
         path: &str,
         query: &impl Serialize,
     ) -> Result<WithGaps<T>, ClientError> {
-        let mut query = json!(query);
-        // Without `private=false`, holders would select private records.
-        let may_omit =
-            query["private"].as_bool().is_some_and(|private| private || query["holders"].is_null());
-        match self.get_with_gaps(&with_query(path, &query)).await {
-            Err(error) if error.is(ProblemKind::BadRequest) && may_omit => {
-                query["private"] = Value::Null;
-                self.get_with_gaps(&with_query(path, &query)).await
-            }
-            answer => answer,
-        }
-    }
-
-    /// Warns if a page says that it lacks private revisions.
-    pub fn warn_of_lacking(&self, lacking: Option<usize>) {
-        if let Some(count @ 1..) = lacking {
-            let revisions = counted(count, "private revision");
-            self.notices.warn(format_args!(
-                "the node is still fetching {revisions}, so records may be missing"
-            ));
-        }
+        self.get_with_gaps(&with_query(path, query)).await
     }
 
     /// The current rules. A record may live under earlier ones: see [`Self::type_catalog`].
@@ -228,7 +187,6 @@ impl NodeClient {
     }
 
     /// Performs a request `http` of a task of the client core.
-    #[doc(hidden)]
     pub async fn ask(&self, path: &str, body: Option<&str>) -> Result<Value, ClientError> {
         match body {
             Some(body) => patiently(async || self.post(path, JSON, body.into()).await).await,

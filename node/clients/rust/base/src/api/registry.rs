@@ -1,7 +1,7 @@
 //! Reads all members and definitions, to judge a change before it is signed.
 
 use minidlt_protocol::{
-    registry::{Book, Entry, Registry},
+    registry::{Entry, Registry},
     vote::ConsensusMode,
 };
 
@@ -19,15 +19,8 @@ impl NodeClient {
         entries.extend(
             self.policies().await?.into_iter().map(|named| Entry::Policy(named.name, named.entry)),
         );
-        if rules >= Book::SINCE {
-            entries.extend(
-                self.books()
-                    .await?
-                    .books
-                    .into_iter()
-                    .map(|named| Entry::Book(named.name, named.entry)),
-            );
-        }
+        let books = self.books().await?.books;
+        entries.extend(books.into_iter().map(|named| Entry::Book(named.name, named.entry)));
         for listed in self.record_types().await? {
             let record_type = existing_type(self, &listed.name).await?;
             entries.push(Entry::RecordType(listed.name, record_type));

@@ -99,7 +99,6 @@ async fn fetch_at(
 }
 
 /// An entry of the registry, as a node proves it. An error if it proves that there is none.
-#[doc(hidden)]
 pub async fn entry<T: DeserializeOwned>(
     node: &NodeClient,
     key: &EntryKey,
@@ -114,7 +113,6 @@ pub async fn entry<T: DeserializeOwned>(
 }
 
 /// Returns an entry of the registry from the first node that proves it.
-#[doc(hidden)]
 pub async fn entry_from_any<T: DeserializeOwned>(
     nodes: &[NodeClient],
     key: &EntryKey,
@@ -131,7 +129,6 @@ pub async fn entry_from_any<T: DeserializeOwned>(
 }
 
 /// The definition that applies to records of a version, as a node proves it.
-#[doc(hidden)]
 pub async fn type_version(
     node: &NodeClient,
     name: &Name,

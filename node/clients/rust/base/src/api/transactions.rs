@@ -4,8 +4,8 @@ use awc::http::header::CONTENT_TYPE;
 use minidlt_protocol::{draft::Draft, governance::Change, private::PrivateRecord, types::Hash};
 use minidlt_wire::{
     CBOR, CBOR_SEQUENCE, CommittedStatus, FoundTransactions, PendingStatus, PolicyReport,
-    PrivateRecordContent, SecretQuery, SequenceStatus, SignedTransaction, SubmitQuery,
-    TransactionStatus, TransactionsQuery, WithGaps,
+    PrivateRecordContent, SequenceStatus, SignedTransaction, SubmitQuery, TransactionStatus,
+    TransactionsQuery, WithGaps,
 };
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -74,7 +74,7 @@ impl NodeClient {
     }
 
     /// Asks which policies a transaction needs, and whether they are met. Omits the author's
-    /// signature, so that the node cannot submit it. Needs a node of release 0.4 or later.
+    /// signature, so that the node cannot submit it.
     pub async fn explain_unsigned(&self, draft: &Draft) -> Result<PolicyReport, ClientError> {
         let unsigned = SignedTransaction { signature: String::new(), ..(&draft.signed).into() };
         self.post("/v1/transactions/explain", JSON, json!(unsigned).to_string().into_bytes()).await
@@ -132,13 +132,6 @@ impl NodeClient {
             "transaction {id} is not a private record on the ledger; name one of a batch by its \
              private id"
         )))
-    }
-
-    /// The secret in a transaction, encrypted to the key with this fingerprint.
-    #[doc(hidden)]
-    pub async fn encrypted_secret(&self, id: &Hash, to: Hash) -> Result<Vec<u8>, ClientError> {
-        let path = with_query(&format!("/v1/transactions/{id}/secret"), &SecretQuery { to });
-        self.answer(self.http()?.get(self.address(&path)), Vec::new()).await
     }
 
     /// The content of a private record, which a node of a holder shows.

@@ -96,9 +96,9 @@ pub fn advice(operation: &Operation) -> Option<String> {
                 "beside the new CA, {organisation} keeps only the one that it has now: its nodes \
                  and users that still have a certificate of an earlier one are cut off"
             )),
-            Change::SetPolicy(set) if adopts_rules_6(set) => Some(
-                "this cannot be undone; a type whose records a step can link can then never be \
-                 suspended, and each of its versions keeps taking new records"
+            Change::SetPolicy(set) if adopts_pinned_links(set) => Some(
+                "this cannot be undone; from version 6 of the rules on, a type whose records a step \
+                 can link can never be suspended, and each of its versions keeps taking new records"
                     .into(),
             ),
             Change::SetBook(set) => joined(&book_terms(set)),
@@ -149,9 +149,9 @@ fn added_parties(acceptance: &TypeAcceptance) -> String {
     acceptance.entries().collect::<Vec<_>>().join(", ")
 }
 
-fn adopts_rules_6(set: &SetPolicy) -> bool {
+fn adopts_pinned_links(set: &SetPolicy) -> bool {
     let Some(agreement) = Agreement::of_policy(&set.name) else { return false };
-    agreement.version == RulesVersion::SIXTH && set.policy != Agreement::withdrawn()
+    agreement.version >= RulesVersion::SIXTH && set.policy != Agreement::withdrawn()
 }
 
 fn joined(parts: &[String]) -> Option<String> {

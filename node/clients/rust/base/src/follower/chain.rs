@@ -43,7 +43,6 @@ impl Position {
 
 /// A block that is on the chain, with the results that it had.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct CheckedBlock {
     pub position: Position,
     pub certified: CertifiedBlock,

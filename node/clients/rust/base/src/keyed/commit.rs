@@ -35,7 +35,7 @@ pub(super) struct Conflict {
 /// Why a transaction took no effect.
 pub(super) struct Failure {
     pub error: Error<ClientError>,
-    /// This names the edit that caused it. Nodes of release 0.3 give only a text.
+    /// This names the edit that caused it.
     detail: ErrorDetail,
 }
 

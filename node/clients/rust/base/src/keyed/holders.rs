@@ -9,19 +9,13 @@ use minidlt_client_core::{
     sheet::Change,
 };
 use minidlt_protocol::{
-    keyed::Edit,
     rows::{HELD_PRIVATELY, MAY_BE_PRIVATE},
     types::Name,
 };
-use minidlt_wire::{ComparedRow, PrivateFields};
 
 use crate::{
-    api::attachments::AttachmentFile,
-    changes::decide,
-    error::ClientError,
-    session::Session,
-    signer::{Envelope, Signer},
-    transport::node::NodeClient,
+    api::attachments::AttachmentFile, changes::decide, error::ClientError, session::Session,
+    signer::Signer, transport::node::NodeClient,
 };
 
 /// How long the holders' secret may wait for its commit.
@@ -55,40 +49,6 @@ impl Holders<'_> {
             .await
             .map(drop)
             .map_err(|error| node.error_of(error))
-    }
-
-    /// Has the node check an amendment or a cancellation. Returns its fields, and the people who
-    /// must sign, in words.
-    pub async fn judge(
-        &self,
-        node: &NodeClient,
-        edit: &Edit,
-    ) -> Result<(PrivateFields, String), ClientError> {
-        let held = HeldEdit { edit: edit.clone(), holders: self.names.clone() };
-        let change = held
-            .check(node, &node.keyed_types().await?, true)
-            .await
-            .map_err(|error| node.error_of(error))?;
-        Ok((change.private, change.waits_for))
-    }
-
-    /// Signs the revision that an edit makes. `fields` come from a node, and must say the same as
-    /// the edit.
-    pub fn sign(
-        &self,
-        signer: &mut Signer,
-        edit: &Edit,
-        mut fields: PrivateFields,
-    ) -> Result<Envelope, ClientError> {
-        if fields.holders.is_empty() {
-            fields.holders.clone_from(&self.names);
-        }
-        let edit = Edit { documents: AttachmentFile::named(self.attached), ..edit.clone() };
-        signer.sign_changes(&[Change::new(
-            0,
-            edit,
-            ComparedRow { private: Some(fields), ..Default::default() },
-        )])
     }
 }
 
@@ -124,20 +84,9 @@ impl Session {
     }
 }
 
-/// Calls [`changes_with`] with one of its options.
-pub async fn changes_of(
-    edits: &[HeldEdit],
-    (session, node): (&mut Session, NodeClient),
-    accept_keys: bool,
-) -> Result<(Vec<Change>, NodeClient), ClientError> {
-    let mut options = EditOptions::default();
-    options.accept_keys = accept_keys;
-    changes_with(edits, session, node, options).await
-}
-
 /// The changes of one transaction, and the node for it. If they may be private, the session keeps
 /// only the nodes of the user's organisation, and missing secrets are committed.
-pub async fn changes_with(
+pub async fn changes_of(
     edits: &[HeldEdit],
     session: &mut Session,
     node: NodeClient,

@@ -15,18 +15,7 @@ const MAX_WALKED: usize = 5_000_000;
 type Id = (Name, String);
 
 /// Gives `each` the records that the links of one lead to, the nearest first. All are of one
-/// moment. Returns the record itself.
-pub async fn walk<E: From<ClientError>>(
-    node: &NodeClient,
-    record: (&Name, &str),
-    query: &LinksQuery,
-    each: impl FnMut(RecordLink) -> Result<(), E>,
-) -> Result<Record, E> {
-    Ok(node.warn_of_gaps(walk_with_gaps(node, record, query, each).await?))
-}
-
-/// Follows a record's links as [`walk`] does, but returns the missing private records instead of
-/// warning about them.
+/// moment. Returns the record itself, and names the private records that the node lacks.
 pub async fn walk_with_gaps<E: From<ClientError>>(
     node: &NodeClient,
     (record_type, name): (&Name, &str),

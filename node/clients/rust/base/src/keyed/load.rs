@@ -25,7 +25,7 @@ use thiserror::Error;
 use super::{
     commit::{Committer, Conflict, nodes_for},
     holders::{SECRET_LIFETIME_MILLIS, commit_secret},
-    sheet::{RowEdit, Sheet},
+    sheet::Sheet,
     survey::Survey,
     words::listed,
 };
@@ -77,21 +77,13 @@ pub struct Load<'a> {
     pub ids: Vec<Hash>,
 }
 
-/// The rows of a file that are to be proposed.
+/// Counts the memory of the rows that are to be proposed.
 #[derive(Default)]
-pub struct WaitingRows {
-    pub rows: Vec<RowEdit>,
+pub struct ProposalLimit {
     bytes: usize,
 }
 
-impl WaitingRows {
-    /// Adds a row, unless that exceeds the limit of memory.
-    pub fn push(&mut self, row: RowEdit) -> Result<(), ClientError> {
-        self.reserve(row.place, &row.edit)?;
-        self.rows.push(row);
-        Ok(())
-    }
-
+impl ProposalLimit {
     /// Counts an edit towards the limit of memory.
     pub fn reserve(&mut self, place: Place, edit: &Edit) -> Result<(), ClientError> {
         self.bytes += bytes(edit);
@@ -129,13 +121,6 @@ impl<'a> Load<'a> {
         self.core.agree_on_secrets(commit).await.map_err(|error| self.sheet.node.error_of(error))
     }
 
-    /// Returns the edits of the open rows, for others to sign, or `None` if one transaction cannot
-    /// hold them.
-    pub async fn edits(&self) -> Result<Option<Vec<RowEdit>>, LoadError> {
-        let changes = self.changes().await?;
-        Ok(changes.map(|changes| self.row_edits(changes)))
-    }
-
     /// Returns the changes of the open rows, for [`Signer::sign_changes`], or `None` if one
     /// transaction cannot hold them.
     pub async fn changes(&self) -> Result<Option<Vec<Change>>, LoadError> {
@@ -157,17 +142,6 @@ impl<'a> Load<'a> {
 
     /// Takes out the rows that people must sign, or `all` rows, for
     /// [`crate::proposals::Batch::propose`].
-    pub async fn take_waiting(
-        &mut self,
-        all: bool,
-        progress: &mut dyn Progress,
-    ) -> Result<Vec<RowEdit>, LoadError> {
-        let changes = self.take_changes(all, progress).await?;
-        Ok(self.row_edits(changes))
-    }
-
-    /// Takes out the rows that people must sign, or `all` rows, for
-    /// [`crate::proposals::Batch::propose_changes`].
     pub async fn take_changes(
         &mut self,
         all: bool,
@@ -179,7 +153,7 @@ impl<'a> Load<'a> {
 
         let mut done = 0;
         let mut changes = Vec::new();
-        let mut limit = WaitingRows::default();
+        let mut limit = ProposalLimit::default();
         for page in self.core.pages(usize::MAX) {
             let page = page.map_err(|error| self.error_of(error))?;
             done += page.len() as u64;
@@ -196,20 +170,7 @@ impl<'a> Load<'a> {
         Ok(changes)
     }
 
-    /// Submits the rows, at most `most` in a transaction. `progress` gets a note of each amendment
-    /// that took effect. With `in_order`, a transaction is sent only after those before it.
-    pub async fn run(
-        &mut self,
-        nodes: &[NodeClient],
-        signer: Signer,
-        (most, in_order): (usize, bool),
-        progress: &mut dyn Progress,
-    ) -> Result<(), LoadError> {
-        let sending = Sending { most, in_order, before_proposals: false };
-        self.send(nodes, signer, sending, progress).await
-    }
-
-    /// Submits the rows like [`Self::run`], with all options of the core.
+    /// Submits the rows. `progress` gets a note of each amendment that took effect.
     pub async fn send(
         &mut self,
         nodes: &[NodeClient],
@@ -312,14 +273,6 @@ impl<'a> Load<'a> {
         if self.surveyed_at.is_some_and(|time| time.elapsed() > SURVEY_LIFETIME) {
             self.core.forget_changes();
         }
-    }
-
-    fn row_edits(&self, changes: Vec<Change>) -> Vec<RowEdit> {
-        let mut edits = Vec::with_capacity(changes.len());
-        for Change { row, edit, needs, waits_for, private, .. } in changes {
-            edits.push(RowEdit { place: self.places[row], edit, needs, waits_for, private });
-        }
-        edits
     }
 
     fn error_of(&self, error: Error<ClientError>) -> LoadError {

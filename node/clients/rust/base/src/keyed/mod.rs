@@ -20,7 +20,7 @@ pub use minidlt_client_core::{
     edits::{EditOptions, HeldEdit},
     inbox::{Break, unmatched},
     load::Sending,
-    payments::{Payment, payments, payments_of},
+    payments::Payment,
     publication::PrivateMatches,
     review::ReviewedRecord,
     sheet::Change,
@@ -29,13 +29,13 @@ pub use minidlt_client_core::{
 };
 
 pub use self::{
-    holders::{Holders, changes_of, changes_with},
-    links::{walk, walk_with_gaps},
-    load::{Load, LoadError, WaitingRows},
-    request::{Request, first_refused, held_privately},
+    holders::{Holders, changes_of},
+    links::walk_with_gaps,
+    load::{Load, LoadError, ProposalLimit},
+    request::{Request, first_refused},
     scope::RunScope,
-    sheet::{RowEdit, Sheet},
-    steps::{StepOptions, StepOutcome, StepReport, run_step, step_all, step_all_with},
+    sheet::Sheet,
+    steps::{StepOptions, StepOutcome, StepReport, run_step, step_all},
     survey::{Objections, Survey, SurveyOptions},
     words::{Keys, differences, listed},
 };

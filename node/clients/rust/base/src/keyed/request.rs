@@ -2,11 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_client_core::{
-    edits::{EditOptions, HeldEdit, prepare, type_that_needs_own_node},
-    publication::without_own_node,
-    sheet::{Change, replacement},
-};
+use minidlt_client_core::{edits::HeldEdit, sheet::replacement};
 #[cfg(feature = "unstable-types")]
 use minidlt_protocol::keyed::Compute;
 use minidlt_protocol::{
@@ -52,45 +48,8 @@ impl Request {
         Self { record_type, create: None, key, revision: None, set, remove, cancel: false }
     }
 
-    /// The edits, for the records as the node has them now. None if nothing would change.
-    pub async fn edits(requests: &[Self], node: &NodeClient) -> Result<Vec<Edit>, ClientError> {
-        let all = Self::held_edits(requests, node, None).await?;
-        if all.iter().any(|one| !one.holders.is_empty()) {
-            return Err(ClientError::Usage(
-                "a record is private; change it with Client::revise".into(),
-            ));
-        }
-        // Only the consent and computed values are added. Types with moves are public, so no secret
-        // is committed.
-        let types = node.type_catalog().await?;
-        let is_public = |name: &Name| types.get(name).is_some_and(|rules| rules.private.is_none());
-        let types = types.with_only(|name| {
-            types.needs_consent(name)
-                || (types.computes(name) && is_public(name))
-                || types.is_mixed(name)
-        });
-
-        let mut options = EditOptions::default();
-        options.accept_keys = true;
-        let own = node.user_organisation();
-        if let Some(own) = own
-            && let Some(record_type) = type_that_needs_own_node(&all, &types, own, options)
-            && !node.is_own().await?
-        {
-            return Err(ClientError::Usage(without_own_node(record_type).detail));
-        }
-
-        let changes =
-            prepare((node, &types, own), &all, options, async |_: &[Change]| Ok(())).await;
-        Ok(changes
-            .map_err(|error| node.error_of(error))?
-            .into_iter()
-            .map(|change| change.edit)
-            .collect())
-    }
-
-    /// Returns the [edits](Self::edits) of these requests with their holders, for
-    /// [`super::changes_with`]. `private` is the parameter of the API.
+    /// Returns the edits of these requests with their holders, for [`super::changes_of`]. There are
+    /// none if nothing would change. `private` is the parameter of the API.
     pub async fn held_edits(
         requests: &[Self],
         node: &NodeClient,
@@ -156,15 +115,6 @@ impl Request {
         Ok((current.cancelled || !is_same(&before, &content))
             .then(|| replacement(current, Some(&content))))
     }
-}
-
-/// Names a record that these edits would publish although it is a private one, too. Only a node at
-/// which the user may read it can tell.
-pub async fn held_privately(
-    edits: &[Edit],
-    node: &NodeClient,
-) -> Result<Option<String>, ClientError> {
-    Ok(first_refused(edits, ProblemKind::HeldPrivately, node).await?.map(|(record, _)| record))
 }
 
 /// The first record of these edits that a sheet could not have for this kind of reason, and the

@@ -18,7 +18,6 @@ use crate::{
 
 /// The records that a run is limited to, besides by its conditions. The default limits nothing.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct RunScope {
     /// Each is `KEY` or `KEY@OWNER`, and means one record.
     pub keys: Vec<String>,

@@ -7,12 +7,11 @@ use minidlt_client_core::{
 };
 use minidlt_import::{Layout, Place, Record, RecordError};
 use minidlt_protocol::{
-    keyed::{Edit, FieldChange, MAX_KEYED_RECORD_BYTES},
+    keyed::{FieldChange, MAX_KEYED_RECORD_BYTES},
     record_type::Fit,
     transaction::Content,
     types::Name,
 };
-use minidlt_wire::{NeededSigner, PrivateFields};
 use serde_json::Value;
 
 use super::{holders::Holders, words::differences};
@@ -36,20 +35,6 @@ pub struct Sheet<'a> {
     pub holders: Option<&'a Holders<'a>>,
     /// The files to attach to the sheet's only record, if there are no `holders`.
     pub documents: &'a [AttachmentFile],
-}
-
-/// What a row does to the ledger.
-#[derive(Debug, Clone)]
-pub struct RowEdit {
-    /// Where the row is in its file.
-    pub place: Place,
-    pub edit: Edit,
-    /// The signatures that the edit needs besides the author's.
-    pub needs: Vec<NeededSigner>,
-    /// The people who must sign besides the author, in words. Empty if there are none.
-    pub waits_for: String,
-    /// The fields that a private record needs besides its edit.
-    pub private: PrivateFields,
 }
 
 impl Sheet<'_> {

@@ -35,7 +35,6 @@ pub type StepOutcome = steps::StepOutcome<Hash, (String, Objection)>;
 
 /// Which records a [`StepRun`] takes, and how it is signed.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct StepOptions {
     /// Whether the run may agree to pay or issue what the records say. Otherwise it lists those
     /// records as errors.
@@ -47,21 +46,9 @@ pub struct StepOptions {
     pub signer: Option<Signer>,
 }
 
-/// Takes a step for all selected records that balances cover. It is safe to repeat.
+/// Takes a step for all selected records that balances cover. It is safe to repeat. `progress` gets
+/// a note of each payment before it is signed.
 pub async fn step_all(
-    session: &Session,
-    record_type: &Name,
-    run: &StepRun,
-    signer: Option<Signer>,
-    progress: &mut dyn Progress,
-) -> Result<StepReport, ClientError> {
-    let options = StepOptions { signer, ..StepOptions::default() };
-    step_all_with(session, record_type, run, options, progress).await
-}
-
-/// Takes a step like [`step_all`], with any options. `progress` gets a note of each payment before
-/// it is signed.
-pub async fn step_all_with(
     session: &Session,
     record_type: &Name,
     run: &StepRun,
@@ -71,7 +58,7 @@ pub async fn step_all_with(
     Ok(run_step(session, record_type, run, options, progress).await?.report)
 }
 
-/// Takes a step like [`step_all_with`]. After a check, the outcome has the records for
+/// Takes a step like [`step_all`]. After a check, the outcome has the records for
 /// [`RunScope::reviewed`].
 pub async fn run_step(
     session: &Session,

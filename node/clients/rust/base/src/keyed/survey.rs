@@ -69,7 +69,6 @@ pub struct Survey {
 
 /// How rows are compared, besides what their [`Sheet`] says.
 #[derive(Debug, Clone, Copy, Default)]
-#[non_exhaustive]
 pub struct SurveyOptions {
     /// Whether a row may have a suspicious key even without `insist`.
     pub accept_keys: bool,
@@ -90,26 +89,6 @@ pub struct SurveyOptions {
 }
 
 impl Sheet<'_> {
-    /// Calls [`Self::survey_by`] with the default options, except that `insist` implies
-    /// [`PrivateMatches::Refuse`].
-    pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
-        let private_matches =
-            if self.insist { PrivateMatches::Refuse } else { PrivateMatches::Compare };
-        let options = SurveyOptions { private_matches, ..SurveyOptions::default() };
-        self.survey_by(options, progress).await
-    }
-
-    /// Calls [`Self::survey_by`] with the first four [`SurveyOptions`].
-    pub async fn survey_with(
-        &self,
-        (accept_keys, batch, may_sign, propose): (bool, bool, bool, bool),
-        progress: &mut dyn Progress,
-    ) -> Result<Survey, ClientError> {
-        let options =
-            SurveyOptions { accept_keys, batch, may_sign, propose, ..SurveyOptions::default() };
-        self.survey_by(options, progress).await
-    }
-
     /// Compares all rows with the ledger. A row that cannot be read is an error, and one that
     /// cannot be loaded is among the survey's objections.
     pub async fn survey_by(

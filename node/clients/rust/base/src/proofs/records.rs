@@ -19,19 +19,9 @@ use crate::{
 };
 
 /// Fetches the proof of a record's current revision, or that there is none, and checks it as
-/// `verify-receipt` does.
+/// `verify-receipt` does. The request has the key, so for a private record ask a node of the user's
+/// organisation.
 pub async fn fetch(
-    node: &NodeClient,
-    of: &Name,
-    name: &str,
-    genesis: &Genesis,
-) -> Result<String, ClientError> {
-    fetch_with(node, of, name, &RecordProofQuery::default(), genesis).await
-}
-
-/// Fetches and checks the proof of a record, which may be private. The request has the key, so ask
-/// a node of the user's organisation.
-pub async fn fetch_with(
     node: &NodeClient,
     of: &Name,
     name: &str,
@@ -51,7 +41,6 @@ pub async fn fetch_with(
 
 /// The links of a public record before a revision and in it, as the statement of its history proves
 /// them.
-#[doc(hidden)]
 pub async fn links(
     node: &NodeClient,
     id: &RecordId,

@@ -12,14 +12,13 @@ use minidlt_client_core::{
 };
 use minidlt_import::Place;
 use minidlt_protocol::{draft::Draft, transaction::Content, types::Name};
-use minidlt_wire::ComparedRow;
 use serde_json::Value;
 
 use super::{offers::sign_offer, proposer::Proposer, withdrawal::withdraw};
 use crate::{
     api::{attachments::AttachmentFile, patiently, proposals::Proposal},
     error::ClientError,
-    keyed::{Load, RowEdit},
+    keyed::Load,
     session::Session,
     signer::Envelope,
     submission::Openings,
@@ -81,34 +80,9 @@ impl Load<'_> {
 }
 
 impl Batch<'_> {
-    /// Proposes the rows that do not wait yet, and reports each proposal. A row without a key is
-    /// given as a creation.
-    pub async fn propose(
-        &self,
-        rows: Vec<RowEdit>,
-        mut sign: impl FnMut(&[RowEdit]) -> Result<Envelope, ClientError>,
-        report: impl FnMut(Group),
-    ) -> Result<(), ClientError> {
-        let change = |(at, RowEdit { place, edit, needs, waits_for, private })| {
-            (
-                Change::new(
-                    at,
-                    edit,
-                    ComparedRow { needs, waits_for, private: Some(private), ..Default::default() },
-                ),
-                place,
-            )
-        };
-        let (changes, places): (_, Vec<_>) = rows.iter().cloned().enumerate().map(change).unzip();
-        let sign = |part: &[Change]| {
-            sign(&part.iter().map(|change| rows[change.row].clone()).collect::<Vec<_>>())
-        };
-        self.propose_changes((changes, &places), sign, report).await
-    }
-
     /// Proposes the changes that do not wait yet, and reports each proposal. Changes know the rows
     /// that they refer to. `places` has the place of each row of their file.
-    pub async fn propose_changes(
+    pub async fn propose(
         &self,
         (changes, places): (Vec<Change>, &[Place]),
         sign: impl FnMut(&[Change]) -> Result<Envelope, ClientError>,
@@ -119,7 +93,6 @@ impl Batch<'_> {
     }
 
     /// Reports the existing proposals that hold some of these changes, and groups the others.
-    #[doc(hidden)]
     pub async fn prepare(
         &self,
         mut changes: Vec<Change>,
@@ -192,7 +165,6 @@ impl Batch<'_> {
 
 impl Proposer<'_> {
     /// Signs and sends the proposals that [`Batch::prepare`] has returned, and reports each.
-    #[doc(hidden)]
     pub async fn send_prepared(
         &self,
         proposals: &Proposals,

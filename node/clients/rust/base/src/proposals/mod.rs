@@ -4,8 +4,6 @@
 //! rows ─ Batch ─▶ drafts ─ Proposer ─▶ nodes ─▶ Review ─▶ a signature, or a note
 //!                                                 └─▶ ProposalProof, for those who have only the genesis
 //! ```
-//!
-//! [`Batch::propose`] is superseded by [`Batch::propose_changes`].
 
 mod batch;
 mod offers;
@@ -28,5 +26,5 @@ pub use self::{
     proposer::{Proposer, check_public},
     review::{Review, add_note, fate},
     upgrades::{upgrade_all, upgrade_within},
-    withdrawal::{NOT_BINDING, withdraw, withdrawal_of},
+    withdrawal::{withdraw, withdrawal_of},
 };

@@ -6,13 +6,13 @@ use minidlt_protocol::{
     draft::Draft,
     proposals::{NotKept, NoteKind},
     types::Hash,
-    withdrawal::{self, Withdrawal},
+    withdrawal::Withdrawal,
 };
 use minidlt_wire::ProblemKind;
 
 use super::{
     review::{Review, add_note},
-    withdrawal::{NOT_BINDING, withdraw},
+    withdrawal::withdraw,
 };
 use crate::{
     api::{
@@ -58,13 +58,8 @@ impl Proposer<'_> {
         if draft.body.operation.private_records().is_empty() {
             check_public(former, self.session, self.node).await?;
         }
-        let binds = self.session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE;
         let user = &*self.session.user;
-        let report = if binds {
-            self.node.explain_unsigned(draft).await?
-        } else {
-            self.node.explain(draft).await?
-        };
+        let report = self.node.explain_unsigned(draft).await?;
         let obstacle = match report.refusal {
             Some(refusal) if !is_lack_of_signatures(&refusal.kind) => {
                 format!("would be refused: {}", refusal.detail)
@@ -75,19 +70,9 @@ impl Proposer<'_> {
             _ => {
                 let note = (NoteKind::Replace, "", Some(draft.id));
                 add_note(self.node, (user, &user.signing_key()?.0), former, note).await?;
-                if binds {
-                    withdraw(
-                        self.session,
-                        Withdrawal {
-                            proposal: *former,
-                            user: user.identity.clone(),
-                            replaced: true,
-                        },
-                    )
-                    .await?;
-                } else {
-                    self.node.notices.warn(NOT_BINDING);
-                }
+                let withdrawal =
+                    Withdrawal { proposal: *former, user: user.identity.clone(), replaced: true };
+                withdraw(self.session, withdrawal).await?;
                 return Ok(());
             }
         };

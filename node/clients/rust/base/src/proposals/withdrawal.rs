@@ -19,11 +19,6 @@ use crate::{
 /// How long a withdrawal may wait for its commit.
 const LIFETIME_MILLIS: u64 = 3_600_000;
 
-/// The warning for a proposal that is withdrawn or replaced under earlier rules.
-pub const NOT_BINDING: &str = "before version 4 of the rules, withdrawing or replacing a proposal \
-                               does not bind: whoever has a copy can complete and submit it until \
-                               it expires (minidlt rules adopt 4)";
-
 /// The withdrawal of this user's own signature, or else of a colleague's. Nodes refuse what the
 /// user may not withdraw.
 pub fn withdrawal_of(draft: &Draft, user: &Identity) -> Withdrawal {

@@ -12,8 +12,6 @@
 //! has expired, its author has another key or the network was recovered, and it is not on the
 //! ledger. Memory is bounded by the queue, and by the number of transactions that may wait for
 //! their commit.
-//!
-//! [`look_through`] is superseded by [`look_through_with`], which also applies a type's checks.
 
 mod checkpoint;
 mod hiding;
@@ -39,5 +37,5 @@ pub use self::{
     recovery::{Carryover, settle},
     source::Source,
     tally::Tally,
-    validation::{Requirements, Survey, look_through, look_through_with},
+    validation::{Requirements, Survey, look_through},
 };

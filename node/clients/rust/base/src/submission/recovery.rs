@@ -37,7 +37,6 @@ const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// What the earlier run has certainly committed.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Carryover {
     records: u64,
     ids: Vec<Hash>,

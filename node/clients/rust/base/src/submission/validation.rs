@@ -49,18 +49,9 @@ pub struct Survey {
     pub excused: Vec<(Hash, String)>,
 }
 
-/// Reads all records, and refuses all of them if one is bad.
-pub fn look_through(
-    records: Records,
-    file: &str,
-    wanted: &Requirements,
-) -> Result<Survey, RecordError> {
-    look_through_with(records, file, wanted, None)
-}
-
 /// Reads all records, and refuses all of them if one is bad. Also applies the schema and the checks
 /// of the type `of`.
-pub fn look_through_with(
+pub fn look_through(
     records: Records,
     file: &str,
     wanted: &Requirements,
@@ -143,7 +134,7 @@ mod tests {
     fn look(values: Vec<Value>, wanted: &Requirements) -> Result<Survey, RecordError> {
         let records =
             (2..).zip(values).map(|(line, value)| Ok(Record { place: Place::Line(line), value }));
-        look_through(Box::new(records.collect::<Vec<_>>().into_iter()), "trades.csv", wanted)
+        look_through(Box::new(records.collect::<Vec<_>>().into_iter()), "trades.csv", wanted, None)
     }
 
     /// The type became stricter after a part of the file was committed.
@@ -222,7 +213,7 @@ mod tests {
         let records =
             [3, 2].map(|b| Ok(Record { place: Place::Line(b), value: json!({"a": 2, "b": b}) }));
         let wanted = Requirements { bytes: 1024, ..Requirements::default() };
-        let said = look_through_with(Box::new(records.into_iter()), "f", &wanted, Some(&of))
+        let said = look_through(Box::new(records.into_iter()), "f", &wanted, Some(&of))
             .unwrap_err()
             .to_string();
         assert!(said.starts_with("f: line 2: Too low: a is 2"), "{said}");

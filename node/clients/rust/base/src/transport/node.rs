@@ -76,7 +76,6 @@ pub struct NodeClient {
     url: NodeUrl,
     verdict: Verdict,
     pub(crate) asker: Option<Rc<UserOrganisation>>,
-    #[doc(hidden)]
     pub notices: Notices,
     /// How many seconds this machine's clock was ahead of the node's at its last answer.
     clock: Rc<Cell<Option<i64>>>,
@@ -86,12 +85,10 @@ pub struct NodeClient {
 
 impl NodeClient {
     /// Limit for the transfer of a file.
-    #[doc(hidden)]
     pub const TRANSFER: Duration = Duration::from_secs(3_600);
 
     /// `make` is called when the node is first asked, because setting up TLS takes time, and most
     /// commands ask only one of a user's nodes.
-    #[doc(hidden)]
     pub fn new(url: NodeUrl, make: impl FnOnce() -> HttpClient + 'static) -> Self {
         let make: Box<dyn FnOnce() -> HttpClient> = Box::new(make);
         let http = Rc::new(LazyCell::new(make));
@@ -195,7 +192,6 @@ impl NodeClient {
     }
 
     /// Limits the time of a whole request. Otherwise only the beginning of its answer has a limit.
-    #[doc(hidden)]
     pub async fn within<T>(
         &self,
         time: Duration,
@@ -281,14 +277,12 @@ impl NodeClient {
         }
     }
 
-    #[doc(hidden)]
     pub fn json<T: DeserializeOwned>(&self, body: &[u8]) -> Result<T, ClientError> {
         // One check of the whole text is faster than one for each string.
         let text = str::from_utf8(body).map_err(|error| self.unexpected(&error.to_string()))?;
         serde_json::from_str(text).map_err(|error| self.unexpected(&error.to_string()))
     }
 
-    #[doc(hidden)]
     pub fn unexpected(&self, what: &str) -> ClientError {
         ClientError::Unexpected { url: self.url.to_string(), what: what.into() }
     }

@@ -62,8 +62,8 @@ pub fn escaped(text: &str) -> String {
     text.bytes().map(byte).collect()
 }
 
-/// A path with the parameters of a query. What is not set, or false, is left out: an older node may
-/// not know it. Only `private` can default to true, so it is kept.
+/// A path with the parameters of a query. What is not set, or false, is left out. Only `private` and
+/// `complete` can default to true, so they are kept.
 pub fn with_query(path: &str, query: &impl Serialize) -> String {
     let mut pairs = Vec::new();
     for (name, value) in json!(query).as_object().into_iter().flatten() {

@@ -15,7 +15,6 @@ use minidlt_rules::{
     transaction::Operation,
 };
 use serde::Deserialize;
-use serde_json::Value;
 
 use crate::{
     authority::BookSigners,
@@ -66,13 +65,7 @@ impl TypeCatalog {
     }
 
     pub async fn fetch<H: Host>(host: &H) -> Result<Self, H::Error> {
-        let mut answer = host.get("/v1/record-types").await?;
-        answer
-            .get_mut("record_types")
-            .and_then(Value::as_array_mut)
-            .into_iter()
-            .flatten()
-            .for_each(restore_moves);
+        let answer = host.get("/v1/record-types").await?;
         let listed = Vec::deserialize(&answer["record_types"])
             .map_err(|_| Error::Node("no list of record types"))?;
         let mut catalog = Self::default();
@@ -233,25 +226,6 @@ impl From<KeyedTypes> for TypeCatalog {
 impl<const N: usize> From<[(Name, KeyRules); N]> for TypeCatalog {
     fn from(types: [(Name, KeyRules); N]) -> Self {
         KeyedTypes::from(types).into()
-    }
-}
-
-/// Puts the moves of a listed type among its rules. Nodes list them apart if libraries of 0.4.0
-/// cannot read them. Without the feature `unstable-types`, neither can this one. The type then has
-/// no moves, and its rows are refused.
-pub fn restore_moves(listed: &mut Value) {
-    let Some(listed) = listed.as_object_mut() else { return };
-    let reads_options = cfg!(feature = "unstable-types");
-    let apart = listed.remove("moves");
-    let is_unreadable = !reads_options
-        && (apart.is_some()
-            || listed.get("versions").is_some_and(|all| TypeVersions::deserialize(all).is_err()));
-    let Some(Value::Object(rules)) = listed.get_mut("keyed") else { return };
-    if is_unreadable {
-        rules.remove("moves");
-        listed.remove("versions");
-    } else {
-        rules.extend(apart.map(|moves| ("moves".into(), moves)));
     }
 }
 

@@ -67,10 +67,9 @@ pub trait Host {
 
 pub type KeyedTypes = BTreeMap<Name, KeyRules>;
 
-/// Where rows are compared. Under version 3 of the rules, nodes look for suspicious keys only if
-/// asked.
+/// Where rows are compared. Only keyed rows can have suspicious keys.
 pub fn compare_path(record_type: &Name, checks_keys: bool) -> String {
-    let query = if checks_keys { "?check_keys=true&knows_versions=true" } else { "" };
+    let query = if checks_keys { "?check_keys=true" } else { "" };
     format!("/v1/record-types/{record_type}/compare{query}")
 }
 

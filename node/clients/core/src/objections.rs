@@ -32,7 +32,6 @@ pub(crate) fn objection(
     match verdict.status {
         RowStatus::Refused => Some(Reason::Refused(verdict.refusal.clone().unwrap_or_default())),
         _ if verdict.name.is_none() => Some(Reason::NoKey {}),
-        // See `restore_moves`.
         _ if !cfg!(feature = "unstable-types") && verdict.consent.is_some() && lacks_moves => {
             Some(Reason::refused(
                 "bad-move",

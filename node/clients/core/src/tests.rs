@@ -96,10 +96,7 @@ impl Node {
     fn answer(&mut self, request: &Value) -> Result<Value, &'static str> {
         if let Some(body) = request["http"]["body"].as_str() {
             let asked: Value = serde_json::from_str(body).unwrap();
-            assert_eq!(
-                request["http"]["path"],
-                "/v1/record-types/lot/compare?check_keys=true&knows_versions=true"
-            );
+            assert_eq!(request["http"]["path"], "/v1/record-types/lot/compare?check_keys=true");
             assert_eq!(
                 asked["holders"].is_array() || self.is_private,
                 request["http"]["only"] == json!(["Org01"])

@@ -68,7 +68,7 @@ impl Host for Listing {
                 {"name": "cash", "authority": admin("Centre"), "issue": self.issuer.map(admin)},
             ],
             "record_types": [
-                {"name": "act", "keyed": {"key": ["kind"], "states": states}, "moves": moves},
+                {"name": "act", "keyed": {"key": ["kind"], "states": states, "moves": moves}},
             ],
         }))
     }

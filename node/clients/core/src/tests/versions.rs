@@ -97,7 +97,7 @@ fn upgrade_takes_open_records_to_which_the_user_has_agreed() {
                     "record_types": [{"name": "lot", "keyed": rules("12"), "versions": versions()}],
                 })
             }
-            "/v1/record-types/lot/compare?check_keys=true&knows_versions=true&version=3" => {
+            "/v1/record-types/lot/compare?check_keys=true&version=3" => {
                 let asked: Value =
                     serde_json::from_str(request["http"]["body"].as_str().unwrap()).unwrap();
                 json!({

@@ -2,7 +2,6 @@
 //! it.
 
 use awc::http::StatusCode;
-use minidlt_client_core::catalog::restore_moves;
 use minidlt_protocol::{
     contract::Contract,
     registry::{EntryKey, Node, Organisation, PolicyEntry, User},
@@ -132,10 +131,6 @@ impl NodeClient {
     pub(crate) async fn raw_list(&self, collection: &str) -> Result<Vec<Value>, ClientError> {
         let mut answer: Value = self.get(&format!("/v1/{collection}")).await?;
         match answer.get_mut(collection.replace('-', "_")).map(Value::take) {
-            Some(Value::Array(mut types)) if collection == "record-types" => {
-                types.iter_mut().for_each(restore_moves);
-                Ok(types)
-            }
             Some(Value::Array(entries)) => Ok(entries),
             _ => Err(self.unexpected(&format!("no list of {collection}"))),
         }

@@ -18,7 +18,7 @@ use crate::{
     },
 };
 
-const PROPOSE_PATH: &str = "/v1/proposals?knows_versions=true";
+const PROPOSE_PATH: &str = "/v1/proposals";
 
 /// A proposal whose operation is left as JSON: it may be one of a later version.
 pub type Proposal = WaitingProposal<Value>;

@@ -19,7 +19,8 @@ TEST_MODULE = "\n#[cfg(test)]\nmod tests {"
 NAMED_VERSION = r"RulesVersion::(?!LATEST\b|PREVIOUS\b)([A-Z]+\b|new\(\d)"
 # Such as `rules.get() < 4`, `status.rules.version >= 5` and `status["rules"]["version"] == 6`.
 COMPARED_NUMBER = r"""(?i:rules(_?version)?)("?\]|\??\.version|\["version"\]|\.get\(\)|\))* *([<>]=?|[!=]==?) *\d"""
-FORBIDDEN = re.compile(f"{NAMED_VERSION}|{COMPARED_NUMBER}")
+OWN_CONSTANT = r"\b[A-Z_]*SINCE\b[^=]*= *\d"
+FORBIDDEN = re.compile(f"{NAMED_VERSION}|{COMPARED_NUMBER}|{OWN_CONSTANT}")
 
 
 def violations(file: str, text: str) -> Iterator[str]:

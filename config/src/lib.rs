@@ -12,7 +12,6 @@ mod administrators;
 pub mod authority;
 pub mod certificates;
 pub mod computed;
-#[cfg(feature = "unstable-types")]
 mod controls;
 mod endorse;
 mod error;

@@ -395,7 +395,7 @@ impl NetworkFile {
 
         // An exported file may name any version. Only a new genesis needs a recent one.
         let rules = self.rules.unwrap_or(RulesVersion::LATEST);
-        if !(RulesVersion::FIRST..=RulesVersion::LATEST).contains(&rules) {
+        if !rules.is_known() {
             let most = RulesVersion::LATEST.get().into();
             let problem = Problem::Bound { value: rules.get().into(), least: 1, most };
             return Err(wrong("rules", problem));

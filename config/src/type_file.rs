@@ -96,11 +96,9 @@ struct RawType {
     moves: Vec<Move>,
     /// A list of the credit limits that each record gives: `book`, `account`, `asset` and `amount`,
     /// and optionally `each` and `when`. They count as moves do, and need the book's authority.
-    #[cfg(feature = "unstable-types")]
     #[serde(default)]
     limits: Vec<crate::controls::Limit>,
     /// The same for the accounts that each record freezes: `book` and `account`.
-    #[cfg(feature = "unstable-types")]
     #[serde(default)]
     freezes: Vec<crate::controls::Freeze>,
 }
@@ -108,8 +106,12 @@ struct RawType {
 /// Checks the fields that a move names against the schema. With a misspelt field, the type would
 /// refuse all its records.
 fn check_move(stated: &Move, fields: &Fields) -> Result<(), String> {
-    for value in
-        stated.values().into_iter().flatten().chain(stated.each.as_deref()).chain(stated.date())
+    for value in stated
+        .values()
+        .into_iter()
+        .flatten()
+        .chain(stated.each.as_deref())
+        .chain(stated.date.as_deref())
     {
         stated
             .fields(value)
@@ -134,7 +136,7 @@ fn check_move(stated: &Move, fields: &Fields) -> Result<(), String> {
 /// Refuses a move whose condition only tests the presence of a text field that may be empty. An
 /// empty cell of a sheet gives such a field the empty text, so `has()` would be true for every row.
 fn check_presence_tests(stated: &Move, fields: &Fields) -> Result<(), String> {
-    let Some(when) = stated.when() else { return Ok(()) };
+    let Some(when) = stated.when.as_ref() else { return Ok(()) };
     let items = stated.each.as_ref().map(|list| fields.items(list.trim_start_matches('/')));
     for name in when.fields() {
         let shape = items.as_ref().unwrap_or(fields).get(name).shape;
@@ -299,12 +301,9 @@ impl TypeFile {
             mut checks,
             computed,
             moves,
-            #[cfg(feature = "unstable-types")]
             limits,
-            #[cfg(feature = "unstable-types")]
             freezes,
         } = parse_yaml(path, text)?;
-        #[cfg(feature = "unstable-types")]
         let moves = {
             let controls =
                 limits.into_iter().map(Move::from).chain(freezes.into_iter().map(Move::from));
@@ -408,7 +407,7 @@ impl TypeFile {
 
         let mut named: Vec<_> = self.named_fields().into_iter().map(|(_, field)| field).collect();
         for stated in self.keyed.iter().flat_map(|rules| &rules.moves) {
-            for value in stated.values().into_iter().flatten().chain(stated.date()) {
+            for value in stated.values().into_iter().flatten().chain(stated.date.as_deref()) {
                 // With `each`, a value may be a field of the item or of the record.
                 let candidates = stated.fields(value);
                 if candidates.iter().all(|field| is_unlisted(field)) {
@@ -629,7 +628,6 @@ mod tests {
         }
     }
 
-    #[cfg(feature = "unstable-types")]
     #[test]
     fn condition_must_not_take_an_empty_cell_for_a_value() {
         let is_accepted = |article: Value, when: &str| {

@@ -358,7 +358,7 @@ fn contract_modules_are_accepted_and_export_their_functions() {
         let accepted = contract::accept(&module(of)).expect("it is accepted");
         assert_eq!(accepted.functions, functions, "{of}");
         assert_eq!(
-            accepted.since.is_first(),
+            accepted.since == minidlt_protocol::types::RulesVersion::FIRST,
             of != "pledge",
             "the SDK imports only what {of} uses"
         );

@@ -21,7 +21,7 @@
 use crate::{
     registry::Registry,
     transaction::{Effect, Refusal, Transaction},
-    types::{Identity, RulesVersion, Timestamp},
+    types::{Identity, Timestamp},
     verified::Verified,
 };
 
@@ -55,8 +55,7 @@ pub fn precheck_in_block(
 /// Under *retired* rules, which have known faults, refuses all that the network does not need to
 /// stay safe and to adopt newer ones.
 fn check_retired_rules(transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
-    let is_retired = registry.rules < RulesVersion::SIXTH;
-    if !is_retired {
+    if !registry.rules.is_retired() {
         return Ok(());
     }
 

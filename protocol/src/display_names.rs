@@ -17,11 +17,9 @@ use crate::{
     limits::CLOCK_WINDOW_MILLIS,
     merkle,
     registry::Registry,
-    types::{Hash, Identity, Name, RulesVersion, Timestamp},
+    types::{Hash, Identity, Name, Timestamp},
 };
 
-/// The first version of the rules whose programs know display names.
-pub const SINCE: RulesVersion = RulesVersion::THIRD;
 /// Limit: most characters of a display name. Beyond it: 400.
 pub const MAX_DISPLAY_NAME_CHARS: usize = 100;
 

@@ -42,7 +42,7 @@ pub use self::{
     command::RenewCommand,
     live::{Certificates, Current, Expiry, Live},
     renewal::{LOOK_EVERY, Renewal, RenewalOutcome},
-    rules::{OLDEST_PEER, known_to_both},
+    rules::known_to_both,
 };
 
 /// The label of `tls-exporter` channel bindings, whose context is empty (RFC 9266, section 4.2).

@@ -121,7 +121,7 @@ pub mod tests {
             transactions_root: Hash::ZERO,
             results_root: Hash::ZERO,
             state_root: Hash::ZERO,
-            rules: RulesVersion::FIRST,
+            rules: RulesVersion::LATEST,
         };
         CompactBlock { header, leaves: Vec::new() }
     }

@@ -64,7 +64,7 @@ impl Worker {
             written = Height::GENESIS;
         }
         let mut events = Vec::new();
-        if self.reader.registry().rules < PrivateRecord::SINCE {
+        if !self.reader.registry().rules.has_private_records() {
             // Under these rules there are no private records.
             reached = head.height;
         }

@@ -9,10 +9,7 @@ use minidlt_protocol::{
     registry::UnfitRules,
     types::{Hash, Identity, RulesVersion},
 };
-use minidlt_services::{
-    quota::Source,
-    tls::{OLDEST_PEER, TlsRefusal},
-};
+use minidlt_services::{quota::Source, tls::TlsRefusal};
 use openssl::error::ErrorStack;
 use thiserror::Error;
 
@@ -55,7 +52,7 @@ pub enum DisconnectReason {
         "{0} runs a release that this node does not talk to; if that is older than minidlt \
          {oldest}, have its operator upgrade it to {oldest} or later, and otherwise upgrade this \
          node",
-        oldest = OLDEST_PEER.release()
+        oldest = RulesVersion::PREVIOUS.release()
     )]
     UnsupportedRelease(Identity),
     /// The other node's program does not know the rules that are in force. Ask its operator to

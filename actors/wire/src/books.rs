@@ -95,7 +95,6 @@ pub struct BalancesQuery {
     pub height: Option<Height>,
     /// In a dated book: count only movements with a value date up to this day, and no reservations,
     /// limits or freezes.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_date: Option<Day>,
     /// List the amount outstanding of each asset. Not with `account`.
@@ -133,7 +132,7 @@ impl PageDates {
         let closing = end.and_then(|end| end.closing);
         Self {
             // The book may have been read a moment before the closing.
-            closed_through: book.closed_through().max(closing.map(|closing| closing.through)),
+            closed_through: book.closed_through.max(closing.map(|closing| closing.through)),
             value_date: end.map(|end| end.day),
             is_final: end.map(|_| closing.is_some()),
         }
@@ -150,7 +149,6 @@ pub struct Balances {
     /// organisation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts_of: Option<Name>,
-    #[cfg(feature = "unstable-types")]
     #[serde(flatten)]
     pub dates: PageDates,
     pub balances: Vec<AccountBalance>,
@@ -170,11 +168,9 @@ pub struct AccountBalance {
     /// The rest of the balance, plus the credit limit. Negative beyond that limit.
     pub available: Decimal,
     /// The credit limit, unless it is zero.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<Decimal>,
     /// Whether the account or its organisation is frozen. It then cannot pay what is available.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "is_false")]
     pub frozen: bool,
 }
@@ -195,9 +191,7 @@ impl AccountBalance {
             balance: of.balance,
             reserved: of.reserved,
             available: controls.available(of),
-            #[cfg(feature = "unstable-types")]
             limit: Some(controls.limit).filter(|limit| *limit != Decimal::ZERO),
-            #[cfg(feature = "unstable-types")]
             frozen: controls.is_frozen,
         }
     }
@@ -217,12 +211,10 @@ pub struct MovementsQuery {
     pub until: Option<String>,
     /// In a dated book: only movements with a value date up to this day, and no reservations.
     /// `since` is then a value date, too, and all balances are by value date.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_date: Option<Day>,
     /// Instead of the balance: the account's credit limit, or the number of its freezes. Not with
     /// `value_date`.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control: Option<minidlt_protocol::books::Control>,
     /// `next` of the previous page.
@@ -238,12 +230,10 @@ pub struct Movements {
     pub height: Height,
     /// Those of the book.
     pub decimals: u32,
-    #[cfg(feature = "unstable-types")]
     #[serde(flatten)]
     pub dates: PageDates,
     /// Only by value date, for a very busy account: `opening` and `closing` are not known yet, and
     /// given as zero. Skip this page, which has no movements.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "is_false")]
     pub summing: bool,
     pub opening: Balance,
@@ -254,11 +244,9 @@ pub struct Movements {
 }
 
 impl Movements {
+    #[deprecated = "GETTER.summing"]
     pub fn is_summing(&self) -> bool {
-        #[cfg(feature = "unstable-types")]
-        return self.summing;
-        #[cfg(not(feature = "unstable-types"))]
-        false
+        self.summing
     }
 }
 

@@ -269,6 +269,9 @@ pub enum PeerRoute {
 pub struct RulesStatus {
     /// The one in force.
     pub version: RulesVersion,
+    /// Whether the node refuses records under it, until the members adopt a newer one.
+    #[serde(default)]
+    pub retired: bool,
     /// The newest that this node knows.
     pub known: RulesVersion,
     /// Later versions on which the members have agreed.

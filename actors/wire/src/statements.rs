@@ -61,17 +61,14 @@ pub struct BalanceProofQuery {
     pub at: Option<Timestamp>,
     /// In a dated book: prove the balance by this value date, and whether it is final. `since` is
     /// then the start of a value date. Not with `at`.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_date: Option<Day>,
     /// Instead of the balance: the account's credit limit, or the number of its freezes. Not with
     /// `value_date`.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control: Option<Control>,
     /// In a private book: the fields to show of the record behind each line, such as its key.
     /// Separated by commas.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disclose: Option<String>,
 }
@@ -79,7 +76,7 @@ pub struct BalanceProofQuery {
 impl BalanceProofQuery {
     /// For a control, it has the memo asset.
     pub fn span(self, book: &Name) -> BalanceSpan {
-        let memo = self.control().map(|control| control.memo_asset(&self.asset));
+        let memo = self.control.map(|control| control.memo_asset(&self.asset));
         let Self { account, asset, since, at, .. } = self;
         BalanceSpan {
             book: book.clone(),
@@ -103,32 +100,25 @@ impl BalanceProofQuery {
             asset: self.asset.clone(),
             since: self.since,
             at: self.at,
-            value_date: self.value_date(),
-            control: self.control(),
+            value_date: self.value_date,
+            control: self.control,
             disclose: self.disclosed().into_iter().collect(),
         }
     }
 
     /// The names in `disclose`.
     pub fn disclosed(&self) -> Vec<String> {
-        #[cfg(feature = "unstable-types")]
-        return minidlt_parse::names::of_parameter(self.disclose.as_deref());
-        #[cfg(not(feature = "unstable-types"))]
-        Vec::new()
+        minidlt_parse::names::of_parameter(self.disclose.as_deref())
     }
 
+    #[deprecated = "GETTER.value_date"]
     fn value_date(&self) -> Option<Day> {
-        #[cfg(feature = "unstable-types")]
-        return self.value_date;
-        #[cfg(not(feature = "unstable-types"))]
-        None
+        self.value_date
     }
 
+    #[deprecated = "GETTER.control"]
     fn control(&self) -> Option<Control> {
-        #[cfg(feature = "unstable-types")]
-        return self.control;
-        #[cfg(not(feature = "unstable-types"))]
-        None
+        self.control
     }
 }
 

@@ -119,7 +119,7 @@ pub fn check_root(change: &Change, rules: RulesVersion) -> Result<(), ChangeRefu
         Err(CaRefused::NotSelfSigned) => {
             "is not self-signed; an intermediate CA needs version 4 of the rules"
         }
-        Ok(()) if rules >= RulesVersion::FIFTH && !ca::can_approve(ca, rules) => {
+        Ok(()) if rules.has_more_ca_keys() && !ca::can_approve(ca, rules) => {
             "could not approve a new admin; use a CA whose key is P-256, P-384, P-521, Ed25519 or \
              RSA up to 8,192 bits"
         }

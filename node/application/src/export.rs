@@ -102,8 +102,8 @@ fn members(network: &Name, registry: &Registry) -> Result<Mapping> {
 
     let mut manifest = Mapping::new();
     manifest.insert("network".into(), to_value(network)?);
-    // A new network cannot begin with rules before version 6.
-    if (RulesVersion::SIXTH..RulesVersion::LATEST).contains(&registry.rules) {
+    // A new network cannot begin with retired rules.
+    if !registry.rules.is_retired() && registry.rules != RulesVersion::LATEST {
         manifest.insert("rules".into(), to_value(registry.rules)?);
     }
     manifest.insert("organisations".into(), to_value(organisations)?);

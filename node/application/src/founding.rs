@@ -28,7 +28,7 @@ impl Application {
             members.inspect_err(|error| mistakes.add(source.mistake_of(error))).ok()?;
 
         // A folder that was exported from a network on earlier rules must still open.
-        if members.rules < RulesVersion::SIXTH {
+        if members.rules.is_retired() {
             let cause = format!(
                 "a ledger under version {} takes no records, so the newest rules are used; remove \
                  this line",

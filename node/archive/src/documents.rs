@@ -14,7 +14,7 @@ use minidlt_client_base::{
 };
 use minidlt_protocol::{
     private::{Attachment, PrivateContent},
-    transaction::{DOCUMENTS_SINCE, id_of, open},
+    transaction::{id_of, open},
     types::{Hash, Height},
 };
 use minidlt_wire::ProblemKind;
@@ -71,7 +71,7 @@ impl Archive {
             let block = &certified.block;
             let done = block.transactions.iter().zip(&results);
             let done =
-                done.filter(|(_, result)| block.header.rules >= DOCUMENTS_SINCE && result.is_ok());
+                done.filter(|(_, result)| block.header.rules.has_documents() && result.is_ok());
             done.filter_map(|(bytes, _)| of_transaction(bytes.as_slice())).collect()
         };
         self.blocks(first).map(move |entry| entry.map(of_block))

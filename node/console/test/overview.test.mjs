@@ -106,7 +106,7 @@ const CASES = {
     omits: /refuses all work on records/,
   },
   "retired rules, and how to adopt newer ones": {
-    change: ({ rules }) => Object.assign(rules, { version: 5, known: FUTURE }),
+    change: ({ rules }) => Object.assign(rules, { version: 5, retired: true, known: FUTURE }),
     says: [/^This ledger is on version 5 of the rules\..* refuses all work on records/, `Propose version ${FUTURE}`],
     // It is said only once.
     omits: /can agree on version.*can agree on version/s,
@@ -115,6 +115,7 @@ const CASES = {
     change: ({ rules, peers }) =>
       Object.assign(rules, {
         version: 1,
+        retired: true,
         known: FUTURE,
         agreed: [{ version: FUTURE, from: 0 }],
         waits_for: [peers[2]],
@@ -181,7 +182,7 @@ describe("the overview", { skip }, () => {
 
   test("has an admin sign the consent to newer rules", async () => {
     const page = await people.reset("admin", "overview");
-    await showWith(page, ({ node, rules }) => Object.assign(rules, { version: 1, known: FUTURE, left_behind: [node] }));
+    await showWith(page, ({ node, rules }) => Object.assign(rules, { version: 1, retired: true, known: FUTURE, left_behind: [node] }));
     await page.getByRole("button", { name: `Propose version ${FUTURE}` }).click();
     const dialog = page.getByRole("dialog", { name: `Agree on version ${FUTURE} of the rules` });
     await dialog.getByText("It would leave behind node0@Org01.").waitFor();

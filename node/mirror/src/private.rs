@@ -477,8 +477,10 @@ impl Contents {
 
         // A missing extract is not needed if its decision marks it as empty.
         let may_have_marks = found.len() < page.len()
-            && registry::load(database, &Lineage::of(&session.user.genesis)).await?.rules
-                >= Restatement::SINCE;
+            && registry::load(database, &Lineage::of(&session.user.genesis))
+                .await?
+                .rules
+                .has_restatements();
 
         let mut copied = Vec::new();
         database.begin().await?;

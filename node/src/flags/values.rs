@@ -53,7 +53,7 @@ pub fn known_rules(text: &str) -> Result<RulesVersion, String> {
         return Err(format!("expected a version of the rules, of which {latest} is the newest"));
     };
 
-    if version < RulesVersion::SIXTH {
+    if version.is_retired() {
         return Err(format!(
             "a ledger before version 6 of the rules takes no records; write {latest}, or leave \
              this flag out"

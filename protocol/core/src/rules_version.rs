@@ -42,6 +42,11 @@ impl RulesVersion {
         self.0
     }
 
+    /// Whether this program can judge its blocks.
+    pub fn is_known(self) -> bool {
+        (Self::FIRST..=Self::LATEST).contains(&self)
+    }
+
     /// Whether its blocks are only replayed. A ledger under it takes nothing but changes of the
     /// registry, until the members adopt a newer one.
     pub fn is_retired(self) -> bool {
@@ -145,7 +150,8 @@ differences! { since THIRD:
     has_extended_schemas,
     /// A recovery genesis cannot begin a new chain.
     continues_chain_on_recovery,
-    /// A node may prune its state. Releases that know only earlier versions would miss the pages.
+    /// A node may prune its state. The previous release reports a ledger as damaged if it is
+    /// pruned under earlier versions.
     allows_pruning,
 }
 

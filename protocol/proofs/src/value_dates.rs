@@ -65,14 +65,14 @@ pub fn check_question(
     value_date: Option<Day>,
 ) -> Result<(), &'static str> {
     match (id.control(), value_date) {
-        (Some(_), _) if book.authority().is_none() => {
+        (Some(_), _) if book.authority.is_none() => {
             Err("this book has no authority, and so no limits or freezes")
         }
         (Some(_), _) if id.account.is_empty() => {
             Err("a limit or a freeze belongs to an account; name one")
         }
         (Some(_), Some(_)) => Err("limits and freezes have no value dates; ask for a time instead"),
-        (None, Some(_)) if !book.is_dated() => {
+        (None, Some(_)) if !book.dated => {
             Err("this book has no value dates; ask for a time instead")
         }
         _ => Ok(()),

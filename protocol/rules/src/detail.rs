@@ -137,13 +137,12 @@ impl fmt::Debug for Argument<'_> {
 
 /// Gives each variant of an error its code, its message and its values: the named fields, and those
 /// computed after the message. Results of blocks hold messages up to rules 3, and codes and values
-/// from rules 4 on, so none may change. The last variant may be a conditional one that only wraps
-/// another such error.
+/// from rules 4 on, so none may change. A last, transparent variant only wraps another such error.
 macro_rules! coded {
     ($error:ty: $(
         $variant:ident $(($only:ident))? $({ $($field:ident),* })? $(if $guard:expr)?
             => $code:literal, $text:literal $(, $name:ident = $value:expr)*;
-    )* $(#[$condition:meta] $wrapper:ident(..);)?) => {
+    )* $(@transparent $wrapper:ident;)?) => {
         impl $error {
             pub(crate) const TEMPLATES: &[(&str, &str)] = &[$(($code, $text)),*];
 
@@ -160,7 +159,6 @@ macro_rules! coded {
                             $(.with(stringify!($name), $name))*
                     }
                 )* $(
-                    #[$condition]
                     Self::$wrapper(cause) => cause.detail(),
                 )?}
             }

@@ -17,7 +17,6 @@ use crate::{
     private::PrivateRefused,
     registry::{DefinitionError, PolicyError, check_message},
     result::ExecutionResult,
-    unstable::if_unstable,
 };
 use minidlt_core::{
     quotation::quote,
@@ -180,7 +179,7 @@ fn encode_causes(name: &str, values: &mut Values) {
 }
 
 fn all_causes() -> Vec<(&'static str, &'static str)> {
-    let of_options: Templates = if_unstable!(crate::registry::OptionError::TEMPLATES);
+    let of_options: Templates = crate::registry::OptionError::TEMPLATES;
     [of_options, &CAUSES.concat()].concat()
 }
 

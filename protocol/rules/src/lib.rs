@@ -52,5 +52,4 @@ pub mod result;
 pub mod schema;
 pub mod tally;
 pub mod transaction;
-mod unstable;
 pub mod withdrawal;

@@ -9,7 +9,7 @@
 //! random(20) MAGIC(4) group(6) position(1) size(1)
 //! ```
 
-use minidlt_core::{private::PrivateContent, types::RulesVersion};
+use minidlt_core::private::PrivateContent;
 
 /// Limit: most transactions that a run has a keeper net. Each waits for its commit in a request of
 /// its own.

@@ -17,9 +17,9 @@ use serde::{Deserialize, Serialize};
 pub use self::purges::Purges;
 pub use self::refusal::PrivateRefused;
 use crate::{
-    keyed::{self, EditRefusal, RecordConsent},
+    keyed::{EditRefusal, RecordConsent},
     record_type::TypeRefused,
-    registry::{Check, NodeRole, Policy, RecordType, Registry, Role, SignerRole},
+    registry::{NodeRole, Policy, RecordType, Registry, Role, SignerRole},
 };
 use minidlt_core::{
     limits::MAX_HOLDERS,

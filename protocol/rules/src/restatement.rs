@@ -22,7 +22,7 @@ use crate::{
 };
 use minidlt_core::{
     codec,
-    types::{Hash, Identity, Name, RulesVersion},
+    types::{Hash, Identity, Name},
 };
 use minidlt_state::{StateError, StateReader, Writes};
 
@@ -112,7 +112,9 @@ impl Restatement<'_> {
             policies.push((format!("issue in book '{}'", self.book), issuer));
         }
         // It can change limits, freezes and closed days.
-        if let Some(authority) = registry.books.get(self.book).and_then(|book| book.authority()) {
+        if let Some(authority) =
+            registry.books.get(self.book).and_then(|book| book.authority.as_ref())
+        {
             policies.push((format!("authority of book '{}'", self.book), authority.clone()));
         }
         policies

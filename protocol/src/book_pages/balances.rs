@@ -96,7 +96,7 @@ impl<'a> BalanceList<'a> {
             books,
             table: BookTable::at(books, moment),
             book,
-            has_authority: definition.authority().is_some(),
+            has_authority: definition.authority.is_some(),
             account: None,
             asset: None,
             includes_zero: false,

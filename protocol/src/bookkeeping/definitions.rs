@@ -39,7 +39,7 @@ pub(super) fn definition_keys(
             keys.push(EntryKey::Book(rule.book.clone()));
             let Some(book) = registry.books.get(&rule.book) else { continue };
             keys.extend(book.assets.clone().map(EntryKey::RecordType));
-            policies.extend(book.issue.iter().chain(book.authority()));
+            policies.extend(book.issue.iter().chain(book.authority.as_ref()));
         }
         organisations.extend(
             contents.iter().flat_map(|content| account_owners(name, rules, content, registry)),

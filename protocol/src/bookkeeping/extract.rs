@@ -124,8 +124,8 @@ impl<'a> SortedLine<'a> {
         let movement = SortedMovement {
             amount,
             counterparty,
-            date: movement.date(),
-            forced: movement.is_forced(),
+            date: movement.date,
+            forced: movement.forced,
             key,
             owner,
             reserved,

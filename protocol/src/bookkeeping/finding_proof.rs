@@ -16,7 +16,6 @@ use super::{breach::Breach, definitions::definition_keys, holders_check::Recheck
 use crate::{
     canonical_text::{self, CanonicalTextError},
     codec::{self, CodecError},
-    decision::Basis,
     genesis::Genesis,
     limits::MAX_BULK_TRANSACTION_BYTES,
     private::{ContentId, MAX_DISCLOSURE_BYTES, PrivateContent, PrivateRecord},

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::view::Bookkeeping;
 use crate::{
-    netting::{self, GroupLabel},
+    netting::GroupLabel,
     private::ContentId,
     state::StateError,
     transaction::Transaction,

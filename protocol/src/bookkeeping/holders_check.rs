@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, rc::Rc};
 
 use super::{view::Bookkeeping, visit::CommittedDecision};
 use crate::{
-    decision::{Basis, DecisionEntry},
+    decision::DecisionEntry,
     keyed::{EditRefusal, Moment, Origin, RecordId},
     private::{ContentId, PrivateContent, PrivateEdit, PrivateRecord, PrivateRefused},
     private_keyed::{

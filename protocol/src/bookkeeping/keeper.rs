@@ -26,7 +26,6 @@ use crate::{
     decision::{Basis, Decision, ExtractRoots, MAX_DECIDED, balances_key},
     keyed::Moment,
     load::{BLOCK, BlockUsage},
-    netting,
     private::{ContentId, PrivateContent},
     private_keyed::Contents,
     state::{StateError, Writes},

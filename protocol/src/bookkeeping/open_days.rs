@@ -35,7 +35,7 @@ impl<'a> OpenDays<'a> {
 
     /// Moves a closed date to the first open day.
     pub fn defer(&mut self, transfer: &mut Transfer) -> Result<(), StateError> {
-        if let Some(date) = transfer.date() {
+        if let Some(date) = transfer.date {
             transfer.defer_to(self.first_from(&transfer.book, date)?);
         }
         Ok(())
@@ -44,8 +44,8 @@ impl<'a> OpenDays<'a> {
     /// Whether no line has a closed or a future date. A line does not show whether it takes an
     /// amount back, so the time of the block counts instead of that of its transaction.
     pub fn admit(&mut self, book: &Name, extract: &Extract) -> Result<bool, StateError> {
-        let is_dated = self.registry.books.get(book).is_none_or(Book::is_dated);
-        for date in extract.lines.iter().filter_map(|line| line.movement.date()) {
+        let is_dated = self.registry.books.get(book).is_none_or(|it| it.dated);
+        for date in extract.lines.iter().filter_map(|line| line.movement.date) {
             let is_future =
                 date.previous().is_some_and(|eve| self.block.created < first_commit_after(eve));
             if !is_dated || is_future || self.first_from(book, date)? != date {

@@ -248,9 +248,7 @@ fn transfer_of(book: &Name, line: ExtractLine) -> Transfer {
 
     let gain = if is_outstanding { -movement.amount } else { movement.amount };
     let transfer = Transfer {
-        #[cfg(feature = "unstable-types")]
         date: movement.date,
-        #[cfg(feature = "unstable-types")]
         forced: movement.forced,
         ..Transfer::new(book.clone(), asset, gain.abs())
     };

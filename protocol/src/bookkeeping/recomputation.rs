@@ -13,7 +13,6 @@ use crate::{
     books::{Balance, BalanceId, Movement, OUTSTANDING},
     day::Day,
     decimal::Decimal,
-    netting,
     state::StateError,
     transaction::{ExtractReaders, Transaction},
     types::{Name, RulesVersion},
@@ -195,7 +194,7 @@ struct Attributes {
 
 impl Attributes {
     fn of(movement: &Movement) -> Self {
-        Self { date: movement.date(), is_forced: movement.is_forced() }
+        Self { date: movement.date, is_forced: movement.forced }
     }
 }
 

@@ -26,7 +26,6 @@ use super::{
     visit::{AuditStore, CommittedDecision},
 };
 use crate::{
-    decision::Basis,
     private::{ContentId, PrivateRecord},
     private_keyed::{Contents as _, HoldingsError},
     registry::{PolicyContext, Registry},
@@ -65,9 +64,10 @@ impl RecordReport {
     pub fn is_authorised(&self, book: &Name, extract: &Extract, accepted: &[&Transaction]) -> bool {
         let Some(registry) = &self.registry else { return true };
         let mut acts =
-            extract.lines.iter().filter(|line| line.is_control() || line.movement.is_forced());
+            extract.lines.iter().filter(|line| line.is_control() || line.movement.forced);
         let with_acts: BTreeSet<_> = acts.clone().map(|line| line.movement.transaction).collect();
-        let Some(authority) = registry.books.get(book).and_then(|book| book.authority()) else {
+        let Some(authority) = registry.books.get(book).and_then(|book| book.authority.as_ref())
+        else {
             return with_acts.is_empty();
         };
 

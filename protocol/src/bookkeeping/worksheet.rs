@@ -223,17 +223,17 @@ fn check_asset(asset: &str) -> Result<(), String> {
 
 /// Checks a move's `control`, `forced` and `date`.
 fn check_options(transfer: &Transfer, book: &Book) -> Result<(), &'static str> {
-    if transfer.needs_authority() && book.authority().is_none() {
+    if transfer.needs_authority() && book.authority.is_none() {
         return Err("the book has no authority, so no move has `control` or `forced`");
     }
-    if transfer.date().is_some() && (!book.is_dated() || transfer.amount == Decimal::ZERO) {
+    if transfer.date.is_some() && (!book.dated || transfer.amount == Decimal::ZERO) {
         return Err("only an amount that is posted in a dated book has a `date`");
     }
 
     let has_control_form = transfer.from.is_none()
         && transfer.reserved == Decimal::ZERO
-        && transfer.date().is_none()
-        && !transfer.is_forced();
+        && transfer.date.is_none()
+        && !transfer.forced;
     if transfer.control().is_some() && !has_control_form {
         return Err(
             "a move with `control` has no `from`, `date` or `forced`, and reserves nothing",

@@ -98,7 +98,6 @@ pub fn compare_keyed<R: StateReader + ?Sized, N: ComparingNode>(
 
     let mut answer = ComparedRows::new(request.height, rows);
     answer.secret_missing = comparer.is_secret_missing(&answer.rows)?;
-    #[cfg(feature = "unstable-types")]
     if answer.secret_missing {
         let author = &request.caller.organisation;
         answer.secret_needs = request.registry.secret_needs(request.record_type, author);
@@ -264,7 +263,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
 
         // The node computes the fields that the row leaves open.
         let mut open_formulas = Vec::new();
-        if let Some(compute) = self.request.asked.compute() {
+        if let Some(compute) = self.request.asked.compute {
             let formulas =
                 self.formulas.entry(version.terms).or_insert_with(|| Formula::all(version));
             let given = row.content.to_json().unwrap_or_default();
@@ -413,7 +412,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
     ) -> Result<Preview, StateError> {
         let caller = self.request.caller;
         let records = self.readable.public();
-        let choice = self.request.asked.consent();
+        let choice = self.request.asked.consent;
         let mut balance_of = |id: &BalanceId| self.balance(id, node);
         Preview::with_choice(derivation, comparison, caller, choice, &records, &mut balance_of)
     }

@@ -31,7 +31,7 @@ pub fn compare_unkeyed(
     record_type: &RecordType,
     holders: &[Name],
 ) -> ComparedRows {
-    let calculator = match request.asked.compute() {
+    let calculator = match request.asked.compute {
         Some(_) => Calculator::new(record_type),
         None => None,
     };

@@ -27,7 +27,6 @@ use minidlt_proofs::{
 };
 use minidlt_rules::{
     block::{Block, Head},
-    keyed,
     registry::Registry,
     result::ExecutionResult,
     transaction::{Transaction, TransactionBytes},

@@ -33,12 +33,8 @@ pub use self::{
 use crate::{
     private::{PrivateContents, is_false},
     transaction::{Refusal, TransactionBytes},
-    types::{Hash, Identity, RulesVersion},
+    types::{Hash, Identity},
 };
-
-/// The first version of the rules with notes and private proposals. Programs that know only earlier
-/// ones could not pass them on.
-pub const SINCE: RulesVersion = RulesVersion::THIRD;
 
 /// Limit: most proposals that one message tells of. More go with the next.
 pub const MAX_DIGESTS: usize = 1_024;

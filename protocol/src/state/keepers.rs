@@ -9,7 +9,7 @@ use minidlt_core::{
 };
 use minidlt_rules::{
     block::Header,
-    decision::{Basis, Decision, DecisionEntry, KeeperEntry, RecentBlocks},
+    decision::{Decision, DecisionEntry, KeeperEntry, RecentBlocks},
     keyed::{Moment, digest},
     private_keyed::TagTable,
     registry::EntryKey,

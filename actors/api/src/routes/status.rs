@@ -132,6 +132,7 @@ fn rules(state: &State) -> RulesStatus {
         registry.nodes.values().filter(|node| node.standing.is_active()).map(Node::identity);
     RulesStatus {
         version: registry.rules,
+        retired: registry.rules.is_retired(),
         known: latest,
         agreed: registry.agreed_rules().collect(),
         left_behind: nodes.filter(is_behind).collect(),

@@ -72,7 +72,7 @@ impl Inbox {
             Some(proposal) => proposal.transaction().withdrawal_mark(author, state, &registry),
             None => mark_of(id, author, state, &registry),
         };
-        registry.rules >= withdrawal::SINCE && sure(mark).is_none()
+        registry.rules.has_withdrawals() && sure(mark).is_none()
     }
 
     fn failed(&self, proposal: &Proposal, reason: impl ToString) -> Proposal {

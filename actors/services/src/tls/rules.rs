@@ -13,12 +13,9 @@ use openssl::{
 
 const PREFIX: &str = "minidlt/";
 
-/// A node talks to the previous release, which came with these rules, and to none before it.
-pub const OLDEST_PEER: RulesVersion = RulesVersion::SIXTH;
-
 /// The protocols, each after its length.
 static PROTOCOLS: LazyLock<Vec<u8>> = LazyLock::new(|| {
-    let versions = (OLDEST_PEER.get()..=RulesVersion::LATEST.get()).rev();
+    let versions = (RulesVersion::PREVIOUS.get()..=RulesVersion::LATEST.get()).rev();
     let protocol = |version| format!("{PREFIX}{version}").into_bytes();
     versions.map(protocol).flat_map(|name| [vec![name.len() as u8], name].concat()).collect()
 });
@@ -37,5 +34,5 @@ pub fn offer(context: &mut SslContextBuilder) -> Result<(), ErrorStack> {
 pub fn known_to_both(ssl: &SslRef) -> Option<RulesVersion> {
     let chosen = std::str::from_utf8(ssl.selected_alpn_protocol()?).ok()?;
     let version = RulesVersion::new(chosen.strip_prefix(PREFIX)?.parse().ok()?);
-    (OLDEST_PEER..=RulesVersion::LATEST).contains(&version).then_some(version)
+    (RulesVersion::PREVIOUS..=RulesVersion::LATEST).contains(&version).then_some(version)
 }

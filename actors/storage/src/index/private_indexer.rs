@@ -331,7 +331,7 @@ impl<'a> Writer<'a> {
     }
 
     fn add_blocks(&mut self, head: Height) -> Result<(), Failure> {
-        if self.registry.rules < PrivateRecord::SINCE {
+        if !self.registry.rules.has_private_records() {
             self.height = head;
         }
 

@@ -28,7 +28,7 @@ use thiserror::Error;
 
 use super::{
     database::{Database, ReadError, handle},
-    pruned::{FROM_RULES, Position, kept_entries, leaves, paths::Paths},
+    pruned::{Position, kept_entries, leaves, paths::Paths},
     reader::Reader,
     schema::{Family, meta, seal},
     writer::synced,
@@ -125,7 +125,7 @@ impl Pruner {
                 due = next.0;
                 next = note(&self.reader);
             }
-            if self.reader.registry().rules < FROM_RULES {
+            if !self.reader.registry().rules.allows_pruning() {
                 due = done;
             } else if done < due {
                 done = self.step(due)?;
@@ -154,7 +154,7 @@ impl Pruner {
         let certified = |height: Height| database.version_at(height.previous().unwrap_or_default());
         let mut position = database.pruned()?;
         // Blocks of plain records are not even read until a later one replaces their version.
-        if self.reader.registry().rules < FROM_RULES || certified(to)? <= position.version {
+        if !self.reader.registry().rules.allows_pruning() || certified(to)? <= position.version {
             return Ok(to);
         }
         let pages = handle(&database.db, PAGES);

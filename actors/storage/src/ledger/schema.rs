@@ -45,8 +45,7 @@ pub const fn rules_of(schema: u32) -> RulesVersion {
 /// The last schema before the first release.
 const BEFORE_RULES: u32 = 5;
 /// The schemas that this program opens.
-pub const SCHEMAS: RangeInclusive<u32> =
-    schema_of(RulesVersion::FIRST)..=schema_of(RulesVersion::LATEST);
+pub const SCHEMAS: RangeInclusive<u32> = BEFORE_RULES + 1..=schema_of(RulesVersion::LATEST);
 
 /// A column family. RocksDB always has `default`, so it is used, too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

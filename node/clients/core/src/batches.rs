@@ -65,7 +65,7 @@ enum Sharing {
 
 impl Sharing {
     fn of(change: &Change) -> Self {
-        let is_forced = change.funds.iter().any(Funds::is_forced);
+        let is_forced = change.funds.iter().any(|it| it.forced);
         let uses_credit = change.funds.iter().any(may_use_credit);
         // Files are uploaded by their transaction and name.
         let has_files = !change.edit.documents.is_empty();
@@ -81,7 +81,7 @@ impl Sharing {
 }
 
 fn may_use_credit(funds: &Funds) -> bool {
-    funds.limit().is_some() && funds.change < Decimal::ZERO
+    funds.limit.is_some() && funds.change < Decimal::ZERO
 }
 
 /// The place of a change in a batch.

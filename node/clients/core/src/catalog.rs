@@ -249,6 +249,6 @@ pub(crate) fn all_earlier(versions: Option<&TypeVersions>) -> impl Iterator<Item
 /// Returns whether a book's issuer or authority may have to sign a move.
 fn may_need_power(stated: &Move) -> bool {
     // A negative amount goes the other way, so it comes from nobody if the move has no receiver.
-    let may_issue = stated.from.is_none() || (stated.is_signed() && stated.to.is_none());
-    may_issue || stated.is_forced()
+    let may_issue = stated.from.is_none() || (stated.signed && stated.to.is_none());
+    may_issue || stated.forced
 }

@@ -43,7 +43,7 @@ pub(crate) async fn verify<H: Host>(
     asked: &Rows,
     verdicts: &mut [ComparedRow],
 ) -> Result<(), H::Error> {
-    let compute = asked.compute().unwrap_or(Compute::Empty);
+    let compute = asked.compute.unwrap_or(Compute::Empty);
     let mut versions = BTreeMap::new();
     for (row, verdict) in asked.rows.iter().zip(verdicts) {
         if verdict.computed().is_empty() || replaced(verdict).is_none() {

@@ -7,7 +7,6 @@
 use std::slice;
 
 use minidlt_core::types::Name;
-#[cfg(feature = "unstable-types")]
 use minidlt_rules::advice::Compute;
 use minidlt_rules::{
     advice::ComputedValue,
@@ -254,9 +253,7 @@ impl<H: Host> EditChecker<'_, H> {
             holders: holders.clone(),
             private: held_edit.has_private_type(self.types),
             // An edit repeats the fields that its author has not touched.
-            #[cfg(feature = "unstable-types")]
             compute: self.types.computes(&edit.record_type).then_some(Compute::Unchanged),
-            #[cfg(feature = "unstable-types")]
             consent: self.options.consent,
             ..Rows::default()
         })
@@ -487,7 +484,7 @@ fn are_funds_known(types: &TypeCatalog, edits: &[HeldEdit]) -> bool {
         .iter()
         .flat_map(|held_edit| types.all_rules(&held_edit.edit.record_type))
         .flat_map(|rules| &rules.moves)
-        .any(|definition| definition.control() == Some(Control::Limit));
+        .any(|definition| definition.control == Some(Control::Limit));
     edits.len() == 1 || !sets_credit_limit
 }
 

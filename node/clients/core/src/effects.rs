@@ -155,7 +155,7 @@ fn of_transfer<'a>(
     let Transfer { ref book, ref from, ref to, amount, reserved, .. } = *transfer;
     let is_own = |account: &&str| is_wanted(owner_of(account));
     let payer = transfer.consenting_payer().filter(is_own);
-    let forced = if transfer.is_forced() { from.as_deref() } else { None };
+    let forced = if transfer.forced { from.as_deref() } else { None };
     let target_of = |control| if transfer.control() == control { to.as_deref() } else { None };
     let receiver = target_of(None).filter(is_own);
     let issued_to = if transfer.is_issue() { to.as_deref() } else { None };

@@ -5,7 +5,7 @@
 //! across several sets of holders, which only a keeper can net.
 
 mod account;
-#[cfg(all(test, feature = "unstable-types"))]
+#[cfg(test)]
 mod tests;
 
 use std::{

@@ -32,7 +32,6 @@ mod objections;
 pub mod order;
 pub mod payments;
 mod plan;
-#[cfg(feature = "unstable-types")]
 pub mod printable;
 pub mod privacy;
 pub mod private;

@@ -42,7 +42,7 @@ pub(crate) fn move_fields<'a>(rules: &'a KeyRules, record: &'a Value) -> Vec<Mov
             let values = [Part::Asset, Part::Account, Part::Account, Part::Amount]
                 .into_iter()
                 .zip(of.values());
-            for (part, source) in values.chain([(Part::Date, of.date())]) {
+            for (part, source) in values.chain([(Part::Date, of.date.as_deref())]) {
                 let Some(source) = source.filter(|source| source.starts_with('/')) else {
                     continue;
                 };
@@ -60,7 +60,7 @@ pub(crate) fn move_fields<'a>(rules: &'a KeyRules, record: &'a Value) -> Vec<Mov
 }
 
 fn applies(of: &Move, record: &Value, line: &str) -> Result<bool, EditRefusal> {
-    let subject = of.when().and_then(|_| record.pointer(line));
+    let subject = of.when.as_ref().and_then(|_| record.pointer(line));
     subject.map_or(Ok(true), |subject| of.applies_to(&Content::from_json(subject)))
 }
 
@@ -114,7 +114,7 @@ pub fn locate(rules: &KeyRules, content: &Content, refusal: &mut Objection) {
 /// Where the condition of a move fails with this error: the field if that is known, or else the
 /// line.
 fn undecided_at(of: &Move, record: &Value, error: &ErrorDetail) -> Option<String> {
-    let read: Vec<_> = of.when()?.fields().collect();
+    let read: Vec<_> = of.when.as_ref()?.fields().collect();
     let is_same = |own: &ErrorDetail| own.code == error.code && own.values == error.values;
     let fails = |line: &String| {
         applies(of, record, line).is_err_and(|own| own.details().iter().any(is_same))
@@ -165,9 +165,7 @@ impl MoveField<'_> {
                 let is_date = self.value.as_str().is_some_and(|text| text.parse::<Day>().is_ok());
                 names("pointer", self.source) && !self.is_empty() && !is_date
             }
-            (_, Part::Amount) if self.of.is_signed() && Decimal::try_from(self.value).is_ok() => {
-                false
-            }
+            (_, Part::Amount) if self.of.signed && Decimal::try_from(self.value).is_ok() => false,
             (code, _) => {
                 names("pointer", self.source)
                     && self.own_error().is_some_and(|own| own.code == code)

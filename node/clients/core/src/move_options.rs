@@ -11,9 +11,9 @@ pub fn describe(moves: &[Move]) -> Vec<String> {
 fn describe_move(stated: &Move) -> String {
     let mut text = format!("in book {}, {}", stated.book, action(stated));
     text.extend(stated.each.iter().map(|list| format!(", for each of {list}")));
-    text.extend(stated.date().map(|date| format!(", with the value date {date}")));
-    text.extend(stated.is_signed().then_some(", reversed if the amount is negative"));
-    text.extend(stated.when().map(|when| format!(", when {}", when.as_str())));
+    text.extend(stated.date.as_deref().map(|date| format!(", with the value date {date}")));
+    text.extend(stated.signed.then_some(", reversed if the amount is negative"));
+    text.extend(stated.when.as_ref().map(|when| format!(", when {}", when.as_str())));
     text
 }
 
@@ -22,12 +22,12 @@ fn action(stated: &Move) -> String {
         format!("{} of {}", stated.amount, stated.asset.as_deref().unwrap_or("the record"));
     let account = stated.to.as_deref().unwrap_or_default();
     let receiver = stated.to.as_ref().map(|to| format!(" to {to}")).unwrap_or_default();
-    match (stated.control(), &stated.from) {
+    match (stated.control, &stated.from) {
         (Some(Control::Limit), _) => {
             format!("the authority gives {account} a credit limit of {amount}")
         }
         (Some(Control::Freeze), _) => format!("the authority freezes {account}"),
-        (_, Some(payer)) if stated.is_forced() => {
+        (_, Some(payer)) if stated.forced => {
             format!("the authority forces {payer} to pay {amount}{receiver}")
         }
         (_, Some(payer)) => format!("{payer} pays {amount}{receiver}"),

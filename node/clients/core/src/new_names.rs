@@ -112,7 +112,7 @@ fn scope_of(rules: &KeyRules, field: &MoveField<'_>, name: &str) -> Option<Scope
     match field.part {
         Part::Asset if is_reference() => Some(Scope::References),
         Part::Asset => Some(Scope::Assets),
-        Part::Account if field.of.control() == Some(Control::Freeze) => {
+        Part::Account if field.of.control == Some(Control::Freeze) => {
             Scope::of_account(name)?.owner().cloned().map(Scope::Freezes)
         }
         Part::Account => Scope::of_account(name),

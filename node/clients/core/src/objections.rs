@@ -28,16 +28,9 @@ pub(crate) fn objection(
         || (options.amend == Amend::Named && row.given.revision.is_some());
     let is_report = verdict.matching == Some(Matching::Match)
         || waits_for_party(verdict.matching, &verdict.waits_for);
-    let lacks_moves = options.rules.moves.is_empty() && options.versions.is_none();
     match verdict.status {
         RowStatus::Refused => Some(Reason::Refused(verdict.refusal.clone().unwrap_or_default())),
         _ if verdict.name.is_none() => Some(Reason::NoKey {}),
-        _ if !cfg!(feature = "unstable-types") && verdict.consent.is_some() && lacks_moves => {
-            Some(Reason::refused(
-                "bad-move",
-                "the moves of its type need the client's Cargo feature unstable-types",
-            ))
-        }
         RowStatus::Changed if !may_amend && !is_report => Some(Reason::Differs {}),
         _ => objection_to_change(sheet, row, verdict, derived?),
     }

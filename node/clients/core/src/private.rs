@@ -51,7 +51,7 @@ pub async fn agree_on_secret<H: Host, T>(
         return Ok(None);
     }
 
-    let needs = compared.secret_needs().cloned();
+    let needs = compared.secret_needs.as_ref().cloned();
     let private = PrivateFields {
         keyed: Some(PrivateEdit::Secret),
         needs,

@@ -34,7 +34,7 @@ impl Permission {
     /// Returns why a compared row must not be published, if there is a reason. It lacks advice.
     pub(crate) fn objection(self, verdict: &ComparedRow) -> Option<&Objection> {
         let refusal = verdict.refusal.as_ref().filter(|refusal| refusal.kind == HELD_PRIVATELY);
-        let objection = verdict.disclosure().or(refusal)?;
+        let objection = verdict.disclosure.as_ref().or(refusal)?;
 
         let is_overridden = self.public_only && (self.force || objection.kind == MAY_BE_PRIVATE);
         if is_overridden { None } else { Some(objection) }

@@ -59,7 +59,7 @@ pub(crate) fn reads_only_known_values(
 
         // A list or an object may have parts that no move has read.
         let is_single = !value.is_array() && !value.is_object();
-        is_single && old_moves.iter().any(|old| old.when().is_none() && old.reads(field))
+        is_single && old_moves.iter().any(|old| old.when.is_none() && old.reads(field))
     };
 
     after.iter().all(|(field, value)| {

@@ -171,7 +171,7 @@ fn is_figure(rules: &KeyRules, field: &str, value: &Value) -> bool {
 }
 
 fn is_condition(stated: &Move, field: &str) -> bool {
-    stated.when().is_some_and(|condition| condition.fields().any(|read| read == field))
+    stated.when.as_ref().is_some_and(|condition| condition.fields().any(|read| read == field))
 }
 
 /// Returns whether a move takes its amount, or its list of amounts, from this top-level field.
@@ -181,7 +181,7 @@ fn takes_amount(stated: &Move, field: &str) -> bool {
 
 /// Returns `false` if a move of this record certainly takes nothing from an organisation.
 fn may_charge(stated: &Move, record: &Value, organisation: &Name) -> bool {
-    if stated.is_signed() || stated.each.is_some() {
+    if stated.signed || stated.each.is_some() {
         return true;
     }
 

@@ -1,10 +1,8 @@
 //! The vectors and the failures of a load, against a small model of a node.
 
-#[cfg(feature = "unstable-types")]
 mod authority;
 mod books;
 mod comparisons;
-#[cfg(feature = "unstable-types")]
 mod computed;
 mod verdicts;
 mod versions;

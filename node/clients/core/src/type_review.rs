@@ -6,7 +6,7 @@
 //! ```
 
 pub mod keeper_targets;
-#[cfg(all(test, feature = "unstable-types"))]
+#[cfg(test)]
 mod tests;
 mod warnings;
 

@@ -123,9 +123,9 @@ class Proposals(unittest.TestCase):
         self.assertRaisesRegex(BadProof, "no proof that type lot is public", ledger.submit, {}, record_type="lot")
         self.assertEqual(other.bodies(), [])
 
-    def test_lifetime_is_a_day_before_version_3_of_the_rules(self):
-        for version, days in (1, 1), (2, 1), (3, 14):
-            node = FakeNode(self, lambda *_, version=version: (200, {"rules": {"version": version}}))
+    def test_lifetime_is_a_day_under_retired_rules(self):
+        for retired, days in (True, 1), (False, 14):
+            node = FakeNode(self, lambda *_, retired=retired: (200, {"rules": {"retired": retired}}))
             self.assertEqual(self.open(node).proposal_lifetime(), days * 86_400)
 
     def test_note_holds_only_for_its_key_its_proposal_and_its_text(self):

@@ -100,11 +100,10 @@ describe("many proposals", () => {
   });
 });
 
-test("a proposal waits for a day before version 3 of the rules", async () => {
+test("a proposal waits for a day under retired rules", async () => {
   for (const [rules, days] of [
-    [{ version: 1 }, 1],
-    [{ version: 2 }, 1],
-    [{ version: 3 }, 14],
+    [{ retired: true }, 1],
+    [{ retired: false }, 14],
   ]) {
     assert.equal(await open([await node(() => status({ rules }))]).proposalLifetimeMs(), days * 86_400_000);
   }

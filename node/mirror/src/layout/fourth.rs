@@ -30,7 +30,7 @@ pub async fn first_block_beyond_layout(database: &Database) -> Result<Option<Hei
 
     let select = "select height, entry from ledger_registry where kind = 'rules' order by height";
     for row in &database.query(select).await? {
-        if RulesVersion::new(database.cell(row, 1)?) >= RulesVersion::SIXTH {
+        if RulesVersion::new(database.cell(row, 1)?).has_strict_upgrades() {
             return Ok(Some(Height::new(database.cell(row, 0)?)));
         }
     }

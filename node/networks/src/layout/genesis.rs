@@ -25,7 +25,7 @@ pub fn assemble(
     created: Timestamp,
 ) -> Result<Genesis, LayoutError> {
     let rules = network.rules;
-    if rules < RulesVersion::SIXTH {
+    if rules.is_retired() {
         return Err(LayoutError::OldRules(rules));
     }
 

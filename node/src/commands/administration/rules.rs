@@ -6,7 +6,7 @@ use minidlt_client::{ClientError, NodeClient, api::record_types::earlier_version
 use minidlt_client_core::type_review::keeper_targets::link_warnings;
 use minidlt_protocol::{
     governance::{Change, SetPolicy},
-    registry::{Agreement, EntryKey, PINNED_LINKS_SINCE, Policy},
+    registry::{Agreement, EntryKey, Policy},
     types::{Height, Identity, Name, RulesVersion},
     vote::ConsensusMode,
 };
@@ -70,8 +70,8 @@ impl Adopt {
         let asks_others = self.author.asks_others();
         self.author.make_if_needed(async |node| {
             let Status { height, rules, .. } = node.status().await?;
-            let RulesStatus { version, known, agreed: before, waits_for, left_behind } = rules;
-            if (RulesVersion::FIRST..=version).contains(&agreed.version) {
+            let RulesStatus { version, known, agreed: before, waits_for, left_behind, .. } = rules;
+            if agreed.version.is_known() && agreed.version <= version {
                 let rest = if asks_others { ", and nobody needs to sign it" } else { "" };
                 say::note(format_args!(
                     "version {version} of the rules is in force already: this changes nothing{rest}"
@@ -83,7 +83,7 @@ impl Adopt {
                     Ok(None)
                 };
             }
-            if agreed.version < RulesVersion::SIXTH {
+            if agreed.version.is_retired() {
                 return Err(ClientError::Usage(format!(
                     "version {} cannot be adopted, because a ledger before version 6 of the rules \
                      takes no records; run: minidlt rules adopt {known}",
@@ -106,7 +106,7 @@ impl Adopt {
             }
             note("it waits until these validators are connected and support it", &waits_for);
             note("these nodes must be upgraded to keep following the ledger", &left_behind);
-            if version < PINNED_LINKS_SINCE {
+            if !version.pins_later_links() {
                 note_pinned_types(node).await?;
             }
             set(node, agreed, agreed.policy().1).await.map(Some)
@@ -118,14 +118,14 @@ impl Adopt {
 async fn note_pinned_types(node: &NodeClient) -> Result<(), ClientError> {
     let before = node.registry(ConsensusMode::Bft).await?;
     let mut after = before.clone();
-    after.adopt(PINNED_LINKS_SINCE);
+    after.adopt(RulesVersion::LATEST);
 
     // The registry lacks the earlier versions.
     let catalog = node.type_catalog().await?;
     let mut links = BTreeSet::new();
     for name in before.record_types.keys() {
         for earlier in catalog.versions(name).iter().flat_map(|versions| &versions.earlier) {
-            let targets = earlier.keyed.agreed_links(PINNED_LINKS_SINCE);
+            let targets = earlier.keyed.agreed_links(RulesVersion::LATEST);
             links.extend(targets.map(|(_, target)| (target, name)));
         }
         links.extend(after.awaiting_type(name).map(|reader| (name, reader)));

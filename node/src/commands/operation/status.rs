@@ -112,7 +112,7 @@ fn report(status: &Status) -> String {
         ));
     }
     lines.push(rules_line(rules));
-    if rules.version < RulesVersion::SIXTH {
+    if rules.version.is_retired() {
         lines.push(format!(
             "RULES      this ledger takes no records until it adopts version 6 or later: minidlt \
              rules adopt {}",

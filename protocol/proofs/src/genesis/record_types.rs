@@ -12,8 +12,7 @@ use minidlt_core::{
 };
 use minidlt_rules::{
     governance::SetRecordType,
-    keyed,
-    registry::{Book, Check, KeyRules, MAX_BOOKS, Policy, Privacy, RecordType, Registry},
+    registry::{Check, KeyRules, MAX_BOOKS, Policy, RecordType, Registry},
     schema::{Schema, SchemaError},
 };
 
@@ -84,7 +83,7 @@ impl Genesis {
                 name: name.clone(),
                 reason: reason.to_string(),
             };
-            let is_new = book.revision == 0 && book.closed_through().is_none();
+            let is_new = book.revision == 0 && book.closed_through.is_none();
             if !self.rules.has_books() || self.predecessor.is_some() || !is_new {
                 return Err(wrong(
                     &"a genesis lists only the new books of a new network, from 'rules: 4' on",
@@ -146,9 +145,8 @@ impl Genesis {
                     RulesVersion::first_with(RulesVersion::has_books)
                 )));
             }
-            if let Some(since) =
-                definition.keyed.as_ref().map(KeyRules::since).filter(|since| *since > self.rules)
-            {
+            if definition.keyed.as_ref().is_some_and(|keyed| !keyed.is_allowed_by(self.rules)) {
+                let since = RulesVersion::first_with(RulesVersion::has_step_documents);
                 return Err(wrong(&format_args!(
                     "a step has 'documents' from 'rules: {since}' on"
                 )));

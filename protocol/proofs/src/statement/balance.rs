@@ -1,7 +1,6 @@
 //! Checks the proof of a balance. Each posting has the balance after it, so a balance alone is an
 //! empty period.
 
-#[cfg(feature = "unstable-types")]
 use super::line_fields::LineFieldsCheck;
 use super::{
     AccountMovement, BalanceProof, BalanceSpan, BalanceSummary, Neighbour, OUT_OF_PLACE, Part,
@@ -29,13 +28,12 @@ pub(super) struct BalanceCheck {
     next: Option<Neighbour>,
     tally: Tally,
     dated: Option<DatedCheck>,
-    #[cfg(feature = "unstable-types")]
     fields: LineFieldsCheck,
 }
 
 impl BalanceCheck {
     pub fn new(proof: BalanceProof, roots: &Roots) -> Result<Self, StatementError> {
-        let dated = proof.dated().cloned();
+        let dated = proof.dated.as_ref().cloned();
         let may_show_fields = proof.private.is_some() || proof.disclosed().is_empty();
         ensure(may_show_fields, "a public book has no fields to disclose")?;
 
@@ -98,7 +96,6 @@ impl BalanceCheck {
             next,
             tally,
             dated,
-            #[cfg(feature = "unstable-types")]
             fields: LineFieldsCheck::default(),
         };
         let is_whole = before.is_none_or(|posting| check.is_early(posting.created))
@@ -122,14 +119,12 @@ impl BalanceCheck {
             .map_or(self.summary.span.is_late(created), |dated| dated.period.end.is_late(height))
     }
 
-    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
     pub fn add(
         &mut self,
         part: Part,
         disclosed: &[String],
         mut take: impl FnMut(AccountMovement),
     ) -> Result<(), StatementError> {
-        #[cfg(feature = "unstable-types")]
         if let Part::LineFields(fields) = part {
             return self.fields.add(*fields, disclosed);
         }
@@ -151,7 +146,6 @@ impl BalanceCheck {
             if let Some(after) = listed {
                 *count += 1;
                 take(AccountMovement {
-                    #[cfg(feature = "unstable-types")]
                     fields: self.fields.fields_of(&movement),
                     movement,
                     height,
@@ -161,14 +155,12 @@ impl BalanceCheck {
             }
         }
 
-        #[cfg(feature = "unstable-types")]
         self.fields.finish()?;
         self.frontier.push(Posting { height, created, digest, balance: Some(*closing) }.leaf());
         Ok(())
     }
 
     pub fn end(mut self) -> Result<Subject, StatementError> {
-        #[cfg(feature = "unstable-types")]
         self.fields.finish()?;
         neighbours::close(self.frontier, self.next, self.tally)?;
         if let Some(dated) = self.dated {

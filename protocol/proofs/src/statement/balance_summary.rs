@@ -34,15 +34,12 @@ pub struct BalanceSummary {
     /// Whether the account ever had a movement of the asset, as of the statement.
     pub used: bool,
     /// Only in a proof by value date.
-    #[cfg(feature = "unstable-types")]
     #[serde(flatten)]
     pub dated: Option<DatedSummary>,
     /// If given, the figures are the credit limit, or the number of freezes. A freeze has an empty
     /// asset.
-    #[cfg(feature = "unstable-types")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub control: Option<Control>,
-    #[cfg(feature = "unstable-types")]
     #[serde(skip)]
     pub presentation: Presentation,
 }
@@ -76,7 +73,6 @@ impl From<DayEnd> for DatedSummary {
 
 impl BalanceSummary {
     /// Before the first movement. `span` may have a memo asset.
-    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
     pub(super) fn new(
         span: BalanceSpan,
         book: Book,
@@ -85,8 +81,8 @@ impl BalanceSummary {
         entry: Option<&BalanceEntry>,
     ) -> Self {
         let presentation = Presentation {
-            has_value_dates: book.is_dated(),
-            unit: book.unit().map(String::from),
+            has_value_dates: book.dated,
+            unit: book.unit.as_deref().map(String::from),
             reserved_now: entry.map(|entry| entry.balance().reserved).unwrap_or_default(),
         };
         let control = span.id().control();
@@ -100,45 +96,35 @@ impl BalanceSummary {
             closing: opening,
             movements: 0,
             used: entry.is_some(),
-            #[cfg(feature = "unstable-types")]
             dated: end.map(DatedSummary::from),
-            #[cfg(feature = "unstable-types")]
             control,
-            #[cfg(feature = "unstable-types")]
             presentation,
         }
     }
 
     pub fn presentation(&self) -> Presentation {
-        #[cfg(feature = "unstable-types")]
-        return self.presentation.clone();
-        #[cfg(not(feature = "unstable-types"))]
-        Presentation::default()
+        self.presentation.clone()
     }
 
     /// Whether it counts the balance by the time of booking, although the book has value dates.
     /// The amounts of a period may then be missing, if they were booked after it.
     pub fn ignores_value_dates(&self) -> bool {
-        self.presentation().has_value_dates && self.dated().is_none() && self.control().is_none()
+        self.presentation().has_value_dates && self.dated.is_none() && self.control.is_none()
     }
 
+    #[deprecated = "GETTER.dated"]
     pub fn dated(&self) -> Option<DatedSummary> {
-        #[cfg(feature = "unstable-types")]
-        return self.dated;
-        #[cfg(not(feature = "unstable-types"))]
-        None
+        self.dated
     }
 
+    #[deprecated = "GETTER.control"]
     pub fn control(&self) -> Option<Control> {
-        #[cfg(feature = "unstable-types")]
-        return self.control;
-        #[cfg(not(feature = "unstable-types"))]
-        None
+        self.control
     }
 
     /// Whether no block after this one can matter.
     pub(super) fn ends_before(&self, height: Height, created: Timestamp) -> bool {
-        let closing = self.dated().and_then(|dated| dated.closed_by);
+        let closing = self.dated.and_then(|dated| dated.closed_by);
         self.span.is_late(created) || closing.is_some_and(|closing| closing.height <= height)
     }
 
@@ -148,14 +134,14 @@ impl BalanceSummary {
         let who =
             if account == OUTSTANDING { "all accounts together".into() } else { legible(account) };
         let amount = format!("{} of {}", self.closing.balance.grouped(), legible(asset));
-        let what = match self.control() {
+        let what = match self.control {
             None => format!("had {amount}"),
             Some(Control::Limit) => format!("had a credit limit of {amount}"),
             Some(_) if self.closing.balance > Decimal::ZERO => "was frozen".into(),
             Some(_) if account.contains('/') => "had no freeze of its own".into(),
             Some(_) => "was not frozen".into(),
         };
-        let when = match self.dated() {
+        let when = match self.dated {
             Some(DatedSummary {
                 value_date,
                 closed_by: Some(Closing { through, height, .. }),
@@ -184,7 +170,7 @@ impl BalanceSummary {
     /// `None` for a figure alone.
     pub(super) fn history(&self) -> Option<String> {
         let since = start(self.span.since?);
-        let (figure, line) = match self.control() {
+        let (figure, line) = match self.control {
             None => ("balance", "movement"),
             Some(Control::Limit) => ("limit", "change"),
             Some(_) => ("number of freezes", "change"),
@@ -202,7 +188,7 @@ impl BalanceSummary {
             [&self.span.account, &self.span.asset].map(|name| name.escape_default());
         let mut caveats = Vec::new();
         if !self.used {
-            caveats.push(match self.control() {
+            caveats.push(match self.control {
                 None => format!(
                     "\"{account}\" never had a movement of \"{asset}\": check the spelling of both."
                 ),
@@ -220,7 +206,7 @@ impl BalanceSummary {
                 "The book is private: its keeper {keeper} vouches for this balance. Movements name \
                  their records by private ids."
             ));
-            if self.dated().is_some_and(|dated| dated.is_final) {
+            if self.dated.is_some_and(|dated| dated.is_final) {
                 caveats.push(
                     "If its keeper has restated lost movements, this file cannot show that their \
                      sum is the same."
@@ -228,7 +214,7 @@ impl BalanceSummary {
                 );
             }
         }
-        if self.control() == Some(Control::Freeze) {
+        if self.control == Some(Control::Freeze) {
             caveats.push(
                 "Only freezes that name this account are counted. An organisation's also stops its \
                  sub-accounts."
@@ -246,7 +232,7 @@ impl BalanceSummary {
                     .into(),
             );
         }
-        match self.dated() {
+        match self.dated {
             Some(dated) => caveats.extend(dated.caveats()),
             None => caveats.push(
                 "Times are those of blocks, in UTC. Later movements and corrections are not \

@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-#[cfg(feature = "unstable-types")]
 use super::line_fields::LineFieldsWriter;
 use super::{
     BalanceProof, BalanceSpan, DatedProof, Part, PrivateBalance, neighbours,
@@ -181,12 +180,9 @@ impl BalanceDraft {
         Ok(opening.is_some())
     }
 
-    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
     pub fn proof(&self, disclosed: &[String]) -> BalanceProof {
         BalanceProof {
-            #[cfg(feature = "unstable-types")]
             dated: self.dated.as_ref().map(|dated| dated.proof.clone()),
-            #[cfg(feature = "unstable-types")]
             disclosed: disclosed.to_vec(),
             ..self.proof.clone()
         }
@@ -197,9 +193,7 @@ impl BalanceDraft {
             id: self.proof.span.id(),
             numbers: self.postings.clone(),
             begun: None,
-            #[cfg(feature = "unstable-types")]
             period: self.dated.as_ref().map(|dated| dated.period),
-            #[cfg(feature = "unstable-types")]
             fields: LineFieldsWriter::default(),
         }
     }
@@ -211,14 +205,11 @@ pub(super) struct PostingWriter {
     numbers: Range<u64>,
     /// The posting that comes after its `fields`.
     begun: Option<Part>,
-    #[cfg(feature = "unstable-types")]
     period: Option<DatedPeriod>,
-    #[cfg(feature = "unstable-types")]
     fields: LineFieldsWriter,
 }
 
 impl PostingWriter {
-    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
     pub fn next(
         &mut self,
         source: &impl Source,
@@ -229,7 +220,6 @@ impl PostingWriter {
             let (Posting { height, created, .. }, movements) =
                 self.id.movements(source.books(), number)?;
 
-            #[cfg(feature = "unstable-types")]
             if !disclosed.is_empty() {
                 // By value date, a posting can also have movements of other days.
                 let lines = movements.iter().filter(|movement| {
@@ -240,7 +230,6 @@ impl PostingWriter {
             self.begun = Some(Part::Movements { height, created, movements });
         }
 
-        #[cfg(feature = "unstable-types")]
         if let Some(fields) = self.fields.next(source, disclosed)? {
             return Ok(Some(Part::LineFields(fields.into())));
         }

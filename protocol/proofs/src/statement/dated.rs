@@ -41,7 +41,7 @@ impl DatedCheck {
             Some(closing) => {
                 ensure(day <= closing.through, "its closing is that of an earlier day")?
             }
-            None => ensure(book.closed_through() < Some(day), "it lacks the closing of its day")?,
+            None => ensure(book.closed_through < Some(day), "it lacks the closing of its day")?,
         }
         let period = span.period(DayEnd { day, closing }).map_err(StatementError::Part)?;
         Ok(Self { period, stated_opening: proof.opening, opening: early, closing: proof.opening })

@@ -41,28 +41,18 @@ pub struct AccountMovement {
     /// The balance after it.
     pub after: Balance,
     /// Only in the proof of a private balance: the fields that it discloses of the line's record.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fields: Option<Content>,
 }
 
 impl AccountMovement {
     pub fn new(movement: Movement, height: Height, created: Timestamp, after: Balance) -> Self {
-        Self {
-            movement,
-            height,
-            created,
-            after,
-            #[cfg(feature = "unstable-types")]
-            fields: None,
-        }
+        Self { movement, height, created, after, fields: None }
     }
 
+    #[deprecated = "GETTER.fields.as_ref()"]
     pub fn fields(&self) -> Option<&Content> {
-        #[cfg(feature = "unstable-types")]
-        return self.fields.as_ref();
-        #[cfg(not(feature = "unstable-types"))]
-        None
+        self.fields.as_ref()
     }
 }
 

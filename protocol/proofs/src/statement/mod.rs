@@ -24,7 +24,6 @@ mod balance_writer;
 mod dated;
 mod entry;
 mod history;
-#[cfg(feature = "unstable-types")]
 mod line_fields;
 mod neighbours;
 mod period;
@@ -41,7 +40,6 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use thiserror::Error;
 
-#[cfg(feature = "unstable-types")]
 pub use self::line_fields::{LineFields, MAX_LINE_FIELDS_BYTES, RecordFields};
 #[doc(hidden)]
 pub use self::question::{
@@ -133,7 +131,6 @@ pub enum Part {
     },
     End,
     /// Comes before the posting whose lines it describes.
-    #[cfg(feature = "unstable-types")]
     LineFields(Box<LineFields>),
 }
 
@@ -195,11 +192,9 @@ pub struct BalanceProof {
     pub next: Option<Neighbour>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private: Option<PrivateBalance>,
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dated: Option<DatedProof>,
     /// The fields that it shows of the private records behind its lines.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub disclosed: Vec<String>,
 }
@@ -221,25 +216,18 @@ impl BalanceProof {
             previous: None,
             next: None,
             private: None,
-            #[cfg(feature = "unstable-types")]
             dated: None,
-            #[cfg(feature = "unstable-types")]
             disclosed: Vec::new(),
         }
     }
 
     fn disclosed(&self) -> &[String] {
-        #[cfg(feature = "unstable-types")]
-        return &self.disclosed;
-        #[cfg(not(feature = "unstable-types"))]
-        &[]
+        &self.disclosed
     }
 
+    #[deprecated = "GETTER.dated.as_ref()"]
     fn dated(&self) -> Option<&DatedProof> {
-        #[cfg(feature = "unstable-types")]
-        return self.dated.as_ref();
-        #[cfg(not(feature = "unstable-types"))]
-        None
+        self.dated.as_ref()
     }
 }
 

@@ -174,8 +174,8 @@ impl BalanceQuestion {
             && (self.asset == span.asset || covers_all_assets)
             && self.since == span.since
             && self.at == span.at
-            && self.control == balance.control()
-            && self.value_date == balance.dated().map(|dated| dated.value_date)
+            && self.control == balance.control
+            && self.value_date == balance.dated.map(|dated| dated.value_date)
     }
 }
 

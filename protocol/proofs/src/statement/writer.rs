@@ -197,7 +197,6 @@ impl Writer {
     }
 
     /// Makes the lines of a private balance show these fields of their records.
-    #[cfg(feature = "unstable-types")]
     pub fn disclosing(self, names: &[String]) -> Result<Self, WriteError> {
         Ok(Self { disclosed: in_order(names)?, ..self })
     }

@@ -167,10 +167,10 @@ impl From<EditRefusal> for Failure<EditRefusal> {
 impl Funds {
     /// Returns the refusal that the change gets if only this much is available.
     pub fn shortfall(&self, available: Decimal) -> EditRefusal {
-        if self.is_forced() {
+        if self.forced {
             return self.id().forced_shortfall(available, -self.change);
         }
-        self.id().over_limit(available, -self.change, self.limit().unwrap_or_default())
+        self.id().over_limit(available, -self.change, self.limit.unwrap_or_default())
     }
 }
 
@@ -255,9 +255,7 @@ fn predict_funds(
             asset: id.asset,
             available: if has_credit { controls.available(balance) } else { balance.available() },
             change,
-            #[cfg(feature = "unstable-types")]
             limit: if has_credit { Some(controls.limit) } else { None },
-            #[cfg(feature = "unstable-types")]
             forced: is_forced,
         });
     }
@@ -279,7 +277,7 @@ impl NetChanges {
                 continue;
             }
 
-            let sums = if transfer.is_forced() { &mut net.forced } else { &mut net.unforced };
+            let sums = if transfer.forced { &mut net.forced } else { &mut net.unforced };
             for (id, change, _) in transfer.sides() {
                 let sum = sums.entry(id).or_default();
                 *sum = sum.plus(change).unwrap_or(*sum);

@@ -22,7 +22,6 @@ use crate::{
     keyed::{Document, EditConsent, FieldChange, RecordConsent, RecordId, Revision, terms_of},
     registry::{KeyRules, Policy, Registry, SignerRole},
     transaction::Refusal,
-    unstable::if_unstable,
 };
 
 /// Most rows of one request.
@@ -237,24 +236,24 @@ pub struct Rows {
     pub matching: bool,
     /// Fill these computed fields of each row. The client must put the `computed` of the answer
     /// into its edit.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compute: Option<Compute>,
     /// Whether the caller's organisation wants to consent to the moves of these rows. By default it
     /// does, except as the payer in a step that leads away from payment, such as a dispute. A row
     /// that needs its consent gets that in any case.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consent: Option<bool>,
 }
 
 impl Rows {
+    #[deprecated = "GETTER.consent"]
     pub fn consent(&self) -> Option<bool> {
-        if_unstable!(self.consent)
+        self.consent
     }
 
+    #[deprecated = "GETTER.compute"]
     pub fn compute(&self) -> Option<Compute> {
-        if_unstable!(self.compute)
+        self.compute
     }
 }
 
@@ -281,7 +280,6 @@ pub struct ComparedRows {
     pub secret_missing: bool,
     /// The `needs` of that secret, if the caller's organisation can commit it without the other
     /// holders.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_needs: Option<Policy>,
 }
@@ -289,17 +287,12 @@ pub struct ComparedRows {
 impl ComparedRows {
     /// Rows that lack no secret.
     pub fn new(height: Height, rows: Vec<ComparedRow>) -> Self {
-        Self {
-            height,
-            rows,
-            secret_missing: false,
-            #[cfg(feature = "unstable-types")]
-            secret_needs: None,
-        }
+        Self { height, rows, secret_missing: false, secret_needs: None }
     }
 
+    #[deprecated = "GETTER.secret_needs.as_ref()"]
     pub fn secret_needs(&self) -> Option<&Policy> {
-        if_unstable!(self.secret_needs.as_ref())
+        self.secret_needs.as_ref()
     }
 }
 
@@ -362,43 +355,31 @@ pub struct ComparedRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub matching: Option<Matching>,
     /// With `compute`: the values, new or kept, of the computed fields that the row leaves open.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub computed: Vec<ComputedValue>,
     /// Why a public row should not be published unasked. The kind is `held-privately` if a private
     /// record or proposal has its key; without `insist`, that also refuses the row. It is
     /// `may-be-private` if this node cannot tell.
-    #[cfg(feature = "unstable-types")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disclosure: Option<Objection>,
 }
 
 impl ComparedRow {
+    #[deprecated = "GETTER.disclosure.as_ref()"]
     pub fn disclosure(&self) -> Option<&Objection> {
-        if_unstable!(self.disclosure.as_ref())
+        self.disclosure.as_ref()
     }
 
-    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
     pub fn with_disclosure(self, disclosure: Option<Objection>) -> Self {
-        Self {
-            #[cfg(feature = "unstable-types")]
-            disclosure,
-            ..self
-        }
+        Self { disclosure, ..self }
     }
 
     pub fn computed(&self) -> &[ComputedValue] {
-        if_unstable!(&self.computed[..])
+        &self.computed[..]
     }
 
-    /// Without the feature `unstable-types`, nobody can ask for such values.
-    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
     pub fn with_computed(self, computed: Vec<ComputedValue>) -> Self {
-        Self {
-            #[cfg(feature = "unstable-types")]
-            computed,
-            ..self
-        }
+        Self { computed, ..self }
     }
 }
 

@@ -102,7 +102,7 @@ impl Cover<'_> {
 
         let mut by_revision = BTreeMap::new();
         for (index, AppliedMovement { movement, .. }) in self.movements.iter().enumerate() {
-            if movement.is_forced() {
+            if movement.forced {
                 continue;
             }
             let revision =
@@ -125,7 +125,7 @@ impl Cover<'_> {
         let mut needed = Decimal::ZERO;
         let mut last_index = 0;
         for (index, AppliedMovement { movement, .. }) in self.movements.iter().enumerate() {
-            if movement.is_forced() {
+            if movement.forced {
                 needed = needed.checked_sub(movement.change().available()).unwrap_or(needed);
                 last_index = index;
             }
@@ -166,7 +166,7 @@ impl Cover<'_> {
     fn floor(&self) -> Decimal {
         // Without an authority, only a restatement leaves an account overdrawn. The account can
         // then pay only if it ends at zero or above.
-        if self.book.and_then(Book::authority).is_none() {
+        if self.book.and_then(|it| it.authority.as_ref()).is_none() {
             return Decimal::ZERO;
         }
         (-self.controls.limit).min(self.opening.available())
@@ -257,7 +257,7 @@ impl BalanceId {
     /// Returns whether a transaction with this movement is never netted with others, because its
     /// order among them matters.
     pub fn prevents_netting(&self, movement: &Movement) -> bool {
-        self.control().is_some() || movement.is_forced() || self.is_self_transfer(movement)
+        self.control().is_some() || movement.forced || self.is_self_transfer(movement)
     }
 
     fn is_self_transfer(&self, movement: &Movement) -> bool {

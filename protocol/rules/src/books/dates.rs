@@ -78,12 +78,12 @@ pub fn first_commit_after(day: Day) -> Timestamp {
 impl Transfer {
     /// The last closed day of its book, if its date is closed.
     fn closed_through(&self, registry: &Registry) -> Option<Day> {
-        let date = self.date()?;
-        registry.books.get(&self.book)?.closed_through().filter(|closed| date <= *closed)
+        let date = self.date?;
+        registry.books.get(&self.book)?.closed_through.filter(|closed| date <= *closed)
     }
 
     pub(crate) fn check_open(&self, registry: &Registry) -> Result<(), EditRefusal> {
-        let Some((date, through)) = self.date().zip(self.closed_through(registry)) else {
+        let Some((date, through)) = self.date.zip(self.closed_through(registry)) else {
             return Ok(());
         };
         Err(BookRefusal::ClosedDate { book: self.book.clone(), date, through }.into())
@@ -91,9 +91,8 @@ impl Transfer {
 
     /// `created` is the time of its transaction.
     pub(crate) fn check_due(&self, created: Timestamp) -> Result<(), EditRefusal> {
-        let future = self
-            .date()
-            .filter(|date| self.amount > Decimal::ZERO && *date > Day::of(created).next());
+        let future =
+            self.date.filter(|date| self.amount > Decimal::ZERO && *date > Day::of(created).next());
         future.map_or(Ok(()), |date| Err(BookRefusal::FutureDate(date).into()))
     }
 
@@ -105,6 +104,6 @@ impl Transfer {
     }
 
     pub fn defer_to(&mut self, first_open: Day) {
-        self.set_date(self.date().map(|date| date.max(first_open)));
+        self.date = self.date.map(|date| date.max(first_open));
     }
 }

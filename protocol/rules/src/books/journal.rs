@@ -219,7 +219,7 @@ impl Journal {
         book: Option<&Book>,
         table: &BookTable<'_, R>,
     ) -> Result<Controls, StateError> {
-        if book.and_then(Book::authority).is_none() {
+        if book.and_then(|it| it.authority.as_ref()).is_none() {
             return Ok(Controls::default());
         }
         let movements = &self.balances[pending.slot].movements[pending.batch_start..];

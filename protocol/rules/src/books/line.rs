@@ -36,7 +36,7 @@ pub(super) struct Line<'a> {
 impl<'a> Line<'a> {
     pub fn new(definition: &'a Move, subject: Json<'a>) -> Self {
         let [asset, from, to, amount] = definition.values().map(|source| find(subject, source?));
-        let date = definition.date().and_then(|source| find(subject, source));
+        let date = definition.date.as_deref().and_then(|source| find(subject, source));
         Self { definition, subject, asset, from, to, amount, date }
     }
 
@@ -71,7 +71,6 @@ impl<'a> Line<'a> {
         Ok(Some(Transfer {
             from,
             to,
-            #[cfg(feature = "unstable-types")]
             forced: definition.forced,
             ..Transfer::new(definition.book.clone(), asset, amount.abs())
         }))
@@ -79,7 +78,7 @@ impl<'a> Line<'a> {
 
     /// Reads the value date. Returns `None` if the move defines none.
     pub fn date(&self) -> Result<Option<Day>, EditRefusal> {
-        let Some(source) = self.definition.date() else { return Ok(None) };
+        let Some(source) = self.definition.date.as_deref() else { return Ok(None) };
 
         match read_scalar(source, self.date)?.and_then(parse_day) {
             Some(day) => Ok(Some(day)),
@@ -91,7 +90,7 @@ impl<'a> Line<'a> {
         let source = &self.definition.amount;
 
         match read_scalar(source, self.amount)?.and_then(parse_decimal) {
-            Some(amount) if self.definition.is_signed() || amount >= Decimal::ZERO => Ok(amount),
+            Some(amount) if self.definition.signed || amount >= Decimal::ZERO => Ok(amount),
             _ => Err(EditRefusal::Amount(source.clone())),
         }
     }
@@ -103,7 +102,7 @@ impl<'a> Line<'a> {
             None => id.name(),
         };
 
-        match self.definition.control() {
+        match self.definition.control {
             Some(control) => Ok(control.memo_asset(&asset)),
             None => Ok(asset),
         }
@@ -119,7 +118,7 @@ impl Move {
 
 /// Returns whether a record, or one of its items, meets a move's condition.
 pub(super) fn meets_condition(definition: &Move, subject: Json<'_>) -> Result<bool, EditRefusal> {
-    let Some(when) = definition.when() else { return Ok(true) };
+    let Some(when) = definition.when.as_ref() else { return Ok(true) };
     let Some(result) = when.evaluate(subject) else {
         return Err(condition_error(when.as_str(), "it is not valid".into()));
     };

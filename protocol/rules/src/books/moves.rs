@@ -81,7 +81,7 @@ impl Moves {
         };
 
         let date = self.allow_missing(definition, line.date())?;
-        transfer.set_date(date);
+        transfer.date = date;
         self.transfers.push(transfer);
         Ok(())
     }
@@ -191,7 +191,7 @@ impl Moves {
 
             for transfer in &moves.transfers {
                 let Transfer { book, asset, from, to, .. } = transfer;
-                let key = (book, asset, from, to, transfer.date(), transfer.is_forced());
+                let key = (book, asset, from, to, transfer.date, transfer.forced);
                 let change = changes.entry(key).or_insert_with(|| Transfer {
                     amount: Decimal::ZERO,
                     reserved: Decimal::ZERO,
@@ -217,7 +217,7 @@ impl Moves {
         for change in changes.values_mut() {
             // A reservation has no value date.
             if change.amount == Decimal::ZERO {
-                change.set_date(None);
+                change.date = None;
             }
         }
         Ok(changes.into_values().collect())
@@ -362,7 +362,7 @@ impl ExtractSizes {
 }
 
 fn max_line_bytes(transfer: &Transfer) -> usize {
-    let has_options = transfer.date().is_some() || transfer.is_forced();
+    let has_options = transfer.date.is_some() || transfer.forced;
     let option_bytes = if has_options { OPTION_BYTES } else { 0 };
     let account_bytes: usize = transfer.accounts().map(str::len).sum();
 

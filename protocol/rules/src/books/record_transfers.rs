@@ -114,9 +114,7 @@ impl RecordTransfers {
             counterparty: side.counterparty.cloned(),
             amount: side.change.balance,
             reserved: side.change.reserved,
-            #[cfg(feature = "unstable-types")]
             date: side.transfer.date,
-            #[cfg(feature = "unstable-types")]
             forced: side.transfer.forced,
         }
     }

@@ -11,7 +11,6 @@ use crate::{
     keyed::{EditRefusal, Moment},
     postings::{Balance, Posting, PostingLog, decode},
     registry::{Control, organisation_of},
-    unstable::if_unstable,
 };
 use minidlt_core::{
     decimal::Decimal,
@@ -63,7 +62,6 @@ pub struct Movement {
     /// The change of the reserved amount.
     pub reserved: Decimal,
     /// Its value date. If left out, the day on which it was committed.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -72,7 +70,6 @@ pub struct Movement {
     #[schemars(with = "Day")]
     pub date: Option<Day>,
     /// Whether the book's authority signed instead of the payer.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "std::ops::Not::not",
@@ -92,7 +89,6 @@ pub struct Funds {
     pub available: Decimal,
     pub change: Decimal,
     /// The credit limit, which `available` includes.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -101,7 +97,6 @@ pub struct Funds {
     #[schemars(with = "Decimal")]
     pub limit: Option<Decimal>,
     /// Whether the change is forced, and so cannot use credit.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "std::ops::Not::not",
@@ -111,12 +106,14 @@ pub struct Funds {
 }
 
 impl Funds {
+    #[deprecated = "GETTER.limit"]
     pub fn limit(&self) -> Option<Decimal> {
-        if_unstable!(self.limit)
+        self.limit
     }
 
+    #[deprecated = "GETTER.forced"]
     pub fn is_forced(&self) -> bool {
-        if_unstable!(self.forced)
+        self.forced
     }
 
     pub fn id(&self) -> BalanceId {
@@ -125,17 +122,19 @@ impl Funds {
 }
 
 impl Movement {
+    #[deprecated = "GETTER.date"]
     pub fn date(&self) -> Option<Day> {
-        if_unstable!(self.date)
+        self.date
     }
 
+    #[deprecated = "GETTER.forced"]
     pub fn is_forced(&self) -> bool {
-        if_unstable!(self.forced)
+        self.forced
     }
 
     /// `committed` is the time of its block.
     pub fn value_date(&self, committed: Timestamp) -> Day {
-        self.date().unwrap_or_else(|| Day::of(committed))
+        self.date.unwrap_or_else(|| Day::of(committed))
     }
 
     pub fn change(&self) -> Balance {

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::table::{BalanceId, OUTSTANDING};
-use crate::{day::Day, postings::Balance, registry::Control, unstable::if_unstable};
+use crate::{day::Day, postings::Balance, registry::Control};
 use minidlt_core::{decimal::Decimal, types::Name};
 
 /// An amount that goes from one account to another.
@@ -23,7 +23,6 @@ pub struct Transfer {
     /// The change of what the payer has reserved for it.
     pub reserved: Decimal,
     /// Its value date. If left out, the day on which it was committed.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -32,7 +31,6 @@ pub struct Transfer {
     #[schemars(with = "Day")]
     pub date: Option<Day>,
     /// Whether the book's authority signed instead of the payer.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "std::ops::Not::not",
@@ -51,26 +49,21 @@ impl Transfer {
             to: None,
             amount,
             reserved: Decimal::ZERO,
-            #[cfg(feature = "unstable-types")]
             date: None,
-            #[cfg(feature = "unstable-types")]
             forced: false,
         }
     }
 
     /// Returns the value date, if the move states one.
+    #[deprecated = "GETTER.date"]
     pub fn date(&self) -> Option<Day> {
-        if_unstable!(self.date)
+        self.date
     }
 
     /// Returns whether the book's authority signs instead of the payer.
+    #[deprecated = "GETTER.forced"]
     pub fn is_forced(&self) -> bool {
-        if_unstable!(self.forced)
-    }
-
-    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
-    pub(super) fn set_date(&mut self, date: Option<Day>) {
-        if_unstable!(self.date.clone_from(&date))
+        self.forced
     }
 
     /// Returns the control that the transfer puts on the receiver, if its asset is a memo asset.
@@ -80,7 +73,7 @@ impl Transfer {
 
     /// Returns whether the book's authority must sign the transfer.
     pub fn needs_authority(&self) -> bool {
-        self.is_forced() || self.control().is_some()
+        self.forced || self.control().is_some()
     }
 
     /// Returns whether the transfer creates an amount of a real asset.
@@ -90,7 +83,7 @@ impl Transfer {
 
     /// Returns the paying account, if its owner must consent.
     pub fn consenting_payer(&self) -> Option<&str> {
-        if self.is_forced() {
+        if self.forced {
             return None;
         }
         self.from.as_deref()

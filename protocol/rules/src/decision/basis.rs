@@ -16,7 +16,7 @@ use crate::{
     keyed::Moment,
     postings::{decode, latest},
 };
-use minidlt_core::types::{Hash, Height, Name, RulesVersion, Timestamp};
+use minidlt_core::types::{Hash, Height, Name, Timestamp};
 use minidlt_state::{StateError, StateReader};
 
 /// Limit: a keeper's decision must have read all blocks that are so much older than its own expiry.

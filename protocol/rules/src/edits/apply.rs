@@ -31,7 +31,7 @@ use crate::{
         TypeVersion, references, resolve,
     },
 };
-use minidlt_core::{content::Content, types::RulesVersion};
+use minidlt_core::content::Content;
 use minidlt_state::{Prefetch, StateError, StateReader, Writes};
 
 /// The reason why edits were not executed.

@@ -208,7 +208,7 @@ impl<'a> Derivation<'a> {
     pub(crate) fn check_dates(&self, created: Timestamp) -> Result<(), EditRefusal> {
         let EditVersions { before, after } = self.versions;
         let mut definitions = before.rules.moves.iter().chain(&after.rules.moves);
-        if definitions.all(|definition| definition.date().is_none()) {
+        if definitions.all(|definition| definition.date.is_none()) {
             return Ok(());
         }
 

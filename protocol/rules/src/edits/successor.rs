@@ -13,7 +13,7 @@ use minidlt_core::{
     content::Content,
     limits::MAX_ATTACHMENTS,
     private::Attachment,
-    types::{Hash, Identity, RulesVersion, Timestamp},
+    types::{Hash, Identity, Timestamp},
 };
 
 /// One encoding of a value in CBOR is at most so many times as long as another.

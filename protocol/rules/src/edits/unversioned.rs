@@ -17,7 +17,6 @@ use crate::{
     },
     registry::Records,
 };
-use minidlt_core::types::RulesVersion;
 
 /// The transaction has paid for the current version. The record's may cost so many times as much.
 const MAX_COST_RATIO: u64 = 4;

@@ -26,7 +26,7 @@ use crate::{
     postings::Balance,
     registry::{Phase, Policy, Role, Step},
 };
-use minidlt_core::{content::Content, decimal::Decimal, types::RulesVersion};
+use minidlt_core::{content::Content, decimal::Decimal};
 
 /// The amount of itself that a record has issued to one account.
 #[derive(Debug, Clone)]

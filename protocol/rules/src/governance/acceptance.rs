@@ -138,7 +138,7 @@ pub(super) fn accept_with_change(
 /// request is ignored, so that it does not void the request.
 pub(super) fn accept_on_joining(request: &JoinRequest, registry: &Registry) -> Vec<Entry> {
     let mut changed = BTreeMap::new();
-    for acceptance in request.accepts() {
+    for acceptance in request.accepts.as_slice() {
         let Some(before) = registry.record_types.get(&acceptance.name) else { continue };
         let after = changed.entry(&acceptance.name).or_insert_with(|| before.clone());
         let Some(privacy) = privacy_of(after) else { continue };

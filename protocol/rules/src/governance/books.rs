@@ -1,6 +1,6 @@
 //! The changes and options that came with versions 5 and 6 of the rules.
 
-use super::{Change, ChangeRefused, CloseBook, TypeAcceptance};
+use super::{Change, ChangeRefused, CloseBook};
 use crate::{
     day::Day,
     registry::{Book, Entry, EntryKey, Move, OptionError, Registry},
@@ -46,8 +46,8 @@ impl Change {
     /// Refuses a new authority with a role that nobody has, even among alternatives.
     pub(crate) fn check_authority_roles(&self, registry: &Registry) -> Result<(), ChangeRefused> {
         self.books_set().iter().try_for_each(|set| {
-            let before = registry.books.get(&set.name).and_then(Book::authority);
-            let Some(new) = set.authority().filter(|new| Some(*new) != before) else {
+            let before = registry.books.get(&set.name).and_then(|it| it.authority.as_ref());
+            let Some(new) = set.authority.as_ref().filter(|new| Some(*new) != before) else {
                 return Ok(());
             };
             new.check_roles(registry).map_err(|error| {

@@ -13,7 +13,6 @@ use crate::{
         Serial, TypeChecks,
     },
     schema::{Schema, SchemaError},
-    unstable::if_unstable,
 };
 use minidlt_core::{
     content::Content,
@@ -41,9 +40,7 @@ pub enum Change {
     SetVote(SetVote),
     RevokeCertificates(RevokeCertificates),
     ReplaceAdmin(Box<ReplaceAdmin>),
-    #[cfg(feature = "unstable-types")]
     CloseBook(CloseBook),
-    #[cfg(feature = "unstable-types")]
     SetDefinitions(SetDefinitions),
 }
 
@@ -95,11 +92,11 @@ impl Change {
     }
 
     pub fn closing(&self) -> Option<&CloseBook> {
-        if_unstable!(if let Self::CloseBook(close) = self { Some(close) } else { None })
+        if let Self::CloseBook(close) = self { Some(close) } else { None }
     }
 
     pub fn definitions(&self) -> Option<&SetDefinitions> {
-        if_unstable!(if let Self::SetDefinitions(set) = self { Some(set) } else { None })
+        if let Self::SetDefinitions(set) = self { Some(set) } else { None }
     }
 
     /// The books that it sets, alone or with other definitions.
@@ -121,7 +118,6 @@ impl Change {
     pub(crate) fn types_set_mut(&mut self) -> &mut [SetRecordType] {
         match self {
             Self::SetRecordType(set) => slice::from_mut(set),
-            #[cfg(feature = "unstable-types")]
             Self::SetDefinitions(set) => &mut set.record_types,
             _ => &mut [],
         }
@@ -153,7 +149,6 @@ impl Change {
             | Self::SetRecordType(_)
             | Self::SetBook(_)
             | Self::AcceptRecordType(_) => None,
-            #[cfg(feature = "unstable-types")]
             Self::CloseBook(_) | Self::SetDefinitions(_) => None,
         }
     }
@@ -464,7 +459,6 @@ pub struct SetBook {
     pub keeper: Option<Name>,
     /// Who signs for credit limits, freezes, forced moves and closings. Only a new book can get
     /// one. From version 5 of the rules on.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -473,7 +467,6 @@ pub struct SetBook {
     #[schemars(with = "Policy")]
     pub authority: Option<Policy>,
     /// Whether its moves can have value dates. Never changes. From version 5 of the rules on.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "std::ops::Not::not",
@@ -482,7 +475,6 @@ pub struct SetBook {
     pub dated: bool,
     /// What its amounts count, such as `t`, for display. It can be added, and then never changes.
     /// From version 6 of the rules on.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -502,17 +494,15 @@ impl SetBook {
             spend: book.spend,
             assets: book.assets,
             keeper: book.keeper,
-            #[cfg(feature = "unstable-types")]
             authority: book.authority,
-            #[cfg(feature = "unstable-types")]
             dated: book.dated,
-            #[cfg(feature = "unstable-types")]
             unit: book.unit,
         }
     }
 
+    #[deprecated = "GETTER.authority.as_ref()"]
     pub fn authority(&self) -> Option<&Policy> {
-        if_unstable!(self.authority.as_ref())
+        self.authority.as_ref()
     }
 
     /// The book that it defines, without what the ledger adds.
@@ -523,13 +513,9 @@ impl SetBook {
             spend: self.spend,
             assets: self.assets.clone(),
             keeper: self.keeper.clone(),
-            #[cfg(feature = "unstable-types")]
             authority: self.authority.clone(),
-            #[cfg(feature = "unstable-types")]
             dated: self.dated,
-            #[cfg(feature = "unstable-types")]
             closed_through: None,
-            #[cfg(feature = "unstable-types")]
             unit: self.unit.clone(),
             revision: 0,
         }

@@ -7,7 +7,7 @@ use crate::registry::{CheckError, EntryKey, MemberStatus, RecordType, Registry, 
 use minidlt_core::{
     crypto::PublicKey,
     limits::MAX_GATEWAYS,
-    types::{Identity, Name, RulesVersion},
+    types::{Identity, Name},
 };
 
 pub fn check_changeable(

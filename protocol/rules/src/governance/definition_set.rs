@@ -10,7 +10,7 @@ use super::{
     definitions::{advance_dependents, book_entry, set_policy, type_entry, validate},
 };
 use crate::registry::{Agreement, Entry, EntryKey, Privacy, Registry};
-use minidlt_core::types::{Name, RulesVersion, Timestamp};
+use minidlt_core::types::{Name, Timestamp};
 
 /// Limit: most books, record types and policies that one transaction sets.
 pub const MAX_DEFINITIONS: usize = 64;

@@ -11,7 +11,7 @@ use crate::{
     record_type::{RecordType, Schema},
     registry::{Book, Entry, EntryKey, KeyRules, MemberStatus, PolicyEntry, Registry},
 };
-use minidlt_core::types::{Name, RulesVersion, Timestamp};
+use minidlt_core::types::{Name, Timestamp};
 
 pub fn set_policy(set: &SetPolicy, registry: &Registry) -> Result<Entry, ChangeRefused> {
     let key = || EntryKey::Policy(set.name.clone());
@@ -67,7 +67,6 @@ pub fn type_entry(
         *privacy = before
             .map_or_else(|| privacy.as_written(), |before| privacy.replacing(before.privacy()));
     }
-    #[cfg(feature = "unstable-types")]
     if let Some(before) = before {
         use crate::registry::{filled_fields, key_formats};
 
@@ -100,11 +99,9 @@ pub fn book_entry(set: &SetBook, registry: &Registry) -> Result<Entry, ChangeRef
     set.keeper.iter().try_for_each(|keeper| check_not_hosted(keeper, registry))?;
     let after = Book {
         revision,
-        #[cfg(feature = "unstable-types")]
-        closed_through: before.and_then(Book::closed_through),
+        closed_through: before.and_then(|it| it.closed_through),
         // Programs that know no units must still be able to change the issuer.
-        #[cfg(feature = "unstable-types")]
-        unit: set.unit.as_deref().or(before.and_then(Book::unit)).map(String::from),
+        unit: set.unit.as_deref().or(before.and_then(|it| it.unit.as_deref())).map(String::from),
         ..set.to_book()
     };
     Ok(Entry::Book(set.name.clone(), after))
@@ -132,8 +129,8 @@ fn validate_book(name: &Name, after: &Book, registry: &Registry) -> Result<(), C
         after
             .check_policy(registry)
             .map_err(|reason| ChangeRefused::BadIssuer { name: name.clone(), reason })
-    } else if before.and_then(Book::authority) == after.authority()
-        && before.and_then(Book::unit) == after.unit()
+    } else if before.and_then(|it| it.authority.as_ref()) == after.authority.as_ref()
+        && before.and_then(|it| it.unit.as_deref()) == after.unit.as_deref()
     {
         Err(ChangeRefused::Nothing(EntryKey::Book(name.clone())))
     } else {

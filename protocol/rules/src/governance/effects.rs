@@ -17,7 +17,7 @@ use crate::registry::{
 };
 use minidlt_core::{
     limits::CLOCK_WINDOW_MILLIS,
-    types::{Identity, RulesVersion, Timestamp},
+    types::{Identity, Timestamp},
 };
 
 /// Limit: certificates of one member that are revoked by serial number. Revoke further ones by
@@ -95,9 +95,7 @@ pub fn entries(
         Change::SetRecordType(set) => set_record_type(set, registry, created)?,
         Change::AcceptRecordType(accept) => vec![accept_record_type(accept, registry)?],
         Change::SetBook(set) => vec![set_book(set, registry)?],
-        #[cfg(feature = "unstable-types")]
         Change::CloseBook(close) => vec![super::books::close(close, registry, created)?],
-        #[cfg(feature = "unstable-types")]
         Change::SetDefinitions(set) => {
             set.entries(registry, created).map_err(|mut refusals| refusals.remove(0).reason)?
         }

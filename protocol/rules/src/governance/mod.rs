@@ -10,7 +10,6 @@
 //! generated from it.
 
 mod acceptance;
-#[cfg(feature = "unstable-types")]
 mod books;
 pub mod ca;
 mod ca_key;

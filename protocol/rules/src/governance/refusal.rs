@@ -90,7 +90,6 @@ pub enum ChangeRefused {
         name: Name,
         reason: PolicyError,
     },
-    #[cfg(feature = "unstable-types")]
     TooNew(crate::registry::OptionError),
 }
 
@@ -144,8 +143,7 @@ coded! { ChangeRefused:
     Approval(reason) => "bad-approval", "{reason}";
     BadBook { name, reason } => "bad-book", "book '{name}': {reason}";
     BadIssuer { name, reason } => "bad-issuer", "'issue' of book '{name}': {reason}";
-    #[cfg(feature = "unstable-types")]
-    TooNew(..);
+    @transparent TooNew;
 }
 
 fn needs_newer_rules(reason: &DefinitionError) -> bool {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::TypeAcceptance;
-use crate::{detail::coded, unstable::if_unstable};
+use crate::detail::coded;
 use minidlt_core::{
     crypto::{Domain, PublicKey, Signature, Statement},
     private::is_false,
@@ -56,7 +56,6 @@ pub struct JoinRequest {
     pub next_recovery_key: Option<PublicKey>,
     /// The added holders and readers of private types that a new member accepts. From version 6 of
     /// the rules on.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Vec::is_empty",
@@ -104,8 +103,9 @@ impl JoinRequest {
         digits.chunks(4).map(String::from_iter).collect::<Vec<_>>().join(" ")
     }
 
+    #[deprecated = "GETTER.accepts.as_slice()"]
     pub fn accepts(&self) -> &[TypeAcceptance] {
-        if_unstable!(self.accepts.as_slice())
+        self.accepts.as_slice()
     }
 
     pub fn admin(&self) -> Identity {
@@ -128,7 +128,7 @@ impl Join {
             || recovery_key.is_some() != (*moves || host.is_some())
             || *recovery_key == Some(request.admin_key)
             || first_node.as_ref().is_some_and(is_admin)
-            || (*moves && (request.votes || !request.accepts().is_empty()))
+            || (*moves && (request.votes || !request.accepts.as_slice().is_empty()))
             || (!moves && request.next_recovery_key.is_some())
         {
             return Err(JoinRefusal::Form);

@@ -279,9 +279,7 @@ impl Change {
             Self::SetRecordType(_) => "set_record_type",
             Self::AcceptRecordType(_) => "accept_record_type",
             Self::SetBook(_) => "set_book",
-            #[cfg(feature = "unstable-types")]
             Self::CloseBook(_) => "close_book",
-            #[cfg(feature = "unstable-types")]
             Self::SetDefinitions(_) => "set_definitions",
             Self::Join(_) => "join",
             Self::SetVote(_) => "set_vote",
@@ -346,7 +344,6 @@ impl Change {
             | Self::SetPolicy(_)
             | Self::SetBook(_)
             | Self::SetRecordType(_) => None,
-            #[cfg(feature = "unstable-types")]
             Self::CloseBook(_) | Self::SetDefinitions(_) => None,
         }
     }
@@ -446,9 +443,7 @@ impl Change {
             Self::SetPolicy(_) | Self::SetBook(_) | Self::SetRecordType(_) => {
                 vec![policies::POLICIES]
             }
-            #[cfg(feature = "unstable-types")]
             Self::CloseBook(_) => vec![],
-            #[cfg(feature = "unstable-types")]
             Self::SetDefinitions(_) => vec![policies::POLICIES],
         }
     }
@@ -538,13 +533,14 @@ pub fn explain(
 /// Returns the policies of existing books that a change must meet, each with its name.
 fn policies_of_books(change: &Change, registry: &Registry) -> Vec<(&'static str, Policy)> {
     let authority =
-        |name: &Name| Some(("authority", registry.books.get(name)?.authority()?.clone()));
+        |name: &Name| Some(("authority", registry.books.get(name)?.authority.as_ref()?.clone()));
     let mut policies: Vec<_> =
         change.closing().and_then(|close| authority(&close.name)).into_iter().collect();
     for set in change.books_set() {
         // A change that names no revision is refused if the book exists, so nobody is asked.
         let Some(book) = set.revision.and(registry.books.get(&set.name)) else { continue };
-        let handover = authority(&set.name).filter(|_| set.authority() != book.authority());
+        let handover =
+            authority(&set.name).filter(|_| set.authority.as_ref() != book.authority.as_ref());
         let issuer =
             book.issuer(registry.rules).filter(|_| handover.is_none() || set.issue != book.issue);
         policies.extend(handover);

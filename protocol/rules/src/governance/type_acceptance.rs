@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::registry::Privacy;
-use minidlt_core::types::{Name, RulesVersion};
+use minidlt_core::types::Name;
 
 /// Holders and readers of a private type that a signature accepts. From version 6 of the rules on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

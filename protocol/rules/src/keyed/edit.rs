@@ -16,7 +16,7 @@ use minidlt_core::{
     content::Content,
     limits::MAX_RECORDS,
     private::Attachment,
-    types::{Name, RulesVersion},
+    types::Name,
 };
 
 /// Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one

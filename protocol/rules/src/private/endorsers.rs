@@ -5,9 +5,9 @@
 use super::PrivateRecord;
 use crate::{
     edits::requires,
-    registry::{Move, NodeRole, Policy, Privacy, Registry},
+    registry::{Move, NodeRole, Policy, Registry},
 };
-use minidlt_core::types::{Name, RulesVersion};
+use minidlt_core::types::Name;
 
 impl PrivateRecord {
     /// One that was removed from the network does not block later revisions.

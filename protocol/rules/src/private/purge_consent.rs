@@ -5,7 +5,6 @@
 //! An organisation accepts one revision of the policy by giving a user the role for it, which only
 //! its own admins can do.
 
-use super::purges::Purges;
 use super::{Purge, each};
 use crate::registry::{NodeRole, Policy, PolicyEntry, Registry, Role, SignerRole, policies};
 use minidlt_core::types::Name;

@@ -10,7 +10,7 @@ use crate::{
     private::PrivateRecord,
     registry::Policy,
 };
-use minidlt_core::types::{Name, RulesVersion};
+use minidlt_core::types::Name;
 
 /// Whether the keeper writes it, and the record has only controls and forced moves, before and
 /// after.

@@ -16,7 +16,6 @@ use super::{
     targets::{LinkOrigin, Referrer},
 };
 use crate::{
-    decision::Basis,
     edits::{Target, Targets, cancels_unposted},
     keyed::{
         EditRefusal, EditVersions, Lookup, Moment, RecordId, RecordTable, Reference, keyed_type,

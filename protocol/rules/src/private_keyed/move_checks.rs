@@ -16,7 +16,7 @@ pub(super) fn check_joining_dates(
     derivation: &Derivation<'_>,
     created: Timestamp,
 ) -> Result<(), EditRefusal> {
-    if derivation.versions.after.rules.moves.iter().all(|stated| stated.date().is_none()) {
+    if derivation.versions.after.rules.moves.iter().all(|stated| stated.date.is_none()) {
         return Ok(());
     }
     for transfer in derivation.transfers()? {

@@ -14,7 +14,6 @@ use super::{
     table::{Scope, Standing},
 };
 use crate::{
-    decision::Basis,
     edits::Derivation,
     keyed::{EditRefusal, Moment, RecordId, RecordTable, json},
     private::{PrivateEdit, PrivateRecord, PrivateRefused, without},

@@ -7,11 +7,7 @@ use crate::{
     private::{PrivateRecord, PrivateRefused},
     registry::{KeyRules, Phase, Registry},
 };
-use minidlt_core::{
-    decimal::Decimal,
-    private::PrivateContent,
-    types::{Name, RulesVersion},
-};
+use minidlt_core::{decimal::Decimal, private::PrivateContent, types::Name};
 use minidlt_state::{StateError, StateReader};
 
 /// Nothing could release a reservation or lift a control afterwards. `private` is the named
@@ -53,7 +49,7 @@ pub fn check_purge(
 
 fn has_control(name: &Name, rules: &KeyRules, content: &PrivateContent) -> bool {
     let controls: Vec<_> =
-        rules.moves.iter().filter(|stated| stated.control().is_some()).cloned().collect();
+        rules.moves.iter().filter(|stated| stated.control.is_some()).cloned().collect();
     // No control depends on the record's owner.
     let edit = Edit::create(name.clone(), content.record.clone());
     let moves = Moves::of_edit(

@@ -14,7 +14,7 @@ use crate::{
 };
 use minidlt_core::{
     private::PrivateContent,
-    types::{Hash, Name, RulesVersion},
+    types::{Hash, Name},
 };
 use minidlt_state::StateReader;
 

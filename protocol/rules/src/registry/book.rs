@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DefinitionError, Policy, PolicyError, Registry, Role, SignerRole};
-use crate::{day::Day, unstable::if_unstable};
+use crate::day::Day;
 use minidlt_core::{
     decimal::Decimal,
     types::{Name, RulesVersion},
@@ -41,7 +41,6 @@ pub struct Book {
     pub revision: u64,
     /// Who signs for credit limits, freezes, forced moves and closings. Only a new book can get
     /// one. From version 5 of the rules on.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -50,7 +49,6 @@ pub struct Book {
     #[schemars(with = "Policy")]
     pub authority: Option<Policy>,
     /// Whether its moves can have value dates. Never changes. From version 5 of the rules on.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "std::ops::Not::not",
@@ -58,7 +56,6 @@ pub struct Book {
     )]
     pub dated: bool,
     /// The last day that its authority has closed. The ledger sets it.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -68,7 +65,6 @@ pub struct Book {
     pub closed_through: Option<Day>,
     /// What its amounts count, such as `t`, for display. It can be added, and then never changes.
     /// From version 6 of the rules on.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -88,31 +84,31 @@ impl Book {
             assets: None,
             keeper: None,
             revision: 0,
-            #[cfg(feature = "unstable-types")]
             authority: None,
-            #[cfg(feature = "unstable-types")]
             dated: false,
-            #[cfg(feature = "unstable-types")]
             closed_through: None,
-            #[cfg(feature = "unstable-types")]
             unit: None,
         }
     }
 
+    #[deprecated = "GETTER.authority.as_ref()"]
     pub fn authority(&self) -> Option<&Policy> {
-        if_unstable!(self.authority.as_ref())
+        self.authority.as_ref()
     }
 
+    #[deprecated = "GETTER.dated"]
     pub fn is_dated(&self) -> bool {
-        if_unstable!(self.dated)
+        self.dated
     }
 
+    #[deprecated = "GETTER.closed_through"]
     pub fn closed_through(&self) -> Option<Day> {
-        if_unstable!(self.closed_through)
+        self.closed_through
     }
 
+    #[deprecated = "GETTER.unit.as_deref()"]
     pub fn unit(&self) -> Option<&str> {
-        if_unstable!(self.unit.as_deref())
+        self.unit.as_deref()
     }
 
     pub(crate) fn default_spend() -> Role {
@@ -158,9 +154,8 @@ impl Book {
         let gets_issuer =
             registry.rules.restricts_issuers() && before.issue.is_none() && self.issue.is_some();
         let needs_issuer =
-            (self.assets.is_none() && self.authority().is_none()) || before.issue.is_some();
+            (self.assets.is_none() && self.authority.is_none()) || before.issue.is_some();
         let lacks_issuer = needs_issuer && self.issue.is_none();
-        #[cfg(feature = "unstable-types")]
         self.check_options(before, registry)?;
         if self.decimals > MAX_BOOK_DECIMALS {
             Err(DefinitionError::Decimals(MAX_BOOK_DECIMALS))
@@ -192,7 +187,7 @@ impl Book {
 
 impl Registry {
     pub(crate) fn has_authority(&self, book: &Name) -> bool {
-        self.books.get(book).and_then(Book::authority).is_some()
+        self.books.get(book).and_then(|it| it.authority.as_ref()).is_some()
     }
 
     /// The keeper of the books that a type moves. They all have the same.

@@ -16,7 +16,7 @@ use crate::{
     detail::{ErrorDetail, pointer},
     schema::SchemaMismatch,
 };
-use minidlt_core::{private::is_false, types::RulesVersion};
+use minidlt_core::private::is_false;
 
 /// A condition that records must meet. From version 4 of the rules on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use minidlt_cel::TargetField;
-use minidlt_core::types::{Name, RulesVersion};
+use minidlt_core::types::Name;
 
 use super::{ComputedField, OptionError, RecordType, Registry, moves::pointer_steps};
 

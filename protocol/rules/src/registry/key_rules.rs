@@ -134,24 +134,10 @@ pub struct Step {
 /// results of blocks.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum DefinitionError {
-    Count {
-        list: &'static str,
-        count: usize,
-        least: usize,
-        most: usize,
-    },
-    Repeated {
-        list: &'static str,
-        entry: String,
-    },
-    Name {
-        list: &'static str,
-        entry: String,
-    },
-    Pointer {
-        list: &'static str,
-        entry: String,
-    },
+    Count { list: &'static str, count: usize, least: usize, most: usize },
+    Repeated { list: &'static str, entry: String },
+    Name { list: &'static str, entry: String },
+    Pointer { list: &'static str, entry: String },
     Target(Name),
     FixedState,
     OtherKey,
@@ -170,10 +156,7 @@ pub enum DefinitionError {
     NothingPosted,
     UnknownState(String),
     UnknownBook(Name),
-    MoveValue {
-        list: &'static str,
-        entry: String,
-    },
+    MoveValue { list: &'static str, entry: String },
     MoveForm,
     NoAsset(Name),
     RecordAsset(Name),
@@ -182,7 +165,6 @@ pub enum DefinitionError {
     OtherBook,
     NoIssuer,
     AssetType(Name),
-    #[cfg(feature = "unstable-types")]
     Option(#[from] super::OptionError),
 }
 
@@ -261,8 +243,7 @@ coded! { DefinitionError:
          for anybody; only a new book with 'assets' or 'authority' can lack it";
     AssetType(name) => "asset-type",
         "the type '{name}' has no move in it; set the book first, and then a new type";
-    #[cfg(feature = "unstable-types")]
-    Option(..);
+    @transparent Option;
 }
 
 impl KeyRules {
@@ -315,7 +296,7 @@ impl KeyRules {
     /// Unlike a pointer, a condition can tell apart two spellings of a content, by its fuel or its
     /// very large numbers.
     pub(crate) fn has_conditions(&self) -> bool {
-        self.moves.iter().any(|stated| stated.when().is_some())
+        self.moves.iter().any(|stated| stated.when.is_some())
     }
 
     pub fn steps(&self) -> impl Iterator<Item = &Step> {

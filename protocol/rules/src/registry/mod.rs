@@ -14,17 +14,13 @@ mod contract;
 mod control;
 mod entries;
 mod explanation;
-#[cfg(feature = "unstable-types")]
 pub(crate) mod filled_fields;
-#[cfg(feature = "unstable-types")]
 pub(crate) mod key_formats;
 mod key_rules;
 mod members;
 mod move_rules;
 mod moves;
-#[cfg(feature = "unstable-types")]
 mod option_error;
-#[cfg(feature = "unstable-types")]
 mod options;
 mod policy;
 mod privacy;
@@ -41,7 +37,6 @@ pub(crate) mod wording;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-#[cfg(feature = "unstable-types")]
 pub use self::option_error::OptionError;
 pub use self::{
     book::{Book, MAX_BOOK_DECIMALS, MAX_BOOK_DIGITS, MAX_BOOKS},

@@ -59,7 +59,6 @@ impl RecordType {
             .get(&one.book)
             .ok_or_else(|| DefinitionError::UnknownBook(one.book.clone()))?;
         check_values(one, book, registry)?;
-        #[cfg(feature = "unstable-types")]
         self.check_options(one, book, registry.rules)?;
         check_keeper((&one.book, book), rules, registry)?;
         if (one.from.is_none() && one.to.is_none())
@@ -73,7 +72,7 @@ impl RecordType {
                 .any(|field| rules.references.get(field) == book.assets.as_ref())
         };
         match (&book.assets, &one.asset) {
-            _ if one.control().is_some() => Ok(()),
+            _ if one.control.is_some() => Ok(()),
             (None, Some(_)) => Ok(()),
             (Some(_), Some(asset)) if one.from.is_some() && refers(asset) => Ok(()),
             (Some(assets), Some(_)) => Err(DefinitionError::RecordAsset(assets.clone())),
@@ -101,7 +100,7 @@ impl RecordType {
 
     /// Says what is wrong with the `when` of one of its moves.
     pub fn check_condition(&self, stated: &Move) -> Result<(), String> {
-        let Some(when) = stated.when() else { return Ok(()) };
+        let Some(when) = stated.when.as_ref() else { return Ok(()) };
         let shape = self
             .schema
             .shape()

@@ -7,7 +7,6 @@ use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use serde_json::Value;
 
 use super::{Condition, Control};
-use crate::unstable::if_unstable;
 use minidlt_core::{decimal::Decimal, types::Name};
 
 /// Limit: most `moves` of a record type.
@@ -46,7 +45,6 @@ pub struct Move {
     pub each: Option<String>,
     /// A condition in the language of checks, where `self` is the record, or with `each` the item.
     /// This and the following need version 5 of the rules.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -55,7 +53,6 @@ pub struct Move {
     #[schemars(with = "String")]
     pub when: Option<Condition>,
     /// Whether the amount may be negative, which swaps the payer and the receiver.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "std::ops::Not::not",
@@ -63,7 +60,6 @@ pub struct Move {
     )]
     pub signed: bool,
     /// Its value date in a dated book. If left out, the day on which it is committed.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -72,7 +68,6 @@ pub struct Move {
     #[schemars(with = "String")]
     pub date: Option<String>,
     /// Whether the book's authority signs instead of the payer.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "std::ops::Not::not",
@@ -81,7 +76,6 @@ pub struct Move {
     pub forced: bool,
     /// Instead of paying the account `to`, it gives that a credit limit, or freezes it. A freeze
     /// has no asset, and the amount 1.
-    #[cfg(feature = "unstable-types")]
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -112,45 +106,45 @@ impl Move {
             to: None,
             amount,
             each: None,
-            #[cfg(feature = "unstable-types")]
             when: None,
-            #[cfg(feature = "unstable-types")]
             signed: false,
-            #[cfg(feature = "unstable-types")]
             date: None,
-            #[cfg(feature = "unstable-types")]
             forced: false,
-            #[cfg(feature = "unstable-types")]
             control: None,
         }
     }
 
+    #[deprecated = "GETTER.when.as_ref()"]
     pub fn when(&self) -> Option<&Condition> {
-        if_unstable!(self.when.as_ref())
+        self.when.as_ref()
     }
 
+    #[deprecated = "GETTER.signed"]
     pub fn is_signed(&self) -> bool {
-        if_unstable!(self.signed)
+        self.signed
     }
 
+    #[deprecated = "GETTER.date.as_deref()"]
     pub fn date(&self) -> Option<&str> {
-        if_unstable!(self.date.as_deref())
+        self.date.as_deref()
     }
 
+    #[deprecated = "GETTER.forced"]
     pub fn is_forced(&self) -> bool {
-        if_unstable!(self.forced)
+        self.forced
     }
 
+    #[deprecated = "GETTER.control"]
     pub fn control(&self) -> Option<Control> {
-        if_unstable!(self.control)
+        self.control
     }
 
     pub fn needs_authority(&self) -> bool {
-        self.is_forced() || self.control().is_some()
+        self.forced || self.control.is_some()
     }
 
     pub fn needs_fifth_rules(&self) -> bool {
-        self.when().is_some() || self.is_signed() || self.date().is_some() || self.needs_authority()
+        self.when.is_some() || self.signed || self.date.is_some() || self.needs_authority()
     }
 
     /// Its asset, payer, receiver and amount.
@@ -171,10 +165,18 @@ impl Move {
     pub(crate) fn read_fields(&self) -> impl Iterator<Item = Cow<'_, str>> {
         // Parties consent to these fields, so a step must not change them. A new option that reads
         // the record belongs here.
-        let values =
-            self.values().into_iter().flatten().chain(self.each.as_deref()).chain(self.date());
-        let of_condition =
-            self.when().filter(|_| self.each.is_none()).into_iter().flat_map(Condition::fields);
+        let values = self
+            .values()
+            .into_iter()
+            .flatten()
+            .chain(self.each.as_deref())
+            .chain(self.date.as_deref());
+        let of_condition = self
+            .when
+            .as_ref()
+            .filter(|_| self.each.is_none())
+            .into_iter()
+            .flat_map(Condition::fields);
         values.filter_map(|value| pointer_steps(value).next()).chain(of_condition.map(Cow::from))
     }
 

@@ -108,7 +108,7 @@ fn check_form(stated: &Move) -> Result<(), OptionError> {
             && !value.contains(char::is_control)
     };
     if let Some(date) =
-        stated.date().filter(|date| !is_pointer(date) && date.parse::<Day>().is_err())
+        stated.date.as_deref().filter(|date| !is_pointer(date) && date.parse::<Day>().is_err())
     {
         return Err(OptionError::Date(clip(date)));
     }

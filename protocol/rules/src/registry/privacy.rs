@@ -13,10 +13,7 @@ use super::{
     Registry,
     policy::{party_at, value_at},
 };
-use minidlt_core::{
-    private::is_false,
-    types::{Name, RulesVersion},
-};
+use minidlt_core::{private::is_false, types::Name};
 
 /// Makes all new records of a type private.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -277,7 +277,7 @@ impl RecordType {
             } else {
                 count
             };
-            stated.when().map_or(0, |_| CONDITION_FUEL * evaluations + bytes)
+            stated.when.as_ref().map_or(0, |_| CONDITION_FUEL * evaluations + bytes)
         };
 
         let of_reading = 4 * values + bytes / PATTERN_BYTES_PER_LOOK;

@@ -10,7 +10,7 @@ use serde::{
 };
 use thiserror::Error;
 
-use minidlt_core::{codec::clip, limits::MAX_ROLE_BYTES, types::RulesVersion};
+use minidlt_core::{codec::clip, limits::MAX_ROLE_BYTES};
 
 /// A role of a user: `admin`, `contractinvoker`, `userinvoker`, `nodeinvoker`, `policyinvoker`,
 /// `submitter`, `auditor`, or one of the network's own, such as `treasurer`, which only counts in

@@ -11,7 +11,7 @@ use crate::{
     decision::{Basis, Decision},
     keyed::EditRefusal,
     private::{PrivateRefused, without},
-    registry::{Book, NodeRole, Registry},
+    registry::{NodeRole, Registry},
     restatement::Restatement,
 };
 use minidlt_core::types::Name;

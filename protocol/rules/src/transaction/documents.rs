@@ -12,7 +12,7 @@ use crate::{
 use minidlt_core::{
     limits::{MAX_DOCUMENT_BYTES, MAX_ENDORSEMENTS},
     private::{Attachment, PrivateContent, check_names},
-    types::{Hash, Identity, Name, RulesVersion},
+    types::{Hash, Identity, Name},
 };
 
 /// The most organisations that must confirm. The other endorsements are left for policies.

@@ -12,7 +12,7 @@ use crate::{
     record_type::{self, TypeRefused},
     registry::{Explanation, NodeRole, Policy, PolicyContext, Registry, SignerRole, wording},
 };
-use minidlt_core::types::{Identity, Name, RulesVersion};
+use minidlt_core::types::{Identity, Name};
 
 impl Transaction {
     /// Checks that it has all endorsements that it needs. This is a rule of blocks: otherwise,

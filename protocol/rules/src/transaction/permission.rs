@@ -2,9 +2,9 @@
 
 use super::{Effect, Refusal, Transaction};
 use crate::{
-    governance::{Change, ChangeRefused, JoinRefusal, JoinRequest},
-    keyed::{self, EditRefused},
-    registry::{Book, Check, Privacy, Registry, User},
+    governance::{Change, ChangeRefused, JoinRefusal},
+    keyed::EditRefused,
+    registry::{Registry, User},
 };
 use minidlt_core::{
     crypto::PublicKey,
@@ -41,7 +41,6 @@ impl Transaction {
         if !registry.rules.has_checks() && (self.sets_checks() || has_deadline()) {
             return Err(EditRefused::Checks(registry.rules).into());
         }
-        #[cfg(feature = "unstable-types")]
         if let Effect::Change(change) = &self.effect {
             change.check_options_known(registry.rules)?;
         }

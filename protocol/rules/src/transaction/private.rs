@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 
 use super::{Effect, Refusal, Transaction, TransactionBytes, open, without_key};
 use crate::{
-    keyed::{self, EditRefusal, EditRefused, Edits},
+    keyed::{EditRefusal, EditRefused, Edits},
     private::{
         ContentId, CustodyChange, PrivateRecord, PrivateRefused, Share, check_root, private_id,
     },
     private_keyed::{Holdings, HoldingsError},
     record_type::TypeRefused,
-    registry::{Privacy, Registry, Tenants},
+    registry::{Registry, Tenants},
 };
 use minidlt_core::{
     codec::{self, CodecError},

@@ -105,7 +105,6 @@ impl Transaction {
 }
 
 fn check_roles_of(change: &Change, registry: &Registry) -> Result<(), ChangeRefused> {
-    #[cfg(feature = "unstable-types")]
     change.check_authority_roles(registry)?;
     for set in change.policies_set() {
         let held = set.policy.check_roles(registry);

@@ -12,7 +12,7 @@ use crate::{
     },
     books::BalanceTree,
     decision::ExtractRoots,
-    restatement::{Replacement, Restatement},
+    restatement::Replacement,
     state::StateError,
     types::Hash,
 };

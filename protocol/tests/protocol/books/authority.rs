@@ -199,8 +199,8 @@ fn closed_day_never_changes_and_an_agreed_step_takes_the_first_open_one() {
 
     let state = &*market.0.ledger.state;
     let id = BalanceId::new(&name("clearing"), "Org02", "EUR");
-    let dates = [0, 1, 2]
-        .map(|number| id.movements(state, number).unwrap().1[0].date().unwrap().to_string());
+    let dates =
+        [0, 1, 2].map(|number| id.movements(state, number).unwrap().1[0].date.unwrap().to_string());
     assert_eq!(dates, ["2023-10-20", "2023-11-01", "2023-11-15"]);
     let open = |block: Height| {
         Closing::first_open_day(state, &id.book, dates[0].parse().unwrap(), block)

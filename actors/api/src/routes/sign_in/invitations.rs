@@ -75,7 +75,7 @@ fn may_host(
     }
 
     let checked = match registry.host_of(organisation) {
-        _ if registry.rules < JoinRequest::SINCE => Err(JoinRefusal::Rules(registry.rules).into()),
+        _ if !registry.rules.has_join_requests() => Err(JoinRefusal::Rules(registry.rules).into()),
         host if host == organisation => check_new_name(organisation, registry),
         _ => Ok(()),
     };

@@ -19,7 +19,7 @@ use minidlt_protocol::{
     registry::{EntryKey, VALIDATOR_UPDATE_DELAY},
     state::{self, StateError},
     state_proof::{Base64, ProvenEntry},
-    types::{Hash, Height, Identity, RulesVersion},
+    types::{Hash, Height, Identity},
 };
 use serde::{Deserialize, Serialize};
 
@@ -28,8 +28,6 @@ use super::{
     schema::{Family, meta, unseal},
 };
 
-/// The previous release reports a ledger as damaged if it is pruned under earlier rules.
-pub const FROM_RULES: RulesVersion = RulesVersion::THIRD;
 /// The keys of these rows begin with this byte or a higher one. UTF-8 has no such bytes, so no key
 /// of the state does.
 pub const FIRST_TAG: u8 = leaves::TAG;

@@ -93,7 +93,7 @@ pub fn check(
             {
                 // A limit may be lowered below a debt, so only the replay of the blocks can judge
                 // credit.
-                let may_owe = registry.books[book].authority().is_some() && id.control().is_none();
+                let may_owe = registry.books[book].authority.is_some() && id.control().is_none();
                 if found.balance < found.reserved && !may_owe {
                     return Err(bad(height, format_args!("{id} is overdrawn")).into());
                 }

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     super::{
         database::Database,
-        pruned::{self, FROM_RULES, Position, kept_entries, leaves, paths::Paths},
+        pruned::{self, Position, kept_entries, leaves, paths::Paths},
         schema::Family,
     },
     Options, Progress, Stage, VerifyError, bad,
@@ -133,7 +133,7 @@ impl<'a> PrunedVersions<'a> {
     ) -> Result<(), VerifyError> {
         let Position { height, version } = self.tally.position;
         let certified = self.ledger.version_at(height.previous().unwrap_or_default());
-        let is_too_early = meta.rules < FROM_RULES && height != Height::GENESIS;
+        let is_too_early = !meta.rules.allows_pruning() && height != Height::GENESIS;
         if is_too_early
             || height > meta.head.height
             || certified.map_err(|error| bad(height, error))? != version

@@ -59,8 +59,7 @@ impl Leg {
 impl Account {
     /// `account` is its own number.
     pub fn add_leg(&mut self, account: usize, funds: &Funds) -> Leg {
-        let is_alike =
-            |view: &Funds| view.is_forced() == funds.is_forced() && view.limit() == funds.limit();
+        let is_alike = |view: &Funds| view.forced == funds.forced && view.limit == funds.limit;
         let view = self.views.iter().position(is_alike).unwrap_or(self.views.len());
         if view == self.views.len() {
             self.views.push(funds.clone());
@@ -70,8 +69,8 @@ impl Account {
             account,
             change: funds.change,
             opening: self.views[view].available,
-            is_forced: funds.is_forced(),
-            has_limit: funds.limit().is_some(),
+            is_forced: funds.forced,
+            has_limit: funds.limit.is_some(),
             view,
         }
     }
@@ -100,7 +99,7 @@ impl Account {
             self.wave = self.wave.max(wave);
         }
         let uses_credit =
-            self.views.iter().any(|view| view.is_forced() && view.available < -self.usable);
+            self.views.iter().any(|view| view.forced && view.available < -self.usable);
         if uses_credit {
             self.wave = self.wave.max(self.credit_wave);
         }

@@ -276,9 +276,7 @@ impl Sheet {
             holders,
             private: lookup != Lookup::ByHolders,
             matching: self.is_matching(),
-            #[cfg(feature = "unstable-types")]
             compute: options.compute,
-            #[cfg(feature = "unstable-types")]
             consent: options.consent_choice(),
             ..Rows::default()
         }

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use minidlt_core::types::Name;
-use minidlt_rules::registry::{KeyRules, PINNED_LINKS_SINCE, RecordType};
+use minidlt_core::types::{Name, RulesVersion};
+use minidlt_rules::registry::{KeyRules, RecordType};
 
 /// The other types that the checks of a private type with moves read.
 fn read_by<'a>(name: &Name, record_type: &'a RecordType) -> BTreeSet<&'a Name> {
@@ -71,7 +71,7 @@ pub fn link_warnings(
     };
 
     let checked = read_by(name, reader);
-    let linked: BTreeSet<_> = reader.later_links(PINNED_LINKS_SINCE).collect();
+    let linked: BTreeSet<_> = reader.later_links(RulesVersion::LATEST).collect();
     for target in linked.difference(&checked) {
         let Some(privacy) = types.get(*target).and_then(RecordType::privacy) else { continue };
         if !privacy.holders.contains(&keeper.to_string()) && !privacy.readers.contains(keeper) {

@@ -235,7 +235,6 @@ impl Client {
 
     /// Makes the balances of a dated book final up to a past day, if the user's signature meets its
     /// authority.
-    #[cfg(feature = "unstable-types")]
     pub async fn close_book(
         &self,
         name: Name,

@@ -27,8 +27,6 @@ import { type NoteContent, signNote } from "./note.js";
 
 const DAY_MS = 86_400_000;
 const LIFETIME_MS = 14 * DAY_MS;
-/** Earlier rules limit a transaction to a day. A ledger that has them still takes proposals to change its registry. */
-const LONG_LIFETIMES_SINCE = 3;
 const COMMIT_TIMEOUT_MS = 60_000;
 const POLL_MS = 200;
 
@@ -80,7 +78,8 @@ export class Proposals {
   async lifetimeMs(): Promise<number> {
     if (!this.#hasLongLifetimes) {
       const { rules } = await this.connection.json<api.Status>("/v1/status");
-      this.#hasLongLifetimes = rules.version >= LONG_LIFETIMES_SINCE;
+      // Some retired rules limit a transaction to a day, and their ledgers still take changes of the registry.
+      this.#hasLongLifetimes = !rules.retired;
     }
     return this.#hasLongLifetimes ? LIFETIME_MS : DAY_MS;
   }

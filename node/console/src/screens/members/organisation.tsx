@@ -2,7 +2,6 @@ import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { nameOf } from "../../formats/words.js";
-import { canReplaceRecoveryKey } from "../../ledger/rules.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { useNodeStatus } from "../../ledger/status.js";
 import { History } from "../../operations/history.js";
@@ -70,7 +69,8 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
         {isAdmin && !edited && (
           <div class="row">
             {isOwn && ca && <button {...edit(entry)}>Replace the CA</button>}
-            {me && host && canReplaceRecoveryKey(rules) && (
+            {/* Some retired rules take this request as a move, which suspends the other users. */}
+            {me && host && !rules.retired && (
               <button onClick={() => void replaceKey(me, host)}>Replace the recovery key</button>
             )}
             {isOwn && former_ca && (

@@ -6,7 +6,6 @@ import type { ComponentChildren } from "preact";
 import { listsOf } from "../../formats/lists.js";
 import { counted, nameOf } from "../../formats/words.js";
 import { otherNodesAdvice } from "../../ledger/other-nodes.js";
-import { areRetired } from "../../ledger/rules.js";
 import { useSession } from "../../ledger/session.js";
 import { type NodeState, isResponding, refusalOf } from "../../ledger/status.js";
 import type { Tone } from "../../ui/notice.js";
@@ -50,7 +49,7 @@ export function Warnings({ nodeState }: { readonly nodeState: NodeState }) {
 export function Decisions({ status }: { readonly status: api.Status }) {
   const { rules } = status;
   // Retired rules are among the warnings.
-  if (rules.known <= rules.version || areRetired(rules)) return null;
+  if (rules.known <= rules.version || rules.retired) return null;
   return <Items title="To decide" items={[adoption(rules)]} />;
 }
 
@@ -207,7 +206,7 @@ function node({ voting, fork, indexes, private_lacking, certificates: { renewal 
 }
 
 function retiredRules({ rules }: api.Status): Item[] {
-  if (!areRetired(rules)) return [];
+  if (!rules.retired) return [];
 
   const { what, todo, button } = adoption(rules);
   return [

@@ -137,7 +137,7 @@ impl RequestAdmin {
             "one of their admins runs: minidlt organisation replace-admin {} --out FILE",
             typed(&self.out)
         ));
-        say::note(if rules >= JoinRequest::REPLACEMENT_SINCE {
+        say::note(if rules.revokes_replaced_admins() {
             "that revokes your admins' certificates; afterwards, get a new one with minidlt renew"
         } else {
             "afterwards, revoke your admins' certificates with minidlt user revoke-certificates, \

@@ -26,7 +26,7 @@ impl ReplaceRecoveryKey {
         let user = self.author.connect.session()?.user;
         let own = &user.identity.organisation;
         self.author.make(async |node| {
-            if node.status().await?.rules.version < JoinRequest::REPLACEMENT_SINCE {
+            if !node.status().await?.rules.version.replaces_recovery_keys() {
                 return Err(ClientError::Usage(
                     "this needs version 5 of the rules; see minidlt rules adopt".into(),
                 ));

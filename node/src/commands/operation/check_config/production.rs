@@ -212,7 +212,7 @@ fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding
             "add validators of other organisations",
         ),
         finding(
-            registry.rules < RulesVersion::SIXTH,
+            registry.rules.is_retired(),
             format!(
                 "under rules version {}, the ledger takes no records until it adopts 6 or later",
                 registry.rules

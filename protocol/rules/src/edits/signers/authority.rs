@@ -6,7 +6,7 @@ use crate::{
     books::Transfer,
     edits::{demand::Demand, derivation::Derivation},
     keyed::EditRefusal,
-    registry::{Book, Phase, Policy, Registry},
+    registry::{Phase, Policy, Registry},
 };
 use minidlt_core::{decimal::Decimal, types::Name};
 
@@ -26,7 +26,7 @@ pub(super) fn add_authorities(
         for transfer in &before.transfers {
             // A pending forced move reserves its amount, but a pending control does nothing.
             let is_in_effect = transfer.amount > Decimal::ZERO
-                && (before.phase == Phase::Posted || transfer.is_forced());
+                && (before.phase == Phase::Posted || transfer.forced);
             if is_in_effect && transfer.needs_authority() {
                 add_authority(approval, &transfer.book, before.phase, derivation)?;
             }
@@ -98,7 +98,7 @@ pub(super) fn allow_cancellation(
 }
 
 fn authority_of<'a>(book: &Name, registry: &'a Registry) -> Option<&'a Policy> {
-    registry.books.get(book).and_then(Book::authority)
+    registry.books.get(book).and_then(|it| it.authority.as_ref())
 }
 
 fn changes_posted_payment(change: &Transfer) -> bool {

@@ -22,10 +22,7 @@ use crate::{
     keyed::{EditRefusal, RecordId},
     registry::{Control, Phase, Policy, Registry, Role, Step, organisation_of},
 };
-use minidlt_core::{
-    decimal::Decimal,
-    types::{Name, RulesVersion},
-};
+use minidlt_core::{decimal::Decimal, types::Name};
 
 /// Checks an edit's new moves against their books, and returns what the moves demand.
 pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefusal> {
@@ -141,7 +138,7 @@ fn issuer_of(book: &Name, registry: &Registry) -> Option<Policy> {
     if book.assets.is_some() {
         return None;
     }
-    book.authority().cloned()
+    book.authority.as_ref().cloned()
 }
 
 /// Returns whether a record is itself an asset in some book.

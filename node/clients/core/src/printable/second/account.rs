@@ -32,7 +32,7 @@ pub fn account(
     movements: &[AccountMovement],
     basis: &Basis,
 ) -> Result<Page, String> {
-    let (title, figure, decimals) = match summary.control() {
+    let (title, figure, decimals) = match summary.control {
         None => ("Account statement", "balance", summary.decimals),
         Some(Control::Limit) => ("Credit limit", "limit", summary.decimals),
         Some(_) => ("Freezes", "number of freezes", 0),
@@ -60,7 +60,7 @@ pub fn account(
 impl Account<'_> {
     fn with_unit(&self, figure: Decimal) -> String {
         let digits = amount(figure, self.decimals);
-        if self.summary.control() == Some(Control::Freeze) {
+        if self.summary.control == Some(Control::Freeze) {
             return digits;
         }
 
@@ -77,7 +77,7 @@ impl Account<'_> {
 
     fn facts(&self, basis: &Basis) -> Facts {
         let BalanceSummary { span, opening, closing, keeper, .. } = self.summary;
-        let dated = self.summary.dated();
+        let dated = self.summary.dated;
         let mut facts = Facts::default();
 
         if let Some(dated) = dated {
@@ -99,7 +99,7 @@ impl Account<'_> {
         if span.since.is_some() {
             facts.add(&format!("Opening {}", self.figure), self.with_unit(opening.balance));
         }
-        if self.summary.control().is_none() && !span.account.is_empty() {
+        if self.summary.control.is_none() && !span.account.is_empty() {
             // A reservation has no value date, so only the current ones are known.
             let reserved = match dated {
                 Some(_) => {
@@ -118,7 +118,7 @@ impl Account<'_> {
 
     fn add_scope(&self, page: &mut Page) {
         let span = &self.summary.span;
-        if self.summary.control() == Some(Control::Freeze) {
+        if self.summary.control == Some(Control::Freeze) {
             page.paragraph(
                 "Only freezes that name this account are counted. An organisation's also stops its \
                  sub-accounts.",
@@ -139,7 +139,7 @@ impl Account<'_> {
     /// A proof has its lines in the order of their booking, also if it counts by value date.
     fn in_order(&self, lines: &[AccountMovement]) -> Result<Vec<AccountMovement>, String> {
         let mut lines = lines.to_vec();
-        if self.summary.dated().is_none() {
+        if self.summary.dated.is_none() {
             return Ok(lines);
         }
 
@@ -179,7 +179,7 @@ impl Account<'_> {
 
     fn value_date(&self, line: &AccountMovement) -> String {
         let is_dated = self.summary.presentation().has_value_dates;
-        if !is_dated || self.summary.control().is_some() || line.movement.amount == Decimal::ZERO {
+        if !is_dated || self.summary.control.is_some() || line.movement.amount == Decimal::ZERO {
             return String::new();
         }
         line.movement.value_date(line.created).to_string()
@@ -187,7 +187,7 @@ impl Account<'_> {
 
     /// By value date, a reservation is no line, so its release would stand alone.
     fn reservation(&self, line: &AccountMovement) -> String {
-        if self.summary.dated().is_some() {
+        if self.summary.dated.is_some() {
             return String::new();
         }
         self.change(line.movement.reserved)
@@ -203,7 +203,7 @@ impl Account<'_> {
         let movement = &line.movement;
         let mut record = movement.record_type.to_string();
 
-        if let Some(fields) = line.fields() {
+        if let Some(fields) = line.fields.as_ref() {
             let fields = fields.to_json().map_err(|error| error.to_string())?;
             let mut fields: Vec<_> = fields.as_object().into_iter().flatten().collect();
             fields.sort_by_key(|(name, _)| *name);

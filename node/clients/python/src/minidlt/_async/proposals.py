@@ -29,8 +29,6 @@ from .submission import AsyncSubmission, check
 from .upload import AsyncUpload
 
 _LIFETIME = 14 * DAY
-# Earlier rules limit a transaction to a day. A ledger that has them still takes proposals to change its registry.
-_LONG_LIFETIMES_SINCE = 3
 # A node waits for a change for 20 s at most.
 _CHANGE_TIMEOUT = 35.0
 _CONFLICT = 409
@@ -57,7 +55,8 @@ class AsyncProposals:
 
         if not self._has_long_lifetimes:
             status: api.Status = await self._connection.json("/v1/status")
-            self._has_long_lifetimes = status["rules"]["version"] >= _LONG_LIFETIMES_SINCE
+            # Some retired rules limit a transaction to a day, and their ledgers still take changes of the registry.
+            self._has_long_lifetimes = not status["rules"].get("retired")
         return _LIFETIME if self._has_long_lifetimes else DAY
 
     async def page(self, **query: str | int | None) -> api.WaitingProposals:

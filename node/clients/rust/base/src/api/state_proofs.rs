@@ -151,7 +151,7 @@ pub async fn type_version(
         return Err(outdated());
     }
     // Version 4 of the rules kept no definitions. The first one that is kept applies instead.
-    for kept in (version..current.terms).take_while(|_| known.rules >= RulesVersion::FIFTH) {
+    for kept in (version..current.terms).take_while(|_| known.rules.has_type_versions()) {
         match prove(format!("{}/versions/{kept}", key.path()), version_key(name, kept)).await? {
             (Some(found), _) => {
                 return decode_version(&found.0).map_err(|error| unreadable(&error));

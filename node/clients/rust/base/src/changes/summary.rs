@@ -61,7 +61,7 @@ pub fn advice(operation: &Operation) -> Option<String> {
         }),
         Operation::Change(change) => match &**change {
             Change::Join(join)
-                if join.request.replaces_recovery_key(JoinRequest::REPLACEMENT_SINCE) =>
+                if join.request.replaces_recovery_key(RulesVersion::LATEST) =>
             {
                 Some(format!(
                     "whoever has this new recovery key controls {}; sign only if it has itself, \
@@ -102,13 +102,11 @@ pub fn advice(operation: &Operation) -> Option<String> {
                     .into(),
             ),
             Change::SetBook(set) => joined(&book_terms(set)),
-            #[cfg(feature = "unstable-types")]
             Change::CloseBook(close) => Some(format!(
                 "this makes the balances of book {} final through {}, and cannot be undone; \
                  corrections then need a later date",
                 close.name, close.through
             )),
-            #[cfg(feature = "unstable-types")]
             Change::SetDefinitions(set) => {
                 let mut terms = Vec::new();
                 for acceptance in &set.accepts {
@@ -151,7 +149,7 @@ fn added_parties(acceptance: &TypeAcceptance) -> String {
 
 fn adopts_pinned_links(set: &SetPolicy) -> bool {
     let Some(agreement) = Agreement::of_policy(&set.name) else { return false };
-    agreement.version >= RulesVersion::SIXTH && set.policy != Agreement::withdrawn()
+    agreement.version.pins_later_links() && set.policy != Agreement::withdrawn()
 }
 
 fn joined(parts: &[String]) -> Option<String> {
@@ -176,7 +174,6 @@ fn book_terms(set: &SetBook) -> Vec<String> {
         );
         terms.push("no majority can replace it".into());
     }
-    #[cfg(feature = "unstable-types")]
     terms.extend(set.dated.then(|| format!("moves in book {name} can be dated in the past")));
     terms
 }
@@ -284,9 +281,7 @@ impl From<&Change> for Summary {
             Change::ChangeNode(change @ ChangeNode { node, public_key, .. }) => {
                 (format!("node {node}"), changed(change.standing, public_key.is_some()))
             }
-            Change::Join(join)
-                if join.request.replaces_recovery_key(JoinRequest::REPLACEMENT_SINCE) =>
-            {
+            Change::Join(join) if join.request.replaces_recovery_key(RulesVersion::LATEST) => {
                 (format!("organisation {}", join.request.organisation), "given a new recovery key")
             }
             Change::Join(join) => (
@@ -326,11 +321,9 @@ impl From<&Change> for Summary {
                 (format!("record type {}", accept.name), "accepted")
             }
             Change::SetBook(set) => (format!("book {}", set.name), "set"),
-            #[cfg(feature = "unstable-types")]
             Change::CloseBook(close) => {
                 (format!("book {}: the period through {}", close.name, close.through), "closed")
             }
-            #[cfg(feature = "unstable-types")]
             Change::SetDefinitions(set) => (
                 set.parts().map(|part| Self::from(&part).whom).collect::<Vec<_>>().join(", "),
                 "set",

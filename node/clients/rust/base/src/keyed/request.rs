@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use minidlt_client_core::{edits::HeldEdit, sheet::replacement};
-#[cfg(feature = "unstable-types")]
 use minidlt_protocol::keyed::Compute;
 use minidlt_protocol::{
     keyed::{Edit, is_same},
@@ -139,7 +138,6 @@ pub async fn first_refused(
             && catalog.get(record_type).is_some_and(|rules| rules.private.is_some());
         let asked = Rows { rows, private, skip_references: private, ..Rows::default() };
         // A missing value would hide the other reasons.
-        #[cfg(feature = "unstable-types")]
         let asked = if catalog.computes(record_type) {
             Rows { compute: Some(Compute::Unchanged), skip_references: false, ..asked }
         } else {

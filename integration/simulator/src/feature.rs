@@ -17,6 +17,7 @@ macro_rules! features {
 features! {
     /// Users, nodes, keys, policies, further organisations, and a contract.
     Administration,
+    /// The network begins under the oldest rules that a node runs, and adopts newer ones.
     Adoption,
     /// Books with an authority: limits, freezes and forced moves.
     Authority,

@@ -4,16 +4,17 @@ use std::{
     error::Error,
     fs,
     io::Write,
+    ops::RangeInclusive,
     path::{Path, PathBuf},
     process::ExitCode,
     time::{Duration, Instant},
 };
 
-use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Parser, value_parser};
 use minidlt_protocol::types::RulesVersion;
 use minidlt_simulator::{
-    feature::Feature, search::Search, shrink::shrink, simulation::Simulation, violation::KnownFault,
+    feature::Feature, generator::OLDEST_RULES, search::Search, shrink::shrink,
+    simulation::Simulation,
 };
 
 #[global_allocator]
@@ -22,11 +23,13 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// A run of this length fails unless it reaches every operation and every pair of features.
 const SEEDS_FOR_ALL_PAIRS: u64 = 5_000;
 
+const RULES: RangeInclusive<i64> = OLDEST_RULES as i64..=RulesVersion::LATEST.get() as i64;
+
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
 /// Looks for a history that breaks a promise, shortens it, and prints it.
 ///
-/// Exits with 1 if there is one, and with 2 after an error. Known faults count only with --find.
+/// Exits with 1 if there is one, and with 2 after an error.
 #[derive(Parser)]
 struct Options {
     /// The first seed.
@@ -36,7 +39,7 @@ struct Options {
     #[arg(long, default_value_t = 1, value_parser = value_parser!(u64).range(1..))]
     seeds: u64,
     /// Stay under this version of the rules. Otherwise each seed chooses.
-    #[arg(long, value_parser = value_parser!(u32).range(4..=i64::from(RulesVersion::LATEST.get())))]
+    #[arg(long, value_parser = value_parser!(u32).range(RULES))]
     rules: Option<u32>,
     /// Switch on these features in every seed.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
@@ -44,9 +47,6 @@ struct Options {
     /// Switch off these features in every seed.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',', hide_possible_values = true)]
     without: Vec<Feature>,
-    /// Also stop at this known fault.
-    #[arg(long, value_name = "FAULT", value_parser = known_fault())]
-    find: Option<KnownFault>,
     /// List each failing seed in one line, and continue.
     #[arg(long, conflicts_with = "save")]
     keep_going: bool,
@@ -66,12 +66,6 @@ struct Options {
 
 /// Whether all promises have held.
 type Verdict = Result<bool, Box<dyn Error>>;
-
-fn known_fault() -> impl TypedValueParser<Value = KnownFault> {
-    let names =
-        PossibleValuesParser::new(KnownFault::all().filter_map(|fault| fault.possible_value()));
-    names.try_map(|name| KnownFault::all().find(|fault| fault.to_string() == name).ok_or("unknown"))
-}
 
 fn main() -> ExitCode {
     let options = Options::parse();
@@ -99,7 +93,7 @@ fn main() -> ExitCode {
 fn replay(file: &Path, out: &mut impl Write) -> Verdict {
     let simulation = Simulation::replay(&serde_json::from_slice(&fs::read(file)?)?)?;
     write!(out, "{simulation}")?;
-    if simulation.violations().is_empty() {
+    if simulation.failure().is_none() {
         writeln!(out, "All promises have held.")?;
     }
     Ok(simulation.failure().is_none())
@@ -126,10 +120,7 @@ fn search(options: &Options, out: &mut impl Write) -> Verdict {
             writeln!(out, "Seed {seed}:\n{simulation}")?;
             writeln!(out, "The last block is {}.\n", simulation.world.network.chain.head.hash)?;
         }
-        let mut violations = simulation.violations().iter();
-        let found = violations
-            .find(|violation| violation.fault.is_none() || violation.fault == options.find);
-        let Some(violation) = found.cloned() else { continue };
+        let Some(violation) = simulation.failure().cloned() else { continue };
         failures += 1;
         writeln!(out, "Seed {seed} breaks a promise: {violation}.")?;
         if !options.keep_going {
@@ -149,24 +140,12 @@ fn search(options: &Options, out: &mut impl Write) -> Verdict {
         "{} actions, {rate:.0} per second; {failures} of {} seeds failed",
         search.operations, options.seeds
     )?;
-    match options.find {
-        Some(fault) if failures == 0 => {
-            Err(format!("{fault} was not found; raise --seeds, or try --rules 4").into())
-        }
-        _ => Ok(failures == 0 && is_covered),
-    }
+    Ok(failures == 0 && is_covered)
 }
 
 fn summarise(search: &Search, options: &Options, out: &mut impl Write) -> Verdict {
     if options.coverage {
         writeln!(out, "{}", search.coverage)?;
-    }
-    for (fault, occurrences) in &search.known_faults {
-        writeln!(
-            out,
-            "known fault {fault}: {} times, first with seed {}",
-            occurrences.count, occurrences.first_seed
-        )?;
     }
     if options.seeds < SEEDS_FOR_ALL_PAIRS || options.rules.is_some() || !options.without.is_empty()
     {

@@ -1,13 +1,8 @@
 //! Runs one seed after another.
 
-use std::collections::BTreeMap;
-
 use minidlt_sandbox::Result;
 
-use crate::{
-    coverage::Coverage, feature::Feature, generator::Generator, simulation::Simulation,
-    violation::KnownFault,
-};
+use crate::{coverage::Coverage, feature::Feature, generator::Generator, simulation::Simulation};
 
 /// The length of a history. Longer ones have more records, but the same combinations.
 pub const ACTIONS: usize = 100;
@@ -22,12 +17,6 @@ pub struct Search {
     pub without: Vec<Feature>,
     pub operations: usize,
     pub coverage: Coverage,
-    pub known_faults: BTreeMap<KnownFault, Occurrences>,
-}
-
-pub struct Occurrences {
-    pub first_seed: u64,
-    pub count: usize,
 }
 
 impl Search {
@@ -38,12 +27,6 @@ impl Search {
         let mut simulation = Simulation::generate(generator, ACTIONS)?;
         self.operations += simulation.outcomes.len();
         self.coverage.merge(std::mem::take(&mut simulation.coverage));
-        for fault in simulation.violations().iter().filter_map(|violation| violation.fault) {
-            self.known_faults
-                .entry(fault)
-                .or_insert(Occurrences { first_seed: seed, count: 0 })
-                .count += 1;
-        }
         Ok(simulation)
     }
 }

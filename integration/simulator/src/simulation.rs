@@ -41,7 +41,8 @@ pub struct Outcome {
 impl Simulation {
     pub fn new(setup: &Setup) -> Result<Self> {
         let world = World::new(setup)?;
-        let model = Model::new(setup.rules, setup.definitions.clone(), setup.dishonest.clone());
+        let distrusted = &setup.dishonest - &setup.trusted;
+        let model = Model::new(setup.rules, setup.definitions.clone(), distrusted);
         Ok(Self {
             history: History { setup: setup.clone(), actions: vec![] },
             outcomes: vec![],
@@ -99,9 +100,9 @@ impl Simulation {
         &self.checkers.violations
     }
 
-    /// The first violation that is not expected. It ends a history.
+    /// The first violation. It ends a history.
     pub fn failure(&self) -> Option<&Violation> {
-        self.violations().iter().find(|violation| violation.fault.is_none())
+        self.violations().first()
     }
 
     pub fn perform(&mut self, action: Action) -> &Outcome {
@@ -175,7 +176,7 @@ impl Simulation {
 
     fn observe(&mut self, block: &CommittedBlock, action: &Action) -> Result<()> {
         self.observed = block.header.height;
-        self.model.adopt(block.header.rules.get(), block.header.created.millis());
+        self.model.rules = block.header.rules.get();
         self.model.inventory.begin_block(&self.model.hosts);
         let definitions = self.model.definitions.clone();
         for (transaction, result) in block.transactions.iter().zip(&block.results) {
@@ -222,8 +223,7 @@ impl fmt::Display for Simulation {
             }
         }
         for violation in self.violations() {
-            let known = violation.fault.map(|fault| format!(" This is the known fault {fault}."));
-            writeln!(f, "Broken promise: {violation}.{}", known.unwrap_or_default())?;
+            writeln!(f, "Broken promise: {violation}.")?;
         }
         Ok(())
     }

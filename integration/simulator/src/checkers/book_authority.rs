@@ -52,8 +52,8 @@ pub fn check_book_change(name: &str, commit: &Commit, model: &Model) -> Option<V
             "an authority is replaced without its signature"
         }
         _ if before.issue == after.issue => return None,
-        None if former.keeps_versions() => "a book without an issuer gets one",
-        Some(issuer) if !issuer.as_issuer(model.rules).is_met(signers, &Fields::default()) => {
+        None => "a book without an issuer gets one",
+        Some(issuer) if !issuer.is_met(signers, &Fields::default()) => {
             "an issuer is replaced without its signature"
         }
         _ => return None,

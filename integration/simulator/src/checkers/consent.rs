@@ -5,18 +5,14 @@ use super::upgrades;
 use crate::{
     coverage::{give_up, judge},
     model::{
-        Breach, Definitions, Fields, Member, Model, Move, Org, Origin, Record, Revision, Role,
-        Transition,
+        Breach, Definitions, Fields, Member, Model, Move, Org, Origin, Record, Role, Transition,
     },
-    violation::{FaultOfRules5, KnownFault, Promise::Consent, Violation},
+    violation::{Promise::Consent, Violation},
 };
 
 const TERMS: &str = "consent: a type's terms";
 
 pub const UNSIGNED_ISSUE: &str = "an amount is issued without its issuer";
-
-/// Why a signature does not cover a later revision. `None` unless the cause is known.
-type Cause = Option<KnownFault>;
 
 /// Checks the current revision of a record.
 pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
@@ -31,7 +27,7 @@ pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
                 Some(account) => {
                     spender(account).and_then(|payer| check_payment(record, payer, model))
                 }
-                None if route.is_limit() => check_issuer(record, &route.book, model),
+                None if route.is_limit() => check_issuer(record, &route.book),
                 None if route.is_control() => None,
                 None => check_issue(record, &route.book, model),
             });
@@ -41,7 +37,7 @@ pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
                 Some(account) => {
                     spender(account).and_then(|receiver| check_reversal(record, receiver))
                 }
-                None => check_issuer(record, &route.book, model),
+                None => check_issuer(record, &route.book),
             });
         }
     }
@@ -50,7 +46,7 @@ pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
         violations.extend(check_type(record, model));
         violations.extend(check_parties(record, model));
         violations.extend(check_amended_issue(record, model));
-        violations.extend(check_lines(record, model));
+        violations.extend(check_lines(record));
         violations.extend(upgrades::check(record, model));
         judge(TERMS);
     } else {
@@ -74,20 +70,17 @@ fn is_vouched_for(record: &Record, model: &Model) -> bool {
 }
 
 fn check_payment(record: &Record, payer: Member, model: &Model) -> Option<Violation> {
-    let is_allowed =
-        |transition: &Transition<'_>, signed: &Signature<'_>| match transition.check_terms(model) {
-            _ if !transition.keeps_terms() => Err(None),
-            Err(Breach::Check(check))
-                if check.reads_link() && has_unchecked_link(transition, model) =>
-            {
-                Err(Some(KnownFault::PrivateReferenceUnchecked))
-            }
-            Err(_) => Err(None),
-            Ok(()) => check_link(transition, signed, model),
-        };
-    let cause = trace(record, payer, model, is_allowed).err()?;
+    let is_allowed = |transition: &Transition<'_>, signed: &Signature<'_>| {
+        transition.keeps_terms()
+            && transition.check_terms(model).is_ok()
+            && has_foreseeable_link(transition, signed, model)
+    };
+    if is_covered_by_signature(record, payer, is_allowed) {
+        return None;
+    }
+
     let detail = format!("{} takes an amount of {}", record.name, payer.organisation);
-    Some(Consent.violation("a payer has not agreed", detail).caused_by(cause, model.rules))
+    Some(Consent.violation("a payer has not agreed", detail))
 }
 
 /// Whether no honest holder can have read the linked record as it was at the commit.
@@ -122,60 +115,50 @@ struct Signature<'a> {
 
 /// Finds a signer's last signature on a record, and judges all later revisions by the type as it
 /// was then.
-fn trace(
+fn is_covered_by_signature(
     record: &Record,
     signer: Member,
-    model: &Model,
-    is_allowed: impl Fn(&Transition<'_>, &Signature<'_>) -> Result<(), Cause>,
-) -> Result<(), Cause> {
-    let signed = record
-        .revisions
-        .iter()
-        .rposition(|revision| signer.is_among(&revision.origin.signers))
-        .ok_or(None)?;
+    is_allowed: impl Fn(&Transition<'_>, &Signature<'_>) -> bool,
+) -> bool {
+    let mut revisions = record.revisions.iter();
+    let Some(signed) = revisions.rposition(|revision| signer.is_among(&revision.origin.signers))
+    else {
+        return false;
+    };
+
     let origin = &record.revisions[signed].origin;
-    // Revisions from before the adoption were judged then.
-    let is_due = |index: &usize| record.revisions[*index].origin.definitions.rules == model.rules;
-    let mut later = (signed + 1..record.revisions.len()).filter(is_due);
-    later.try_for_each(|index| {
-        is_allowed(
-            &record.transition_in(index, model.binding(origin)),
-            &Signature { signer, origin },
-        )
-    })
+    let signature = Signature { signer, origin };
+    (signed + 1..record.revisions.len())
+        .all(|index| is_allowed(&record.transition_in(index, &origin.definitions), &signature))
 }
 
 /// The record that a check reads must have got there in a way that the payer could foresee.
-fn check_link(
+fn has_foreseeable_link(
     transition: &Transition<'_>,
     signed: &Signature<'_>,
     model: &Model,
-) -> Result<(), Cause> {
+) -> bool {
     if !transition.reads_link() && !transition.sets_later_link() {
-        return Ok(());
+        return true;
     }
-    let unchecked = (!transition.reads_link()).then_some(FaultOfRules5::MajorityOpensUncheckedLink);
-    let cause = |fault| Some(unchecked.map_or(fault, KnownFault::from));
-
-    let [(target, count)] = transition.targets("link", model)[..] else { return Ok(()) };
+    let [(target, count)] = transition.targets("link", model)[..] else { return true };
     if target.revisions[count - 1].is_cancelled {
-        return Err(cause(KnownFault::CheckReadsCancelledRecord));
+        return false;
     }
+
     for (index, revision) in target.revisions[..count].iter().enumerate() {
         let origin = &revision.origin;
-        let foreseen = target.transition_in(index, model.binding(signed.origin));
+        let foreseen = target.transition_in(index, &signed.origin.definitions);
         let changes_state =
             foreseen.before.is_none_or(|before| before.content.state() != revision.content.state());
         let is_unseen =
             origin.sequence > signed.origin.sequence && !signed.signer.is_among(&origin.signers);
         let is_valid_now = || target.transition_in(index, &origin.definitions).check(model).is_ok();
-        let is_unforeseen =
-            || origin.definitions.rules == model.rules && foreseen.check_terms(model).is_err();
-        if is_unseen && changes_state && is_unforeseen() && is_valid_now() {
-            return Err(cause(KnownFault::MajorityOpensEscrow));
+        if is_unseen && changes_state && foreseen.check_terms(model).is_err() && is_valid_now() {
+            return false;
         }
     }
-    Ok(())
+    true
 }
 
 fn check_reversal(record: &Record, receiver: Member) -> Option<Violation> {
@@ -185,36 +168,18 @@ fn check_reversal(record: &Record, receiver: Member) -> Option<Violation> {
 }
 
 fn check_issue(record: &Record, book: &str, model: &Model) -> Option<Violation> {
-    check_issuer(record, book, model).or_else(|| check_owner(record, book, model))
+    check_issuer(record, book).or_else(|| check_owner(record, book, model))
 }
 
-fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation> {
+fn check_issuer(record: &Record, book: &str) -> Option<Violation> {
     let origin = &record.current().origin;
     let issuer = origin.definitions.issuer(book)?;
     let people: Vec<_> =
         origin.signers.iter().copied().filter(|signer| signer.role != Role::Peer).collect();
-    let content = &Fields::default();
-    if issuer.is_met(&people, content) {
+    if issuer.is_met(&people, &Fields::default()) {
         return None;
     }
-    let mut former = model.issuers_since(book, origin);
-    let cause = if issuer.is_met(&with_removed_peers(record.current(), model), content) {
-        Some(KnownFault::PeerIssuesForAnyone)
-    } else {
-        let has_former = former.any(|policy| {
-            policy.as_ref().is_none_or(|policy| policy.is_met(&origin.signers, content))
-        });
-        (has_former && record.tag.is_some()).then_some(KnownFault::FormerIssuerIssues)
-    };
-    Some(Consent.violation(UNSIGNED_ISSUE, &record.name).caused_by(cause, model.rules))
-}
-
-/// The signers of a revision. The node of a removed holder counts among them.
-pub fn with_removed_peers(revision: &Revision, model: &Model) -> Vec<Member> {
-    let holders = revision.private.iter().flat_map(|custody| &custody.holders);
-    let peers =
-        holders.filter(|holder| !model.is_member(**holder)).map(|holder| holder.member(Role::Peer));
-    revision.origin.signers.iter().copied().chain(peers).collect()
+    Some(Consent.violation(UNSIGNED_ISSUE, &record.name))
 }
 
 /// Whoever has issued an amount is a party to its record, and so is the owner of an asset.
@@ -229,40 +194,25 @@ fn check_amended_issue(record: &Record, model: &Model) -> Option<Violation> {
     if is_asset && transition.is_upgrade() && !has_owner {
         return Some(Consent.violation("an asset is upgraded without its owner", &record.name));
     }
-    let mut books = transition
-        .amended_issues(model)
-        .into_iter()
-        .filter(|_| model.rules_of(transition.after) == model.rules);
-    books.find_map(|book| check_issuer(record, &book, model))
+    transition.amended_issues(model).iter().find_map(|book| check_issuer(record, book))
 }
 
 /// In a book that began without an issuer, each record's owner issues it.
 fn check_owner(record: &Record, book: &str, model: &Model) -> Option<Violation> {
-    let first = model.binding(&record.revisions[0].origin).books.get(book)?;
+    let first = record.revisions[0].origin.definitions.books.get(book)?;
     if first.issue.is_some() || first.assets.is_none() {
         return None;
     }
     let is_allowed = |transition: &Transition<'_>, _: &Signature<'_>| {
-        let definitions = &transition.after.origin.definitions;
         let amount = transition.after.content.amount("/amount");
         let is_raised =
             transition.before.is_some_and(|before| before.content.amount("/amount") < amount);
-        match transition.check_terms(model) {
-            _ if is_raised => Err(definitions.books[book]
-                .issue
-                .as_ref()
-                .map(|_| KnownFault::MajorityBecomesIssuer)),
-            Ok(()) => Ok(()),
-            Err(_) => Err((record.type_of(transition.after) != transition.terms)
-                .then_some(KnownFault::MajorityPostsIssue)),
-        }
+        !is_raised && transition.check_terms(model).is_ok()
     };
-    let cause = trace(record, record.owner.member(Role::Submitter), model, is_allowed).err()?;
-    Some(
-        Consent
-            .violation("a record issues what its owner has not agreed to", &record.name)
-            .caused_by(cause, model.rules),
-    )
+    if is_covered_by_signature(record, record.owner.member(Role::Submitter), is_allowed) {
+        return None;
+    }
+    Some(Consent.violation("a record issues what its owner has not agreed to", &record.name))
 }
 
 /// A signature is for one revision of a record that is still open.
@@ -283,29 +233,17 @@ fn check_type(record: &Record, model: &Model) -> Option<Violation> {
     };
     let was_allowed =
         record.tag.is_some() && model.definitions_since(&transition.after.origin).any(allows);
-    // Changing a schema alone does not change the terms of a type with moves.
-    let keeps_consent = transition.terms.keyed.moves.is_empty() || breach == Breach::Schema;
     let is_outdated = matches!(breach, Breach::Check(check) if check.reads_link())
         && has_unchecked_link(&transition, model);
     // Without moves there is no keeper, so an edit is judged only as of its endorsement.
-    if (was_allowed || is_outdated)
-        && model.definitions.keeps_versions()
-        && transition.terms.keyed.moves.is_empty()
-    {
+    if (was_allowed || is_outdated) && transition.terms.keyed.moves.is_empty() {
         return None;
     }
-    let cause = if is_outdated {
-        Some(KnownFault::PrivateReferenceUnchecked)
-    } else {
-        (was_allowed && keeps_consent).then_some(KnownFault::FormerTypeApplies)
-    };
-    let violation =
-        Consent.violation("a type does not allow an edit", format!("{}: {breach}", record.name));
-    Some(violation.caused_by(cause, model.rules))
+    Some(Consent.violation("a type does not allow an edit", format!("{}: {breach}", record.name)))
 }
 
 /// The schema gives lines a receiver, but no payer. So checks and people see only the record's.
-fn check_lines(record: &Record, model: &Model) -> Option<Violation> {
+fn check_lines(record: &Record) -> Option<Violation> {
     let transition = record.last_transition();
     let content = &transition.after.content;
     if transition.after.is_cancelled || transition.is_agreed_step() {
@@ -318,9 +256,7 @@ fn check_lines(record: &Record, model: &Model) -> Option<Violation> {
     let mut lines = of_lines.filter(reads_payer).flat_map(|rule| rule.subjects(content));
     lines.find(|line| line.get("from").is_some_and(|own| own != payer))?;
 
-    let violation = Consent.violation("a line hides another account", &record.name);
-    let fault = FaultOfRules5::LineOverridesAccount;
-    Some(violation.caused_by(Some(fault.into()), model.rules_of(transition.after)))
+    Some(Consent.violation("a line hides another account", &record.name))
 }
 
 /// Consent is given by a signature, and what was agreed changes only with all who agreed.

@@ -31,7 +31,7 @@ impl Cover {
         movements: Vec<Movement>,
         model: &Model,
     ) -> Option<Violation> {
-        let may_be_netted = model.rules >= 5 && !movements.iter().any(Movement::prevents_netting);
+        let may_be_netted = !movements.iter().any(Movement::prevents_netting);
         let keeper =
             model.definitions.keeper_of(&record.name.record_type).filter(|_| may_be_netted);
         let committed_millis = record.current().origin.committed_millis;

@@ -124,7 +124,7 @@ impl Checkers {
         let Some(first) = records.first() else { return };
         self.violations.extend(upgrades::check_assets(&records, model));
         let changes: Vec<_> = records.iter().map(|record| record.last_change()).collect();
-        let movements = Movement::all(&changes, model.rules);
+        let movements = Movement::all(&changes);
         self.violations.extend(book_authority::check_freezes(&movements, model));
         self.violations.extend(self.cover.add(first, movements, model));
     }

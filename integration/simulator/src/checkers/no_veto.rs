@@ -11,13 +11,9 @@ use crate::{
     coverage::{give_up, judge},
     history::{Row, RowChange, Transaction, listed},
     model::{Fields, Model, Movement, Org, Origin, PADDING, Record, RecordName, Revision, Role},
-    violation::{FaultOfRules5, KnownFault, Promise::NoVeto, Violation},
+    violation::{Promise::NoVeto, Violation},
     world::World,
 };
-
-/// Those that another policy, step or check can cause.
-const REFUSALS_BY_TERMS: [&str; 5] =
-    ["bad-step", "bad-reference", "policy-not-met", "record-does-not-fit", "type-not-private"];
 
 const CHECKER: &str = "no veto";
 
@@ -49,7 +45,7 @@ fn check_record(
         return Err(not_promised());
     }
 
-    let stepped = after_step(record, state, world, model);
+    let stepped = after_step(record, state, world);
     let is_agreed =
         !record.current().consent.is_empty() && has_enough_people(&stepped, world, model);
     let groups =
@@ -83,7 +79,7 @@ fn try_step(
     let name = &record.name;
     let author = signers.first().ok_or_else(not_promised)?.member(Role::Admin);
     let change =
-        state.map_or(RowChange::Cancel, |state| RowChange::Set(step_fields(record, state, model)));
+        state.map_or(RowChange::Cancel, |state| RowChange::Set(step_fields(record, state)));
     let row = Row { record: name.clone(), change };
     let mut transaction = Transaction::new(author, row.clone().into());
     transaction.refusing = &BTreeSet::from(Org::ALL) - &signers;
@@ -99,10 +95,6 @@ fn try_step(
     let is_misstated = record.books().iter().any(|book| model.decisions.is_misstated(book));
     let mut needed = signers.clone();
     needed.extend(model.definitions.keeper_of(&name.record_type));
-    // The holders of a legacy record have not given up their veto.
-    if model.rules >= 5 && record.is_legacy(record.revisions.len()) {
-        needed.extend(record.holders());
-    }
     let Some(refusal) = trial.attempt(together.clone(), &needed, model)? else {
         judge(CHECKER);
         return Ok(None);
@@ -113,8 +105,8 @@ fn try_step(
     }
 
     needed.extend(record.holders());
-    let (refusal, cause) = match trial.attempt(together, &needed, model)? {
-        None => (refusal.detail, Some(KnownFault::PartyVetoesSettlement)),
+    let refusal = match trial.attempt(together, &needed, model)? {
+        None => refusal,
         Some(_) if has_losses && record.tag.is_some() => {
             give_up(CHECKER, "a node lacks private contents");
             return Err(not_promised());
@@ -123,15 +115,12 @@ fn try_step(
             give_up(CHECKER, "a false restatement blocks accounts");
             return Err(not_promised());
         }
-        Some(refusal) => (refusal.detail.clone(), changed_terms(record, &refusal, model)),
+        Some(refusal) => refusal,
     };
 
     judge(CHECKER);
-    let violation = NoVeto.violation(
-        "an agreed step is refused",
-        format!("{} would sign, but {refusal}", listed(&signers)),
-    );
-    Ok(Some(violation.caused_by(cause, model.rules)))
+    let detail = format!("{} would sign, but {}", listed(&signers), refusal.detail);
+    Ok(Some(NoVeto.violation("an agreed step is refused", detail)))
 }
 
 /// Whether a record's first holders are also the first or current holders of a namesake.
@@ -197,7 +186,7 @@ fn overruling_authority(record: &Record, model: &Model) -> Option<BTreeSet<Org>>
 
 /// The record as it would be if everybody signed the step today, under the terms of its last
 /// revision.
-fn after_step(record: &Record, state: Option<&str>, world: &World, model: &Model) -> Record {
+fn after_step(record: &Record, state: Option<&str>, world: &World) -> Record {
     let current = record.current();
     let today = &rfc3339(world.network.now)[..10];
     let origin = Origin {
@@ -208,7 +197,6 @@ fn after_step(record: &Record, state: Option<&str>, world: &World, model: &Model
             .collect(),
         day: today.into(),
         signed_day: today.into(),
-        definitions: model.binding(&current.origin).clone().into(),
         ..Origin::clone(&current.origin)
     };
     let mut revision = Revision {
@@ -219,7 +207,7 @@ fn after_step(record: &Record, state: Option<&str>, world: &World, model: &Model
         ..Revision::clone(current)
     };
     if let Some(state) = state {
-        revision.content = revision.content.merged(&step_fields(record, state, model).0);
+        revision.content = revision.content.merged(&step_fields(record, state).0);
     }
     let mut stepped = record.clone();
     stepped.revisions.push(revision.into());
@@ -227,9 +215,9 @@ fn after_step(record: &Record, state: Option<&str>, world: &World, model: &Model
 }
 
 /// Returns the fields that a step sets. To a padded record, it also adds a note if it may.
-fn step_fields(record: &Record, state: &str, model: &Model) -> Fields {
+fn step_fields(record: &Record, state: &str) -> Fields {
     let content = &record.current().content;
-    let step = record.type_in(model.binding(&record.current().origin)).step(content.state(), state);
+    let step = record.type_of(record.current()).step(content.state(), state);
     let may_add_note = step.is_some_and(|step| step.fields.contains(&"note".into()));
 
     let fields = Fields::default().with("status", state);
@@ -255,7 +243,7 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
     {
         return None;
     }
-    // Consent to a version that was gone before the adoption must be given again.
+    // Consent lasts only through a step that keeps the terms.
     if !transition.keeps_terms() {
         signers.extend(consent.iter().filter(|party| model.is_member(**party)));
     }
@@ -299,7 +287,7 @@ fn is_promised(record: &Record, signers: &BTreeSet<Org>, model: &Model) -> bool 
     let flows = record.last_change();
     let mut balances = model.balances.clone();
     balances.apply(&flows);
-    let is_covered = balances.cover(&Movement::all([&flows], model.rules), &model.definitions);
+    let is_covered = balances.cover(&Movement::all([&flows]), &model.definitions);
 
     let mut involved = record.parties(transition.after);
     involved.extend(record.holders());
@@ -316,33 +304,10 @@ fn is_promised(record: &Record, signers: &BTreeSet<Org>, model: &Model) -> bool 
     let is_usable = |target: &Record| target.is_open() || transition.is_freed_of_link(model);
     let target = match transition.targets("link", model)[..] {
         [(target, _)] if transition.has_purged_link(model) => Some(target),
-        _ if model.rules >= 5 && record.tag.is_some() => {
-            transition.kept_target("link", author, model)
-        }
+        _ if record.tag.is_some() => transition.kept_target("link", author, model),
         [(target, _)] => Some(target).filter(|target| can_read(target)),
         _ => None,
     };
     let has_link = !transition.reads_link() || target.is_some_and(is_usable);
     are_members && can_read(record) && has_link && is_covered
-}
-
-fn changed_terms(record: &Record, refusal: &Objection, model: &Model) -> Option<KnownFault> {
-    let current = record.current();
-    let record_type = record.type_in(&model.definitions);
-    let signers = ["submitter of", "admin of", "is no organisation"];
-    let asks_for_people = signers.iter().any(|signer| refusal.detail.contains(signer));
-    let is_by_terms = asks_for_people || REFUSALS_BY_TERMS.contains(&refusal.kind.as_str());
-    if current.content.0.contains_key(PADDING) && refusal.detail.contains(" bytes") {
-        Some(FaultOfRules5::PaddingStopsStep.into())
-    } else if record_type.is_suspended() && refusal.kind == "record-type-suspended" {
-        Some(KnownFault::SuspensionStopsAgreedStep)
-    } else if !is_by_terms
-        || record_type.revision == record.type_in(&current.origin.definitions).revision
-    {
-        None
-    } else if record.flows(current).values().any(|flow| flow.reserved > 0) {
-        Some(KnownFault::TypeChangeLocksReservation)
-    } else {
-        Some(KnownFault::TypeChangeVoidsConsent)
-    }
 }

@@ -11,7 +11,7 @@ use crate::{
     coverage::{give_up, judge},
     history::{Action, Load, Run},
     model::{Fields, Model, Org, Record, RecordName, Revision},
-    violation::{KnownFault, Promise, Violation},
+    violation::{Promise, Violation},
     world::World,
 };
 
@@ -130,10 +130,7 @@ fn check_creation(
     {
         return None;
     }
-    let cause =
-        (earlier.is_purged() && first != second).then_some(KnownFault::PurgedPaymentPaidAgain);
-    let violation = Promise::Repetition.violation("a row gets a second record", &record.name);
-    Some(violation.caused_by(cause, model.rules_of(created)))
+    Some(Promise::Repetition.violation("a row gets a second record", &record.name))
 }
 
 fn check_amendment(load: &Load, record: &Record, index: usize) -> Option<&'static str> {

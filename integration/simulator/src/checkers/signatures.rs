@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_protocol::{
     transaction::{Operation, Transaction},
-    types::{Hash, RulesVersion, Timestamp},
+    types::{Hash, Timestamp},
     withdrawal::{Withdrawal, mark_of},
 };
 use minidlt_sandbox::{CommittedBlock, Result};
@@ -43,12 +43,7 @@ impl Signatures {
             if let Operation::Withdraw(withdrawal) = &body.operation
                 && let Some(author) = Member::of(&body.author)
             {
-                summary = summary.or(self.check_withdrawal(
-                    withdrawal,
-                    author,
-                    result.is_ok(),
-                    block.header.rules,
-                ));
+                summary = summary.or(self.check_withdrawal(withdrawal, author, result.is_ok()));
             }
             let place = || format!("by {} in block {}", body.author, block.header.height);
             violations.extend(summary.map(|summary| Consent.violation(summary, place())));
@@ -78,7 +73,6 @@ impl Signatures {
         withdrawal: &Withdrawal,
         author: Member,
         is_ok: bool,
-        rules: RulesVersion,
     ) -> Option<&'static str> {
         self.named.insert(withdrawal.proposal);
         let is_late = self.committed.get(&withdrawal.proposal) == Some(&true);
@@ -93,10 +87,7 @@ impl Signatures {
         };
         self.withdrawn.entry(withdrawal.proposal).or_default().extend(&voided);
         let user = Member::of(&withdrawal.user)?;
-        if rules >= RulesVersion::FIFTH
-            && withdrawal.replaced
-            && user.organisation == author.organisation
-        {
+        if withdrawal.replaced && user.organisation == author.organisation {
             self.replaced.insert((withdrawal.proposal, user));
             return None;
         }

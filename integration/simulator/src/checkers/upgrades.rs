@@ -7,7 +7,7 @@ use crate::{
         Account, Amount, Check, Fields, Model, Policy, Record, RecordType, Revision, Step,
         Transition,
     },
-    violation::{FaultOfRules5, Promise::Consent, Violation},
+    violation::{Promise::Consent, Violation},
 };
 
 const ASSETS: &str = "upgrades: assets";
@@ -22,16 +22,15 @@ pub fn check(record: &Record, model: &Model) -> Option<Violation> {
     let before = transition.before?;
     let upgrade = Upgrade { transition: &transition, before, model };
 
-    let (summary, fault) = if upgrade.changes_fixed_field() {
-        ("an upgrade changes a newly fixed field", FaultOfRules5::UpgradeChangesFixedField)
+    let summary = if upgrade.changes_fixed_field() {
+        "an upgrade changes a newly fixed field"
     } else if !upgrade.is_approved() {
-        ("an upgrade skips what a new record needs", FaultOfRules5::UpgradeSkipsApproval)
+        "an upgrade skips what a new record needs"
     } else {
         return None;
     };
 
-    let violation = Consent.violation(summary, &record.name);
-    Some(violation.caused_by(Some(fault.into()), model.rules_of(transition.after)))
+    Some(Consent.violation(summary, &record.name))
 }
 
 /// Checks that each asset that a transaction upgrades was whole before it.
@@ -44,9 +43,7 @@ pub fn check_assets(records: &[&Record], model: &Model) -> Option<Violation> {
 
         judge(ASSETS);
         if asset.was_sold(records, model) {
-            let violation = Consent.violation("a sold asset is upgraded", &asset.record.name);
-            let fault = FaultOfRules5::UpgradeRewritesSoldAsset;
-            return Some(violation.caused_by(Some(fault.into()), model.rules));
+            return Some(Consent.violation("a sold asset is upgraded", &asset.record.name));
         }
     }
     None

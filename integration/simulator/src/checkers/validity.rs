@@ -76,8 +76,7 @@ fn overlooked_flaw(
         && let Err(Error::Refusal(refusal)) = network.verify(&submission)
     {
         // Another amount can also be the first to touch a closed or a future day.
-        // And it makes a step an amendment, for which the lines of an older record are judged.
-        let causes = [code, "date-closed", "date-in-future", "line-overrides-record"];
+        let causes = [code, "date-closed", "date-in-future"];
         let is_cause = |found: &str| causes.contains(&found);
         let is_other =
             refusal.kind == "bad-move" && !refusal.errors.iter().any(|error| is_cause(&error.code));

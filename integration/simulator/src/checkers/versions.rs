@@ -28,8 +28,7 @@ pub fn check_numbers(world: &World, model: &Model) -> Option<Violation> {
 /// A step that may still link a record of a type relies on being able to create one that it can
 /// read.
 pub fn check_awaited_type(name: &str, commit: &Commit, model: &Model) -> Option<Violation> {
-    let definitions =
-        Some(&commit.origin.definitions).filter(|definitions| definitions.keeps_versions())?;
+    let definitions = &commit.origin.definitions;
     let before = definitions.types.get(name)?;
     let after = model.definitions.types.get(name)?;
     let is_closed = (after.is_suspended() && !before.is_suspended())

@@ -46,7 +46,7 @@ impl Edit<'_> {
 pub fn find(revised: &[usize], model: &Model) -> Vec<(&'static str, &'static str)> {
     let records = || revised.iter().map(|position| &model.records[*position]);
     let changes: Vec<_> = records().map(Record::last_change).collect();
-    let movements = &Movement::all(&changes, model.rules);
+    let movements = &Movement::all(&changes);
     let mut found = Vec::new();
     for (record, flows) in records().zip(&changes) {
         let place = match record.tag {

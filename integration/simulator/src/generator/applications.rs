@@ -11,12 +11,8 @@ use crate::{
 const SPARE_BOOK: &str = "bonds";
 
 impl Generator {
-    /// The book that was kept back with all its types, and some changes of the others. Rules 4 must
-    /// refuse it.
+    /// The book that was kept back with all its types, and some changes of the others.
     pub(super) fn apply_application(&mut self, world: &World, model: &Model) -> Option<Action> {
-        if model.rules < 5 && self.chance(95) {
-            return None;
-        }
         let mut parts = self.missing_definitions(model);
         if !parts.is_empty() && self.chance(15) {
             parts.remove(self.random.usize(..parts.len()));

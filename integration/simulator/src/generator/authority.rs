@@ -199,13 +199,10 @@ impl Generator {
         self.govern(Request::SetAuthority { book: name.clone(), authority }, model)
     }
 
-    /// A network from rules 4 adds a book with an authority, and then moves its payments there.
+    /// A network whose cash has no authority adds a book with one, and moves its payments there.
     pub(super) fn introduce_credit(&mut self, _: &World, model: &Model) -> Option<Action> {
         let definitions = &model.definitions;
-        let cash = definitions
-            .books
-            .get("cash")
-            .filter(|cash| cash.authority.is_none() && self.rules >= 5)?;
+        let cash = definitions.books.get("cash").filter(|cash| cash.authority.is_none())?;
         let Some(book) = definitions.books.get(LATE_BOOK) else {
             let book =
                 Book { authority: Some(self.authority(cash.keeper)), ..self.book(cash.keeper) };

@@ -76,11 +76,9 @@ impl Generator {
     }
 
     pub(super) fn book(&mut self, keeper: Option<Org>) -> Book {
-        let authority = (self.rules >= 5 && self.sometimes(Feature::Authority, 85))
-            .then(|| self.authority(keeper));
-        let dated = self.rules >= 5 && self.sometimes(Feature::ValueDates, 90);
-        let issue =
-            (authority.is_none() || self.chance(50)).then(|| self.issuer().as_issuer(self.rules));
+        let authority = self.sometimes(Feature::Authority, 85).then(|| self.authority(keeper));
+        let dated = self.sometimes(Feature::ValueDates, 90);
+        let issue = (authority.is_none() || self.chance(50)).then(|| self.valid_issuer());
         Book {
             decimals: self.one_of([0, 2]),
             issue,
@@ -89,13 +87,21 @@ impl Generator {
             keeper,
             authority,
             dated,
-            unit: (self.rules >= 6 && self.chance(20)).then(|| "t".into()),
+            unit: self.chance(20).then(|| "t".into()),
         }
     }
 
-    pub(super) fn issuer(&mut self) -> Policy {
-        let role = if self.chance(5) { Role::Peer } else { self.role() };
+    fn valid_issuer(&mut self) -> Policy {
+        let role = self.role();
         Policy::Member(self.one_of(Org::FOUNDERS).member(role))
+    }
+
+    /// Rarely a node, which must be refused.
+    pub(super) fn issuer(&mut self) -> Policy {
+        if self.chance(5) {
+            return Policy::Member(self.one_of(Org::FOUNDERS).member(Role::Peer));
+        }
+        self.valid_issuer()
     }
 
     pub(super) fn role(&mut self) -> Role {
@@ -117,15 +123,12 @@ impl Generator {
         [main].into_iter().chain(fee).collect()
     }
 
-    /// Adds some of the options that the rules and the books allow.
+    /// Adds some of the options that the books allow.
     pub(super) fn with_move_options(
         &mut self,
         mut moves: Vec<Move>,
         definitions: &Definitions,
     ) -> Vec<Move> {
-        if self.rules < 5 {
-            return moves;
-        }
         for (position, rule) in
             moves.iter_mut().enumerate().filter(|(_, rule)| rule.control.is_none())
         {
@@ -200,7 +203,7 @@ impl Generator {
         new.policy = self.chance(20).then(|| self.policy(&new));
         new.keyed.amend = self.chance(50).then(|| self.policy(&new));
         new.keyed.cancel = self.chance(40).then(|| self.policy(&new));
-        new.checks = self.type_checks(&new, self.rules >= 5);
+        new.checks = self.type_checks(&new);
         if book.is_none() || self.chance(if issues { 20 } else { 85 }) {
             new.keyed.states = Some(self.states(&new));
             new.keyed.common |= new.steps().iter().any(|step| step.is_match);
@@ -254,16 +257,11 @@ impl Generator {
         }
     }
 
-    pub(super) fn type_checks(
-        &mut self,
-        record_type: &RecordType,
-        may_need_rules_5: bool,
-    ) -> Vec<Check> {
+    pub(super) fn type_checks(&mut self, record_type: &RecordType) -> Vec<Check> {
         let mut checks: Vec<_> = self.some_of([Check::SmallAmount, Check::NoReduction], 20);
         let has_deadline = self.sometimes(Feature::Deadlines, 10);
-        let always = may_need_rules_5 && self.chance(70);
-        let deadline =
-            if may_need_rules_5 && !always { Check::WithinYear } else { Check::BeforeDeadline };
+        let always = self.chance(70);
+        let deadline = if always { Check::BeforeDeadline } else { Check::WithinYear };
         checks.extend(has_deadline.then_some(deadline));
         checks
             .extend(self.sometimes(Feature::Deadlines, 10).then_some(Check::Unexpired { always }));

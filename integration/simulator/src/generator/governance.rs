@@ -50,7 +50,7 @@ impl Generator {
             9 => TypeChange::Cancel(policy),
             10..13 => TypeChange::Fixed(self.fixed_fields()),
             13 => TypeChange::Indexes(self.some_of(strings(["from", "to"]), 50)),
-            15..18 => TypeChange::Checks(self.type_checks(record_type, true)),
+            15..18 => TypeChange::Checks(self.type_checks(record_type)),
             18 => TypeChange::NoStep { from: step?.from.clone(), to: step?.to.clone() },
             14 | 19 => TypeChange::Standing("suspended".into()),
             20..24 if self.has(Feature::Privacy) => {
@@ -96,7 +96,7 @@ impl Generator {
             self.founder(model).filter(|_| !model.is_member(Org::Shop) || self.chance(12))?;
 
         let mut request = Request::Host(host);
-        if !model.is_member(Org::Shop) && self.chance(if model.rules >= 6 { 50 } else { 5 }) {
+        if !model.is_member(Org::Shop) && self.chance(50) {
             request = Request::Accepting(request.into());
         }
         Some(self.submit(host.member(Role::Admin), request))
@@ -116,12 +116,8 @@ impl Generator {
         let has_reservation = model.balances.0.values().any(|balance| balance.reserved > 0);
         let has_proposal =
             world.proposals.values().next_back().is_some_and(|last| !world.is_committed(&last.id));
-        let mut percent = 7 + 40 * u32::from(has_reservation) + 15 * u32::from(has_proposal);
+        let percent = 15 + 50 * u32::from(has_reservation) + 25 * u32::from(has_proposal);
 
-        // Rules 6 should meet records of earlier versions.
-        if model.rules == 5 && model.definitions.types.values().all(|kept| kept.version == 0) {
-            percent /= 4;
-        }
         self.govern(Request::AdoptRules(version), model).filter(|_| self.chance(percent))
     }
 }

@@ -3,7 +3,7 @@
 
 use serde_json::json;
 
-use super::{Generator, restatements::RESTATING_RULES};
+use super::Generator;
 use crate::{
     history::{Action, BookLoss, Row, RowChange, Transaction},
     model::{Account, Amount, Fields, Model, Org, Record, Route},
@@ -14,8 +14,7 @@ impl Generator {
     /// It begins a copy of the history, since almost any other action would have it decided or
     /// block its receiver, too.
     pub(super) fn late_funds(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let transaction =
-            self.kept_edits(1, model).pop().filter(|_| model.rules >= RESTATING_RULES)?;
+        let transaction = self.kept_edits(1, model).pop()?;
         self.wants_branch = true;
         Some(Action::Submit(transaction))
     }

@@ -41,8 +41,8 @@ use crate::{
     world::World,
 };
 
-/// The first version of the rules with books.
-const OLDEST_RULES: u32 = 4;
+/// The oldest version of the rules that a node runs.
+pub const OLDEST_RULES: u32 = 6;
 
 /// Makes one kind of action, if it is possible now.
 type Source = fn(&mut Generator, &World, &Model) -> Option<Action>;
@@ -171,6 +171,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
 
 pub struct Generator {
     pub features: BTreeSet<Feature>,
+    /// The version under which the network begins.
     rules: u32,
     postponed: Definitions,
     random: fastrand::Rng,
@@ -201,6 +202,8 @@ impl Generator {
             | Feature::ValueDates => 67,
             // Its plans take many actions from the others.
             Feature::Intent => 35,
+            // Most histories should run the newest rules from the start.
+            Feature::Adoption => 25,
             _ => 50,
         };
         let mut features: BTreeSet<_> = Feature::ALL.iter().copied().collect();
@@ -223,7 +226,7 @@ impl Generator {
 
     pub fn setup(&mut self) -> Setup {
         if self.has(Feature::Adoption) {
-            self.rules = self.one_of([OLDEST_RULES, OLDEST_RULES + 1]);
+            self.rules = OLDEST_RULES;
         }
         let mut definitions = self.definitions();
         let dishonest = if self.has(Feature::Dishonesty) {
@@ -231,11 +234,11 @@ impl Generator {
         } else {
             BTreeSet::new()
         };
-        Setup { rules: self.rules, definitions: self.postpone(definitions), dishonest }
+        let definitions = self.postpone(definitions);
+        Setup { rules: self.rules, definitions, dishonest, trusted: BTreeSet::new() }
     }
 
     pub fn action(&mut self, world: &World, model: &Model) -> Action {
-        self.rules = model.rules;
         self.now_millis = world.network.now.millis();
         if let Some(action) = self.planned.pop_front() {
             return action;

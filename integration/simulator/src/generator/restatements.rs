@@ -11,15 +11,8 @@ use crate::{
     world::World,
 };
 
-/// The first version of the rules with restatements.
-pub(super) const RESTATING_RULES: u32 = 5;
-
 impl Generator {
     pub(super) fn book_loss(&mut self, world: &World, model: &Model) -> Option<Action> {
-        // Without restatements, little can happen afterwards.
-        if model.rules < RESTATING_RULES && self.chance(85) {
-            return None;
-        }
         let must_reserve = self.chance(80);
         let record = self.record(model, |record| {
             record.tag.is_some()
@@ -67,7 +60,7 @@ impl Generator {
                 && !extract.truth.changes.is_empty()
                 && extract.entries.iter().any(|entry| is_wanted(&model.records[entry.record]))
         });
-        let extract = self.pick(extracts.take(4)).filter(|_| model.rules >= RESTATING_RULES)?;
+        let extract = self.pick(extracts.take(4))?;
         let name = model.records[self.pick(&extract.entries)?.record].name.clone();
         let releases = self.chance(if is_purged { 70 } else { 15 });
         self.restate(
@@ -91,8 +84,7 @@ impl Generator {
     }
 
     pub(super) fn garble_restatement(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let extract =
-            self.pick(&model.decisions.extracts).filter(|_| model.rules >= RESTATING_RULES)?;
+        let extract = self.pick(&model.decisions.extracts)?;
         let subject =
             Subject::Record(model.records[self.pick(&extract.entries)?.record].name.clone());
         let [zero, one, two] = ["0", "1", "2"].map(|digit| digit.repeat(64));
@@ -218,7 +210,6 @@ impl Generator {
             .filter(|extract| extract.organisation == blocked)
             .find(is_lost)?;
         self.restate(extract, Subject::Missing, 60)
-            .filter(|_| model.rules >= RESTATING_RULES || self.chance(5))
     }
 
     /// Mostly corrects a false restatement, and sometimes restates what needs none.
@@ -310,7 +301,7 @@ impl Generator {
         let is_any = is_careless && self.chance(30);
         let lost = entries
             .filter(|(extract, entry)| is_any || !world.holds(extract.keeper, &entry.content));
-        let (extract, entry) = self.pick(lost).filter(|_| model.rules >= RESTATING_RULES)?;
+        let (extract, entry) = self.pick(lost)?;
         let record = &model.records[entry.record];
         let is_released =
             model.decisions.releases(&extract.book, extract.organisation, entry.record) > 0;
@@ -386,7 +377,7 @@ fn is_running(founder: Org, world: &World) -> bool {
 /// The current revisions that have reserved an amount, each with its payer's extract, if that can
 /// be restated.
 fn reservations(model: &Model) -> impl Iterator<Item = (&Extract, &Entry)> {
-    let extracts = model.decisions.extracts.iter().filter(|_| model.rules >= RESTATING_RULES);
+    let extracts = model.decisions.extracts.iter();
     let entries = extracts
         .flat_map(|extract| extract.entries.iter().map(move |entry| (&**extract, &**entry)));
     entries.filter(|(extract, entry)| {

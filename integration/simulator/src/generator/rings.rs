@@ -93,7 +93,7 @@ impl Generator {
 
     /// With a run, with one public transaction, or with one private transaction of each payer.
     pub(super) fn settle_ring(&mut self, _: &World, model: &Model) -> Option<Action> {
-        if self.debts.is_empty() || (self.rules < 5 && self.chance(98)) {
+        if self.debts.is_empty() {
             return None;
         }
         let debts = std::mem::take(&mut self.debts);

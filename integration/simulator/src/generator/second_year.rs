@@ -70,11 +70,8 @@ impl Generator {
             })
         };
         let may_be_whole = self.chance(20);
-        let lot = self.record(model, |lot| {
-            model.definitions.keeps_versions()
-                && lot.name.record_type == "lot"
-                && (may_be_whole || is_used(lot))
-        })?;
+        let lot = self
+            .record(model, |lot| lot.name.record_type == "lot" && (may_be_whole || is_used(lot)))?;
 
         let change = TypeChange::Required(strings([self.one_of(["from", "to", "amount"])]));
         self.change_and_upgrade(lot, change, Fields::default().with("until", "2099-01-01"), model)
@@ -90,7 +87,7 @@ impl Generator {
 
         let changes = vec![TypeChange::Private(Some(self.widened(privacy, newcomer)))];
         let mut request = Request::ChangeType { name: name.clone(), changes };
-        if self.chance(if model.rules >= 6 { 80 } else { 5 }) {
+        if self.chance(80) {
             request = Request::Accepting(request.into());
         }
 

@@ -16,17 +16,13 @@ use crate::{
 /// Whether it lives under a version that has been replaced.
 pub(super) fn is_outdated(record: &Record, model: &Model) -> bool {
     let name = &record.name.record_type;
-    let has_vetoes = model.rules >= 5
-        && model.definitions.keeper_of(name).is_some()
-        && record.is_legacy(record.revisions.len());
-    has_vetoes || record.type_in(&model.definitions).version < model.definitions.types[name].version
+    record.type_in(&model.definitions).version < model.definitions.types[name].version
 }
 
 impl Generator {
     /// Makes the same contents move other amounts, or move them in other states.
     pub(super) fn change_moves(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let name =
-            self.record(model, |_| model.definitions.keeps_versions())?.name.record_type.clone();
+        let name = self.record(model, |_| true)?.name.record_type.clone();
         let rules = &model.definitions.types[&name].keyed;
         let main = rules.moves.first()?.clone();
         let change = match self.random.u32(..10) {

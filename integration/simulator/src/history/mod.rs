@@ -42,6 +42,10 @@ pub struct Setup {
     pub definitions: Definitions,
     /// Their nodes check nothing.
     pub dishonest: BTreeSet<Org>,
+    /// The dishonest ones that the checkers take for honest, so that their deeds break promises.
+    /// Only the tests of the simulator itself name any.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub trusted: BTreeSet<Org>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

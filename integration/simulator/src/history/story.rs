@@ -32,7 +32,11 @@ impl Display for Setup {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         writeln!(f, "A network begins under rules {}.", self.rules)?;
         for organisation in &self.dishonest {
-            writeln!(f, "  {organisation} is dishonest.")?;
+            if self.trusted.contains(organisation) {
+                writeln!(f, "  {organisation} is dishonest, but the checkers trust it.")?;
+            } else {
+                writeln!(f, "  {organisation} is dishonest.")?;
+            }
         }
         for (name, book) in &self.definitions.books {
             writeln!(f, "  book {name}: {}", plain(&compact(book)))?;

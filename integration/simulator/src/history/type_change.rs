@@ -24,7 +24,6 @@ pub enum TypeChange {
     },
     Standing(String),
     Private(Option<Privacy>),
-    // Under rules 4, these would change what existing records mean.
     Moves(Vec<Move>),
     Posted(Vec<String>),
     Pending(Vec<String>),

@@ -19,13 +19,13 @@ pub struct Movement {
 
 impl Movement {
     /// Those of some edits: first the credits, then the payments to oneself, then the debits.
-    pub fn all<'a>(changes: impl IntoIterator<Item = &'a Flows>, rules: u32) -> Vec<Self> {
+    pub fn all<'a>(changes: impl IntoIterator<Item = &'a Flows>) -> Vec<Self> {
         let mut credits = Vec::new();
         let mut own = Vec::new();
         let mut debits = Vec::new();
         for (edit, flows) in changes.into_iter().enumerate() {
             for (route, flow) in flows {
-                let is_to_itself = rules >= 5 && route.from == route.to;
+                let is_to_itself = route.from == route.to;
                 let posted = if is_to_itself { flow.posted.max(0) } else { flow.posted };
                 for (account, change) in route.sides(Balance { posted, ..*flow }) {
                     let turn = match change.available() {

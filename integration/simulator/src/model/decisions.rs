@@ -77,7 +77,6 @@ impl Decisions {
         decision: &Value,
         extracts: &[ListedExtract],
         origin: &Origin,
-        rules: u32,
         balances: &mut Balances,
     ) {
         let Some(transactions) = decision["transactions"].as_array() else { return };
@@ -113,7 +112,6 @@ impl Decisions {
                 entries: released.clone().into_iter().collect(),
                 is_release: is_restatement,
                 root,
-                rules,
                 truth: Effect::default(),
                 original: statement,
                 replacement: None,

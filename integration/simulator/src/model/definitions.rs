@@ -15,9 +15,6 @@ use super::{
 pub struct Definitions {
     pub books: BTreeMap<String, Book>,
     pub types: BTreeMap<String, RecordType>,
-    /// The version of the rules that gives them their meaning.
-    #[serde(skip)]
-    pub rules: u32,
     /// The last closed day of each book that has one.
     #[serde(skip)]
     pub closed: BTreeMap<String, String>,
@@ -199,10 +196,6 @@ impl Check {
         self.field() == "link" && self != Self::HasLink
     }
 
-    pub fn adds_months(self) -> bool {
-        self == Self::WithinYear
-    }
-
     pub fn is_always(self) -> bool {
         matches!(self, Self::LinkIsNotVoid { always: true } | Self::Unexpired { always: true })
     }
@@ -268,7 +261,7 @@ impl Definitions {
     pub fn issuer(&self, book: &str) -> Option<Policy> {
         let book = self.books.get(book)?;
         let substitute = book.authority.as_ref().filter(|_| book.assets.is_none());
-        Some(book.issue.as_ref().or(substitute)?.as_issuer(self.rules))
+        book.issue.as_ref().or(substitute).cloned()
     }
 
     pub fn keeper_of(&self, record_type: &str) -> Option<Org> {

@@ -1,25 +1,6 @@
 //! Whose nodes can stop a private revision.
 
-use super::{Model, Org, Record, Revision};
-
-impl Record {
-    /// Whether its first `count` revisions leave it as rules 4 made it: with a veto for each
-    /// holder's node.
-    pub fn is_legacy(&self, count: usize) -> bool {
-        let upgrades = |before: &Revision, after: &Revision| {
-            let former = after.origin.definitions.version(&self.name.record_type, before.version);
-            let names_peers = after
-                .private
-                .as_ref()
-                .is_some_and(|custody| custody.needs.to_string().contains("peer"));
-            after.origin.definitions.rules >= 5
-                && (after.version != former.version
-                    || (names_peers && after.content == before.content))
-        };
-        self.revisions[0].origin.definitions.rules < 5
-            && !self.revisions[..count].windows(2).any(|pair| upgrades(&pair[0], &pair[1]))
-    }
-}
+use super::{Model, Org, Record};
 
 impl Model {
     /// Whether the current revision of a private record may lack the endorsement of this holder's
@@ -51,8 +32,6 @@ impl Model {
         let is_step = after.is_cancelled || before.content.state() != after.content.state();
         (had_consented == consents || may_end_consent)
             && (is_step || is_act || self.has_dishonest_keeper(record))
-            && (!record.is_legacy(record.revisions.len() - 1)
-                || custody.holders.iter().all(|holder| !self.has_honest_node(*holder)))
     }
 
     /// Validators see only its type. An honest keeper also sees that it has nothing but controls

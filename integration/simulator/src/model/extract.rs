@@ -28,8 +28,6 @@ pub struct Extract {
     pub entries: Vec<Arc<Entry>>,
     pub is_release: bool,
     pub root: Root,
-    /// The version under which it was committed.
-    pub rules: u32,
     /// What the records say.
     pub truth: Effect,
     pub original: Statement,
@@ -126,11 +124,6 @@ impl Extract {
     pub fn has(&self, account: &Account) -> bool {
         account.book == self.book
             && Org::of(&account.name).unwrap_or(self.keeper) == self.organisation
-    }
-
-    /// Before rules 5, a repeated root says nothing about its extract.
-    pub fn is_marked_empty(&self) -> bool {
-        self.root == Root::Mark && self.rules >= 5
     }
 
     /// Whether its replacement is wrong about who pays whom. That need not show in any balance.

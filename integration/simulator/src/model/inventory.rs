@@ -22,9 +22,6 @@ pub struct Inventory {
     pub before: Agreements,
     /// Each hosted member with each host that it ever had.
     pub hostings: BTreeSet<(Org, Org)>,
-    /// The id and the recipient of each share that no node of its author has signed, with the rules
-    /// at its commit.
-    pub bare_shares: BTreeMap<(String, Org), u32>,
     /// By the first item of their record.
     pub purges: BTreeMap<usize, Purges>,
 }
@@ -70,7 +67,6 @@ pub enum ItemKind {
 pub struct Purges {
     pub count: usize,
     signers: BTreeSet<Org>,
-    pub binds_all: bool,
 }
 
 impl Item {
@@ -184,17 +180,11 @@ impl Inventory {
         Some(())
     }
 
-    pub(super) fn observe_purge(
-        &mut self,
-        purge: &Value,
-        rules: u32,
-        records: &[Record],
-    ) -> Option<()> {
+    pub(super) fn observe_purge(&mut self, purge: &Value, records: &[Record]) -> Option<()> {
         let subject = self.subject(self.named_by(purge)?, records);
         let is_member = |organisation: &Org| self.before.hosts.contains_key(organisation);
         let purges = self.purges.entry(subject[0]).or_default();
         purges.count += 1;
-        purges.binds_all |= rules < 5;
         purges.signers.extend(organisations(&purge["holders"]).into_iter().filter(is_member));
         for position in subject {
             let item = &mut self.items[position];
@@ -202,7 +192,7 @@ impl Inventory {
                 .holders
                 .iter()
                 .any(|holder| is_member(holder) && !purges.signers.contains(holder));
-            item.erased = if is_kept && !purges.binds_all {
+            item.erased = if is_kept {
                 purges.signers.clone().into_iter().collect::<Vec<_>>()
             } else {
                 Org::ALL.into()

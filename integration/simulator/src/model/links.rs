@@ -1,4 +1,4 @@
-//! Which referenced records a keeper reads from rules 5 on.
+//! Which referenced records a keeper reads.
 
 use super::{
     Model,
@@ -63,13 +63,13 @@ impl Transition<'_> {
 
     /// Whether a keeper would read its link, but the target has been purged.
     pub fn has_purged_link(&self, model: &Model) -> bool {
-        let is_kept = model.rules >= 5 && self.record.tag.is_some();
+        let is_kept = self.record.tag.is_some();
         is_kept && self.targets("link", model).iter().any(|(target, _)| target.is_purged())
     }
 
     /// Whether the keeper must read its link, and cannot.
     pub fn has_unreadable_link(&self, author: Org, model: &Model) -> bool {
-        let is_pinned = self.terms.pinned_type(model.rules).is_some();
+        let is_pinned = self.terms.pinned_type().is_some();
         let is_needed = self.reads_link() || (self.writes("link") && is_pinned);
         is_needed
             && self.after.content.0.contains_key("link")

@@ -53,12 +53,9 @@ pub use self::{
 
 #[derive(Debug, Clone, Default)]
 pub struct Model {
+    /// The version of the rules of the last block.
     pub rules: u32,
     pub definitions: Arc<Definitions>,
-    /// All that each book has had, the first one first.
-    pub issuers: BTreeMap<String, Vec<Option<Policy>>>,
-    /// When each of them but the first was set, in milliseconds.
-    issuer_changes: BTreeMap<String, Vec<u64>>,
     /// The earlier definitions, each with when it was replaced.
     replaced: Vec<(Arc<Definitions>, u64)>,
     /// The current members, each with the organisation whose node serves it.
@@ -82,29 +79,11 @@ impl Model {
         }
         Self {
             rules,
-            issuers: definitions
-                .books
-                .iter()
-                .map(|(name, book)| (name.clone(), vec![book.issue.clone()]))
-                .collect(),
-            definitions: Definitions { rules, ..definitions }.into(),
+            definitions: definitions.into(),
             hosts: Org::FOUNDERS.map(|founder| (founder, founder)).into(),
             dishonest,
             ..Self::default()
         }
-    }
-
-    /// The issuers that a book has had since a transaction was signed.
-    pub fn issuers_since(
-        &self,
-        book: &str,
-        origin: &Origin,
-    ) -> impl Iterator<Item = &Option<Policy>> {
-        let changes = self.issuer_changes.get(book).into_iter().flatten();
-        self.issuers[book]
-            .iter()
-            .rev()
-            .take(1 + changes.filter(|time| **time >= origin.signed_millis).count())
     }
 
     /// The replaced definitions under which holders may have endorsed a transaction.
@@ -116,21 +95,6 @@ impl Model {
     /// Those before the last change.
     pub fn former_definitions(&self) -> &Definitions {
         self.replaced.last().map_or(&self.definitions, |(definitions, _)| definitions)
-    }
-
-    /// The oldest rules under which a revision may have been checked.
-    pub fn rules_of(&self, revision: &Revision) -> u32 {
-        let endorsed =
-            self.definitions_since(&revision.origin).next().filter(|_| revision.private.is_some());
-        endorsed.unwrap_or(&revision.origin.definitions).rules
-    }
-
-    /// The definitions on which the signers of a transaction can rely today. What a majority has
-    /// changed between their signature and the adoption of rules 5 stays changed.
-    pub fn binding<'a>(&'a self, origin: &'a Origin) -> &'a Definitions {
-        let later = self.replaced.iter().map(|(definitions, _)| definitions);
-        let mut all = [&origin.definitions].into_iter().chain(later);
-        all.find(|definitions| definitions.rules == self.rules).unwrap_or(&self.definitions)
     }
 
     pub fn is_member(&self, organisation: Org) -> bool {

@@ -10,7 +10,7 @@ use super::{
     decisions::ListedExtract,
     definitions::{Book, Definitions},
     fields::Fields,
-    members::{Org, Role},
+    members::Org,
     record::{Custody, Origin, Record, RecordName, Revision},
 };
 
@@ -44,13 +44,6 @@ fn read<T: DeserializeOwned>(value: &Value) -> Option<T> {
 
 impl Model {
     /// `time` is in milliseconds.
-    pub fn adopt(&mut self, rules: u32, time: u64) {
-        if rules != self.rules {
-            self.rules = rules;
-            self.redefine(time).adopt(rules);
-        }
-    }
-
     fn redefine(&mut self, time: u64) -> &mut Definitions {
         self.replaced.push((self.definitions.clone(), time));
         Arc::make_mut(&mut self.definitions)
@@ -60,13 +53,7 @@ impl Model {
     pub fn observe(&mut self, commit: &Commit) -> Vec<usize> {
         self.commits += 1;
         let Commit { origin, operation, private, extracts } = commit;
-        self.decisions.observe(
-            &operation["decide"],
-            extracts,
-            origin,
-            self.rules,
-            &mut self.balances,
-        );
+        self.decisions.observe(&operation["decide"], extracts, origin, &mut self.balances);
         self.observe_change(&operation["change"], origin);
         if let Some(id) = operation["custody"]["purge"]["record"].as_str() {
             let is_named = |revision: &Arc<Revision>| {
@@ -96,19 +83,8 @@ impl Model {
         if let Some(author) = origin.signers.first() {
             self.inventory.observe_decision(&operation["decide"], &origin.id, author.organisation);
         }
-        let share = &operation["custody"]["share"];
-        self.inventory.observe_share(share);
-        let gateway =
-            origin.signers.first().and_then(|author| self.hosts.get(&author.organisation));
-        if let Some(shared) = read(&share["record"]).zip(read(&share["with"])) {
-            if gateway.is_some_and(|gateway| !gateway.member(Role::Peer).is_among(&origin.signers))
-            {
-                self.inventory.bare_shares.insert(shared, self.rules);
-            } else {
-                self.inventory.bare_shares.remove(&shared);
-            }
-        }
-        self.inventory.observe_purge(&operation["custody"]["purge"], self.rules, &self.records);
+        self.inventory.observe_share(&operation["custody"]["share"]);
+        self.inventory.observe_purge(&operation["custody"]["purge"], &self.records);
     }
 
     /// All its parts take effect at once.
@@ -139,8 +115,6 @@ impl Model {
                 let name: String = read(&change["name"])?;
                 let mut book: Book = read(change)?;
                 book.unit = book.unit.or_else(|| before.books.get(&name)?.unit.clone());
-                self.issuer_changes.entry(name.clone()).or_default().push(time);
-                self.issuers.entry(name.clone()).or_default().push(book.issue.clone());
                 self.redefine(time).books.insert(name, book);
             }
             "close_book" => {
@@ -181,9 +155,8 @@ impl Model {
             owner,
         )?;
 
-        // From rules 6 on, an edit that names no version keeps that of its record.
-        if self.rules >= 6
-            && edit["consent"].is_null()
+        // An edit that names no version keeps that of its record.
+        if edit["consent"].is_null()
             && let Some(stored) = self.namesakes(&name).find(|record| record.tag.is_none())
         {
             revision.version = stored.current().version;

@@ -41,14 +41,8 @@ impl Policy {
         }
     }
 
-    /// From rules 5 on, an admin issues instead of a node.
-    pub fn as_issuer(&self, rules: u32) -> Self {
-        match self {
-            Self::Member(node) if node.role == Role::Peer && rules >= 5 => {
-                Self::Member(node.organisation.member(Role::Admin))
-            }
-            people => people.clone(),
-        }
+    pub fn is_node(&self) -> bool {
+        matches!(self, Self::Member(member) if member.role == Role::Peer)
     }
 
     /// With `substitute` in place of each signer of these organisations.

@@ -96,8 +96,7 @@ impl<'a> Transition<'a> {
         let may_move_more = || {
             moves_more() || (self.changes_moves() && self.record.has_incomplete_move(self.after))
         };
-        self.is_upgrade()
-            || (self.definitions.keeps_versions() && !self.is_pure_step() && may_move_more())
+        self.is_upgrade() || (!self.is_pure_step() && may_move_more())
     }
 
     /// Whether it changes a field that a move reads.
@@ -149,8 +148,7 @@ impl<'a> Transition<'a> {
     /// The books in which the replaced revision has issued an amount, if their issuers must agree
     /// to this one.
     pub fn amended_issues(&self, model: &Model) -> BTreeSet<String> {
-        let amended =
-            self.before.filter(|_| self.definitions.keeps_versions() && !self.is_agreed_step());
+        let amended = self.before.filter(|_| !self.is_agreed_step());
         let flows = amended.into_iter().flat_map(|before| self.record.flows(before));
         let books = flows
             .filter(|(route, flow)| route.is_issue() && flow.posted > 0)
@@ -191,8 +189,7 @@ impl<'a> Transition<'a> {
         let Some(before) = self.before.filter(|_| self.after.is_cancelled) else { return false };
         let is_unposted =
             |states: &States| states.posted.iter().all(|posted| posted != before.content.state());
-        self.definitions.keeps_versions()
-            && self.terms.keyed.states.as_ref().is_some_and(is_unposted)
+        self.terms.keyed.states.as_ref().is_some_and(is_unposted)
             && self.record.parties(before).iter().any(|party| model.is_member(*party))
             && !self.stated_policy().is_met(&model.everybody(), &before.content)
     }
@@ -298,9 +295,7 @@ impl<'a> Transition<'a> {
     }
 
     fn may_read(&self, target: &Record, linked: &Revision) -> bool {
-        let Some(pinned) =
-            self.definitions.pinned_by(self.terms).filter(|_| self.definitions.keeps_versions())
-        else {
+        let Some(pinned) = self.definitions.pinned_by(self.terms) else {
             return true;
         };
         let first = self.definitions.version(&target.name.record_type, target.revisions[0].version);
@@ -329,7 +324,7 @@ impl<'a> Transition<'a> {
             .moves
             .iter()
             .filter(|rule| rule.each.is_some() && rule.amount == "/amount");
-        self.definitions.keeps_versions() && of_lines.any(has_empty_line) && self.counts_as_new()
+        of_lines.any(has_empty_line) && self.counts_as_new()
     }
 
     /// Whether the type is open for it today.

@@ -9,6 +9,7 @@ use super::{
     definitions::{Book, Control, Definitions, Move, RecordType},
     fields::Fields,
     members::{Org, Role},
+    policy::Policy,
     record::{Record, RecordName},
 };
 
@@ -139,18 +140,12 @@ impl Model {
     /// For several that were just set together. Each must be a valid successor, beside the new
     /// state of the others.
     pub fn flaw_of_definitions(&self, change: &Value) -> Flaw {
-        if self.rules < 5 {
-            return Some("its rules take one definition at a time");
-        }
         let former = self.former_definitions();
         changes::parts(change).into_iter().find_map(|(kind, part)| {
             let name = part["name"].as_str()?;
             let mut others = Definitions::clone(&self.definitions);
-            let beside = |others: Definitions| Self {
-                rules: self.rules,
-                definitions: others.into(),
-                ..Self::default()
-            };
+            let beside =
+                |others: Definitions| Self { definitions: others.into(), ..Self::default() };
             match kind {
                 "set_book" => {
                     others.books.remove(name);
@@ -359,15 +354,8 @@ impl Model {
             (book.assets.is_none() && book.authority.is_none()) || before.issue.is_some();
         first([
             (book.decimals > 18, "it has too many decimals"),
-            (
-                self.definitions.keeps_versions() && before.issue.is_none() && book.issue.is_some(),
-                "it gains an issuer",
-            ),
-            (
-                is_new_issuer
-                    && book.issue.iter().any(|issue| issue.as_issuer(self.rules) != *issue),
-                "a node issues",
-            ),
+            (before.issue.is_none() && book.issue.is_some(), "it gains an issuer"),
+            (is_new_issuer && book.issue.as_ref().is_some_and(Policy::is_node), "a node issues"),
             (handed_over != book, "more than its issuer and its authority change"),
             (book.issue.is_none() && needs_issuer, "anybody could issue"),
             (
@@ -384,24 +372,11 @@ impl Model {
         let new = RecordType::deserialize(change).ok()?;
         let rules = &new.keyed;
         let before = &self.definitions.types.get(name).unwrap_or(&new).keyed;
-        let [old_posted, posted] =
-            [before, rules].map(|rules| rules.states.as_ref().map(|states| &states.posted));
-        let has_other_moves =
-            before.moves != rules.moves || old_posted != posted && !rules.moves.is_empty();
+        let posted = rules.states.as_ref().map(|states| &states.posted);
         let [old_keeper, keeper] = [before, rules]
             .map(|rules| Some(self.definitions.books.get(&rules.moves.first()?.book)?.keeper));
-        let keeps_versions = self.definitions.keeps_versions();
         rules.moves.iter().find_map(|rule| self.flaw_of_move(rule, name, &new)).or(first([
-            (has_other_moves && !keeps_versions, "its records would move other amounts"),
             (old_keeper != keeper, "it gains or loses all moves, or gets another keeper"),
-            (
-                !keeps_versions && new.all_checks().any(|check| check.is_always()),
-                "its rules have no `always`",
-            ),
-            (
-                !keeps_versions && new.all_checks().any(|check| check.adds_months()),
-                "its rules have no `addMonths`",
-            ),
             (before.common != rules.common, "its keys change"),
             (before.private.is_some() && rules.private.is_none(), "it becomes public"),
             (
@@ -451,7 +426,7 @@ impl Model {
                 "an owner could issue more",
             ),
         ])
-        .or(flaw_of_move_options(rule, book, self.rules))
+        .or(flaw_of_move_options(rule, book))
     }
 }
 
@@ -464,15 +439,10 @@ impl Definitions {
         let is_outside = |keeper: Org| people.iter().any(|person| person.organisation != keeper);
         first([
             (
-                self.rules < 5 && (book.authority.is_some() || book.dated),
-                "its rules have no authority or dates",
-            ),
-            (
                 before.authority.is_some() != book.authority.is_some(),
                 "it gains or loses an authority",
             ),
             (before.dated != book.dated, "it gains or loses dates"),
-            (self.rules < 6 && book.unit.is_some(), "its rules have no units"),
             (
                 before.unit.is_some() && book.unit.is_some() && before.unit != book.unit,
                 "its unit changes",
@@ -483,14 +453,10 @@ impl Definitions {
     }
 }
 
-fn flaw_of_move_options(rule: &Move, book: &Book, rules: u32) -> Flaw {
+fn flaw_of_move_options(rule: &Move, book: &Book) -> Flaw {
     let has_payment_option = rule.signed || rule.forced || rule.date.is_some();
     let is_one_sided = rule.from.is_none() || rule.to.is_none();
     first([
-        (
-            rules < 5 && (has_payment_option || rule.when.is_some()),
-            "its rules lack an option of a move",
-        ),
         (rule.needs_authority() && book.authority.is_none(), "its book has no authority"),
         (rule.date.is_some() && !book.dated, "its book has no dates"),
         (rule.forced && (rule.from.is_none() || rule.signed), "a forced move has no certain payer"),

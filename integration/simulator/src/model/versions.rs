@@ -6,19 +6,12 @@ use std::collections::BTreeSet;
 use super::definitions::{Definitions, RecordType};
 
 impl Definitions {
-    /// Whether the rules of version 5 apply: each record then lives under the version of its type
-    /// that was signed.
-    pub fn keeps_versions(&self) -> bool {
-        self.rules >= 5
-    }
-
     /// The oldest first, and the current one last.
     pub fn versions(&self, name: &str) -> impl Iterator<Item = &RecordType> + use<'_> {
         self.earlier.get(name).into_iter().flatten().chain(self.types.get(name))
     }
 
-    /// A number from before the adoption means the first version, and an unknown one the current
-    /// version.
+    /// An unknown number means the current version.
     pub fn version(&self, name: &str, number: u64) -> &RecordType {
         self.versions(name).find(|kept| kept.version >= number).unwrap_or(&self.types[name])
     }
@@ -27,21 +20,18 @@ impl Definitions {
         let is_root = |record_type: &RecordType| {
             record_type.version > 0 || !record_type.keyed.moves.is_empty()
         };
-        let roots = self
-            .types
-            .iter()
-            .filter(|(_, record_type)| self.keeps_versions() && is_root(record_type));
+        let roots = self.types.iter().filter(|(_, record_type)| is_root(record_type));
         let mut versioned: BTreeSet<_> = roots.map(|(root, _)| root.as_str()).collect();
         for _ in &self.types {
             let readers = versioned.clone().into_iter().flat_map(|reader| self.versions(reader));
-            versioned.extend(readers.filter_map(|reader| reader.pinned_type(self.rules)));
+            versioned.extend(readers.filter_map(RecordType::pinned_type));
         }
         versioned.contains(name)
     }
 
     /// The newest version of the linked type that the checks of this version accept.
     pub fn pinned_by(&self, reader: &RecordType) -> Option<u64> {
-        reader.pinned.or(Some(self.types.get(reader.pinned_type(self.rules)?)?.version))
+        reader.pinned.or(Some(self.types.get(reader.pinned_type()?)?.version))
     }
 
     /// Whether a step can still link a record to one of this version, which must therefore stay
@@ -50,29 +40,19 @@ impl Definitions {
         let mut readers = self.types.keys().flat_map(|reader| self.versions(reader));
         readers.any(|reader| {
             reader.links_later()
-                && reader.pinned_type(self.rules) == Some(name)
+                && reader.pinned_type() == Some(name)
                 && self.pinned_by(reader) == Some(version)
         })
-    }
-
-    /// With rules 6, each later link of an earlier version pins what its target is now.
-    pub(super) fn adopt(&mut self, rules: u32) {
-        self.rules = rules;
-        for earlier in self.earlier.values_mut().flatten() {
-            let target = earlier.pinned_type(rules).and_then(|target| self.types.get(target));
-            earlier.pinned = earlier.pinned.or(target.map(|target| target.version));
-        }
     }
 
     /// `before` are the definitions before the whole transaction, which gives no type more than one
     /// version.
     pub(super) fn set_type(&mut self, name: &str, mut new: RecordType, before: &Self) {
         if let Some(old) = before.types.get(name) {
-            let voids_consent = !self.keeps_versions() && new.voids_consent_to(old);
-            if before.is_versioned(name) && new.terms(self.rules) != old.terms(self.rules) {
+            if before.is_versioned(name) && new.terms() != old.terms() {
                 self.begin_version(name, before);
             }
-            new.version = self.types[name].version + u64::from(voids_consent);
+            new.version = self.types[name].version;
         }
         self.earlier
             .get_mut(name)
@@ -95,10 +75,8 @@ impl Definitions {
             kept.take_settings(&current);
             self.earlier.entry(name.into()).or_default().push(kept);
             self.types.insert(name.into(), RecordType { version: old.version + 1, ..current });
-            let readers = before
-                .types
-                .iter()
-                .filter(|(_, reader)| reader.pinned_type(before.rules) == Some(name));
+            let readers =
+                before.types.iter().filter(|(_, reader)| reader.pinned_type() == Some(name));
             due.extend(readers.map(|(reader, _)| reader.as_str()));
         }
     }
@@ -111,10 +89,9 @@ impl RecordType {
         self.all_checks().any(|check| check.reads_link()).then_some(target)
     }
 
-    /// The type whose version it pins: the one that its checks read, and from rules 6 on also the
-    /// one that a step links.
-    pub fn pinned_type(&self, rules: u32) -> Option<&str> {
-        if rules >= 6 && self.links_later() {
+    /// The type whose version it pins: the one that its checks read, or that a step links.
+    pub fn pinned_type(&self) -> Option<&str> {
+        if self.links_later() {
             return self.keyed.references.get("link").map(String::as_str);
         }
         self.read_type()
@@ -126,12 +103,10 @@ impl RecordType {
     }
 
     /// What parties agree to.
-    fn terms(&self, rules: u32) -> Self {
+    fn terms(&self) -> Self {
         let mut terms = Self { revision: None, version: 0, ..self.clone() };
         terms.take_settings(&Self::default());
-        if rules >= 6 {
-            terms.schema.order.clear();
-        }
+        terms.schema.order.clear();
         terms
     }
 
@@ -145,13 +120,5 @@ impl RecordType {
             privacy.readers =
                 current.keyed.private.iter().flat_map(|current| current.readers.clone()).collect();
         }
-    }
-
-    /// Under rules 4.
-    fn voids_consent_to(&self, old: &Self) -> bool {
-        let has_other_rules =
-            self.policy != old.policy || self.keyed != old.keyed || self.checks != old.checks;
-        let has_other_values = self.schema != old.schema && self.all_checks().next().is_some();
-        !self.keyed.moves.is_empty() && (has_other_rules || has_other_values)
     }
 }

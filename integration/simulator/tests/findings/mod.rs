@@ -3,7 +3,7 @@
 
 use minidlt_protocol::{
     bookkeeping::{BookView, Finding, FindingError, FindingProof, SkipReason, Unprovable},
-    types::Hash,
+    types::{Hash, RulesVersion},
 };
 use minidlt_simulator::{
     history::Transaction,
@@ -15,12 +15,12 @@ use serde_json::{Value, json};
 struct Market(Simulation);
 
 impl Market {
-    fn new(rules: u32, dishonest: &[&str]) -> Self {
+    fn new(dishonest: &[&str]) -> Self {
         let mut history: Value =
             serde_json::from_str(include_str!("../../histories/issue-without-issuer.json"))
                 .unwrap();
         let setup = &mut history["setup"];
-        setup["rules"] = json!(rules);
+        setup["rules"] = json!(RulesVersion::LATEST);
         setup["dishonest"] = json!(dishonest);
         let types = &mut setup["definitions"]["types"];
         types["deposit"]["keyed"]["private"]["holders"] = json!(["/from", "/to", "Bank"]);
@@ -98,59 +98,48 @@ fn new_issuer(organisation: &str) -> Value {
 
 #[test]
 fn keeper_that_spends_for_its_hosted_member_is_found_and_no_proof_can_be_bent() {
-    for rules in [4, 5] {
-        let mut market = Market::new(rules, &["Bank"]);
-        market.commit("Bank", json!({"Host": "Bank"}));
-        market.commit("Bank", deposit("D1", "Shop"));
-        let fee = json!({"Create": {"from": "Shop", "to": "Bank", "amount": 1}});
-        market.commit("Bank", edit("payment", "P1", fee, json!([])));
-        let agreed =
-            market.commit("Bank", edit("payment", "P1", json!({"Set": {"amount": 2}}), json!([])));
-        let theft = market.commit(
-            "Bank",
-            edit("payment", "P1", json!({"Set": {"amount": 90}}), json!(["NoNeeds"])),
-        );
-        market.commit("Farm", json!({"Host": "Farm"}));
+    let mut market = Market::new(&["Bank"]);
+    market.commit("Bank", json!({"Host": "Bank"}));
+    market.commit("Bank", deposit("D1", "Shop"));
+    let fee = json!({"Create": {"from": "Shop", "to": "Bank", "amount": 1}});
+    market.commit("Bank", edit("payment", "P1", fee, json!([])));
+    let agreed =
+        market.commit("Bank", edit("payment", "P1", json!({"Set": {"amount": 2}}), json!([])));
+    let theft = market
+        .commit("Bank", edit("payment", "P1", json!({"Set": {"amount": 90}}), json!(["NoNeeds"])));
+    market.commit("Farm", json!({"Host": "Farm"}));
 
-        let (findings, _) = market.audit(Org::Mill);
-        let [finding] = &findings[..] else { panic!("{findings:?}") };
-        assert_eq!(finding.transaction, theft);
-        assert!(
-            finding.message.starts_with("lacks the signature of submitter of Shop"),
-            "{finding}"
-        );
-        assert_eq!(market.audit(Org::Shop).0, findings);
-        assert_eq!(market.audit(Org::Farm).0, []);
+    let (findings, _) = market.audit(Org::Mill);
+    let [finding] = &findings[..] else { panic!("{findings:?}") };
+    assert_eq!(finding.transaction, theft);
+    assert!(finding.message.starts_with("lacks the signature of submitter of Shop"), "{finding}");
+    assert_eq!(market.audit(Org::Shop).0, findings);
+    assert_eq!(market.audit(Org::Farm).0, []);
 
-        let proof = market.prove(finding).unwrap();
-        let genesis = &market.0.world.network.chain.genesis;
-        assert_eq!(proof.verify(genesis).unwrap().breach.to_string(), finding.message);
-        let refusal = |bend: &dyn Fn(&mut FindingProof)| {
-            let mut bent = proof.clone();
-            bend(&mut bent);
-            bent.verify(genesis).unwrap_err().to_string()
-        };
-        for key in ["book/cash", "record-type/payment", "organisation/Shop", "rules/version"] {
-            assert!(
-                refusal(&|proof| proof.definitions.retain(|entry| entry.key != key)).contains(key)
-            );
-        }
-        assert!(
-            refusal(&|proof| proof.definitions[0].value = None).starts_with("definitions: proof")
-        );
-        assert!(refusal(&|proof| proof.contents.reverse()).starts_with("contents:"));
-        assert!(refusal(&|proof| proof.earlier.reverse()).starts_with("earlier:"));
-
-        let mut slander = finding.clone();
-        slander.transaction = agreed;
-        slander.record = agreed;
-        assert!(matches!(market.prove(&slander), Err(Unprovable::Invalid(FindingError::NoBreach))));
+    let proof = market.prove(finding).unwrap();
+    let genesis = &market.0.world.network.chain.genesis;
+    assert_eq!(proof.verify(genesis).unwrap().breach.to_string(), finding.message);
+    let refusal = |bend: &dyn Fn(&mut FindingProof)| {
+        let mut bent = proof.clone();
+        bend(&mut bent);
+        bent.verify(genesis).unwrap_err().to_string()
+    };
+    for key in ["book/cash", "record-type/payment", "organisation/Shop", "rules/version"] {
+        assert!(refusal(&|proof| proof.definitions.retain(|entry| entry.key != key)).contains(key));
     }
+    assert!(refusal(&|proof| proof.definitions[0].value = None).starts_with("definitions: proof"));
+    assert!(refusal(&|proof| proof.contents.reverse()).starts_with("contents:"));
+    assert!(refusal(&|proof| proof.earlier.reverse()).starts_with("earlier:"));
+
+    let mut slander = finding.clone();
+    slander.transaction = agreed;
+    slander.record = agreed;
+    assert!(matches!(market.prove(&slander), Err(Unprovable::Invalid(FindingError::NoBreach))));
 }
 
 #[test]
 fn finding_beyond_the_first_100_can_be_looked_up_and_is_listed_for_a_new_holder() {
-    let mut market = Market::new(5, &["Bank", "Farm"]);
+    let mut market = Market::new(&["Bank", "Farm"]);
     // The checkers expect each finding in the list, so these issues go straight to the network.
     let mut forge = |number: usize, to: &str| {
         let change = json!({"Create": {"to": to, "amount": 0}});
@@ -181,39 +170,31 @@ fn finding_beyond_the_first_100_can_be_looked_up_and_is_listed_for_a_new_holder(
 
 #[test]
 fn rebuilt_books_judge_by_the_issuers_and_members_of_the_time() {
-    for rules in [4, 5] {
-        let mut market = Market::new(rules, &[]);
-        market.commit("Bank", deposit("D1", "Farm"));
-        market.commit("Depot", new_issuer("Farm"));
-        market.commit("Bank", deposit("D2", "Farm"));
-        market.commit("Farm", new_issuer("Mill"));
-        market.commit("Bank", json!({"Remove": "Farm"}));
-        assert_eq!(market.audit(Org::Mill), (vec![], vec![]));
-    }
+    let mut market = Market::new(&[]);
+    market.commit("Bank", deposit("D1", "Farm"));
+    market.commit("Depot", new_issuer("Farm"));
+    market.commit("Bank", deposit("D2", "Farm"));
+    market.commit("Farm", new_issuer("Mill"));
+    market.commit("Bank", json!({"Remove": "Farm"}));
+    assert_eq!(market.audit(Org::Mill), (vec![], vec![]));
 }
 
 #[test]
-fn issue_that_waits_while_the_issuer_changes_is_listed_under_rules_4_and_found_under_rules_5() {
-    for rules in [4, 5] {
-        let mut market = Market::new(rules, &["Bank"]);
-        market.commit("Bank", deposit("D1", "Farm"));
-        market.submit("Bank", deposit("D2", "Farm"), json!("NextBlock"));
-        market.perform(json!({"Stop": "Bank"}));
-        market.commit("Depot", new_issuer("Mill"));
-        market.perform(json!({"Start": "Bank"}));
-        market.commit("Mill", json!({"Host": "Mill"}));
-        let (findings, skipped) = market.audit(Org::Mill);
-        if rules == 4 {
-            assert_eq!((findings, skipped), (vec![], vec![SkipReason::ChangedDefinitions]));
-        } else {
-            assert!(findings[0].message.contains("admin of Mill"), "{findings:?}");
-        }
-    }
+fn issue_that_waits_while_the_issuer_changes_is_found() {
+    let mut market = Market::new(&["Bank"]);
+    market.commit("Bank", deposit("D1", "Farm"));
+    market.submit("Bank", deposit("D2", "Farm"), json!("NextBlock"));
+    market.perform(json!({"Stop": "Bank"}));
+    market.commit("Depot", new_issuer("Mill"));
+    market.perform(json!({"Start": "Bank"}));
+    market.commit("Mill", json!({"Host": "Mill"}));
+    let (findings, _) = market.audit(Org::Mill);
+    assert!(findings[0].message.contains("admin of Mill"), "{findings:?}");
 }
 
 /// Farm has reserved 10 for the keeper, until an order is done that Mill does not read.
 fn market_with_escrow() -> Market {
-    let mut market = Market::new(5, &["Bank"]);
+    let mut market = Market::new(&["Bank"]);
     market.commit("Bank", deposit("D1", "Farm"));
     market.commit(
         "Bank",

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use crate::{
-    model::{ContentName, Effect, Entry, Extract, Model, Org},
+    model::{ContentName, Effect, Entry, Extract, Model, Org, Root},
     world::World,
 };
 
@@ -124,7 +124,7 @@ impl<'a> Auditor<'a> {
         match extract.restated() {
             Some(replacement) => self.holds(&replacement.content).then_some(&replacement.effect),
             None if self.can_recompute(extract) => Some(&extract.truth),
-            None if extract.is_marked_empty() && extract.original.effect == Effect::default() => {
+            None if extract.root == Root::Mark && extract.original.effect == Effect::default() => {
                 Some(&extract.original.effect)
             }
             None => self.holds(&extract.original.content).then_some(&extract.original.effect),

@@ -42,15 +42,15 @@ impl Findings {
         let origin = &record.current().origin;
         let has_changed =
             model.definitions_since(origin).any(|earlier| *earlier != *origin.definitions);
-        let is_outdated = model.rules > 4
-            && (has_changed || record.holders().iter().any(|holder| !model.is_member(*holder)));
+        let is_outdated =
+            has_changed || record.holders().iter().any(|holder| !model.is_member(*holder));
         let transition = record.last_transition();
         // The simulated author adds a document after it has worked out the step's `needs`.
         let may_have_wrong_needs = transition.adds_document_beyond_step();
         if is_outdated || may_have_wrong_needs || transition.names_cancelled_record(model) {
             self.doubtful.insert(origin.id.clone());
         }
-        if model.rules > 4 && transition.reference_to_cancelled_target(model).is_some() {
+        if transition.reference_to_cancelled_target(model).is_some() {
             self.new_breaches.push((
                 custody.id.clone(),
                 Promise::Consent.violation(CANCELLED_TARGET, &record.name),
@@ -65,9 +65,7 @@ impl Findings {
 
         for violation in violations {
             self.doubtful.insert(origin.id.clone());
-            if violation.fault.is_none()
-                && (violation.promise == Promise::Consent || violation.summary == MISFIT)
-            {
+            if violation.promise == Promise::Consent || violation.summary == MISFIT {
                 self.new_breaches.push((custody.id.clone(), violation));
             }
         }
@@ -145,13 +143,13 @@ fn is_listed_with_cause(auditor: &Auditor<'_>, report: &Report, entry: &Entry) -
     lists.any(|list| {
         let has_cause = match list.reason {
             SkipReason::Joined => entry.previous.iter().any(|previous| !auditor.holds(previous)),
-            SkipReason::References if model.rules > 4 => {
+            SkipReason::References => {
                 let transition = model.records[entry.record].last_transition();
                 let field = transition.reference_to_cancelled_target(model).unwrap_or("link");
                 let targets = transition.targets(field, model);
                 targets.len() != 1 || targets.iter().any(|(target, _)| target.tag.is_some())
             }
-            _ => model.rules < 5,
+            _ => false,
         };
         has_cause && list.transactions.iter().any(|id| id.to_string() == entry.transaction)
     })

@@ -87,7 +87,7 @@ impl Replay {
     /// It changes no balance, so only the entries show it. The extract must not be posted yet.
     fn has_uncovered_self_payment(&self, extract: &Extract) -> bool {
         extract.entries.iter().enumerate().any(|(position, entry)| {
-            let movements = Movement::all([&entry.flows], extract.rules);
+            let movements = Movement::all([&entry.flows]);
             let mut own = movements
                 .iter()
                 .filter(|movement| movement.is_to_itself && extract.has(&movement.account));
@@ -150,7 +150,7 @@ fn netting_groups(extract: &Extract) -> Vec<Vec<Movement>> {
     for transaction in
         movements.chunk_by(|movement, next| transaction_of(movement) == transaction_of(next))
     {
-        if extract.rules < 5 || transaction.iter().any(Movement::prevents_netting) {
+        if transaction.iter().any(Movement::prevents_netting) {
             groups.extend([mem::take(&mut netted), transaction.to_vec()]);
         } else {
             netted.extend_from_slice(transaction);

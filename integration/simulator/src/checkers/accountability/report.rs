@@ -8,7 +8,7 @@ use minidlt_sandbox::Result;
 
 use super::auditor::Auditor;
 use crate::{
-    model::{Entry, Extract, Org, Root, is_circular},
+    model::{Entry, Extract, Org, is_circular},
     violation::{Promise::Accountability, Violation},
     world::convert,
 };
@@ -66,10 +66,9 @@ impl Auditor<'_> {
             return Some(self.violation("an audit has the wrong scope", detail));
         }
         let is_gap = |extract: &Extract| {
-            let is_valid_mark = extract.root != Root::Mark || self.model.rules > 4;
             let is_awaited =
                 self.awaits_for_former_tenant(extract) && !self.holds(&extract.original.content);
-            extract.is_false() || !is_valid_mark || is_awaited || self.sees(extract).is_none()
+            extract.is_false() || is_awaited || self.sees(extract).is_none()
         };
         // False lines may cancel out, and the model sees only their sum. A node reports only its
         // first difference.

@@ -21,14 +21,8 @@ pub(super) fn check_commit(commit: &Commit, model: &Model) -> Option<Violation> 
     let owner = commit.extracts.first()?.organisation;
     let signers = &commit.origin.signers;
     let mut required = vec![keeper.member(Role::Peer), owner.member(Role::Admin)];
-    required.extend(
-        book.issue
-            .iter()
-            .flat_map(|issue| issue.as_issuer(model.rules).members(&Fields::default())),
-    );
-    let summary = if model.rules < 5 {
-        "a restatement is committed under older rules"
-    } else if signers[0] != keeper.member(Role::Admin) {
+    required.extend(book.issue.iter().flat_map(|issue| issue.members(&Fields::default())));
+    let summary = if signers[0] != keeper.member(Role::Admin) {
         "a restatement is not by an admin of the keeper"
     } else if required
         .iter()

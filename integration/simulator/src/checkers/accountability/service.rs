@@ -49,7 +49,7 @@ impl Forecast {
     }
 
     fn movements(&self) -> Vec<Movement> {
-        Movement::all(self.entries.iter().map(|entry| &entry.flows), self.model.rules)
+        Movement::all(self.entries.iter().map(|entry| &entry.flows))
     }
 
     fn breaks_rules(&self) -> bool {
@@ -63,11 +63,8 @@ impl Forecast {
             || self.upgrades_sold_asset()
     }
 
-    /// Those that a keeper must look at, from rules 6 on.
+    /// Those that a keeper must look at.
     fn upgraded_assets(&self) -> Vec<UpgradedAsset<'_>> {
-        if self.model.rules < 6 {
-            return Vec::new();
-        }
         let records: Vec<_> = self.records().collect();
         UpgradedAsset::all(&records, &self.model)
     }
@@ -87,8 +84,7 @@ impl Forecast {
         self.entries.iter().map(|entry| &self.model.records[entry.record])
     }
 
-    /// Whether something has happened since the endorsement for which a keeper refuses it from
-    /// rules 5 on.
+    /// Whether something has happened since the endorsement for which a keeper refuses it.
     fn fails_recheck(&self) -> bool {
         let model = &self.model;
         let fails = |record: &Record| {
@@ -121,11 +117,11 @@ impl Forecast {
                 || transition.has_unreadable_link(author, model)
                 || transition.terms.keyed.references.keys().any(has_lost)
         };
-        model.rules >= 5 && self.records().any(fails)
+        self.records().any(fails)
     }
 
-    /// From rules 5 on, the keeper also needs the targets, the files for a joining holder, and the
-    /// secrets of purged keys.
+    /// The keeper also needs the targets, the files for a joining holder, and the secrets of purged
+    /// keys.
     fn awaits_recheck(&self, world: &World) -> bool {
         let model = &self.model;
         let needs = |record: &Record, kind: &ItemKind| match kind {
@@ -145,13 +141,10 @@ impl Forecast {
         let lacking = world.network.nodes[&self.keeper.name()].vault.lacking();
         let mut positions =
             lacking.iter().filter_map(|id| model.inventory.positions.get(&id.record.to_string()));
-        model.rules >= 5
-            && positions.any(|at| {
-                self.records().any(|record| needs(record, &model.inventory.items[*at].kind))
-            })
+        positions
+            .any(|at| self.records().any(|record| needs(record, &model.inventory.items[*at].kind)))
     }
 
-    /// Before rules 5, it is enough that their owner holds a record.
     fn needs_blocked_accounts(&self, world: &World) -> Result<bool> {
         for UpgradedAsset { account, .. } in self.upgraded_assets() {
             let blocked = world.blocked(&account.book, self.keeper)?;
@@ -167,9 +160,6 @@ impl Forecast {
                 let mut needed: Vec<_> =
                     flows.flat_map(|(route, change)| route.owners(*change, self.keeper)).collect();
                 needed.extend(entry.asset.as_ref().map(|_| self.keeper));
-                if self.model.rules < 5 {
-                    needed.extend(record.holders().iter().chain(&entry.earlier_holders));
-                }
                 if world.blocked(book, self.keeper)?.iter().any(|owner| needed.contains(owner)) {
                     return Ok(true);
                 }
@@ -235,7 +225,7 @@ pub fn check_netting(
     let mut results = block.results.iter().skip(1);
     let are_refused = results
         .all(|result| result.details().iter().any(|error| error.code == "refused-by-keeper"));
-    if model.rules < 5 || block.transactions.len() < 3 || !are_refused {
+    if block.transactions.len() < 3 || !are_refused {
         return Ok(None);
     }
     let mut ring: Option<Forecast> = None;

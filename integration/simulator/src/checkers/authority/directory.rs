@@ -65,10 +65,8 @@ pub fn subject(change: &Value) -> Option<String> {
 }
 
 /// Whether a request to join only replaces a lost recovery key.
-pub fn replaces_recovery_key(request: &Value, rules: u32) -> bool {
-    rules >= 5
-        && request["moves"] == true
-        && request["next_recovery_key"] == request["recovery_key"]
+pub fn replaces_recovery_key(request: &Value) -> bool {
+    request["moves"] == true && request["next_recovery_key"] == request["recovery_key"]
 }
 
 impl Signer {
@@ -167,7 +165,7 @@ impl Directory {
         }
     }
 
-    pub fn apply(&mut self, kind: &str, change: &Value, rules: u32) -> Option<()> {
+    pub fn apply(&mut self, kind: &str, change: &Value) -> Option<()> {
         let organisation = text(&change["organisation"]);
         let name = text(&change["name"]);
         match kind {
@@ -206,20 +204,20 @@ impl Directory {
                 self.set_standing(organisation_of(&admin), "suspended", |user| user.has("admin"));
                 self.appoint(admin, &change["request"]["public_key"]);
             }
-            "join" => self.join(&change["request"], rules),
+            "join" => self.join(&change["request"]),
             _ => {}
         }
         Some(())
     }
 
-    fn join(&mut self, request: &Value, rules: u32) {
+    fn join(&mut self, request: &Value) {
         let name = text(&request["organisation"]);
         let organisation = self.organisations.entry(name.into()).or_default();
         organisation.votes |= request["votes"] == true;
         organisation.recovery_key =
             request.get("next_recovery_key").unwrap_or(&request["recovery_key"]).clone();
         organisation.requested = request["created"].as_u64();
-        if replaces_recovery_key(request, rules) {
+        if replaces_recovery_key(request) {
             return;
         }
         organisation.ca = text(&request["first_node"]["ca"]).into();

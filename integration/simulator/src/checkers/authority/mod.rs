@@ -46,7 +46,6 @@ struct Case<'a> {
     /// Null for edits and decisions, which other checkers read.
     operation: Value,
     before_block: &'a Directory,
-    rules: u32,
     world: &'a World,
 }
 
@@ -73,13 +72,7 @@ impl Authority {
                     Effect::Revise { .. } | Effect::Decide(_) => Value::Null,
                     _ => json!(transaction.body()?.operation),
                 };
-                let case = Case {
-                    transaction,
-                    operation,
-                    before_block,
-                    rules: block.header.rules.get(),
-                    world,
-                };
+                let case = Case { transaction, operation, before_block, world };
                 if let Err(summary) = case.check_keys().and_then(|()| self.judge(&case)) {
                     let detail = format!(
                         "signed by {} in block {}",
@@ -102,20 +95,15 @@ impl Authority {
             approves("organisations") && (predecessor.without.is_empty() || approves("orderers"));
         for node in &predecessor.without {
             let change = json!({"node": node, "standing": "suspended"});
-            Arc::make_mut(&mut self.directory).apply(
-                "change_node",
-                &change,
-                predecessor.last.header.rules.get(),
-            );
+            Arc::make_mut(&mut self.directory).apply("change_node", &change);
         }
         require(is_approved, "a policy of the network is not met")
     }
 
     fn judge(&mut self, case: &Case<'_>) -> Verdict {
-        let Case { transaction, before_block, rules, .. } = *case;
+        let Case { transaction, before_block, .. } = *case;
         let all: Vec<_> = transaction.signed_by().map(ToString::to_string).collect();
-        let of_record =
-            Signatures { directory: before_block, author: &all[0], signers: &all, rules };
+        let of_record = Signatures { directory: before_block, author: &all[0], signers: &all };
         if matches!(transaction.effect, Effect::Records { .. } | Effect::Revise { .. }) {
             of_record.author_has(&["submitter"])?;
         }
@@ -147,7 +135,7 @@ impl Authority {
                 has_author?;
                 signatures.permit_change(kind, change)?;
                 case.check_request(kind, change, directory)?;
-                Arc::make_mut(&mut self.directory).apply(kind, change, rules);
+                Arc::make_mut(&mut self.directory).apply(kind, change);
                 self.note_revision(kind, change)
             }),
             _ => Ok(()),

@@ -19,7 +19,6 @@ pub struct Signatures<'a> {
     pub author: &'a str,
     /// With the author.
     pub signers: &'a [String],
-    pub rules: u32,
 }
 
 impl Signatures<'_> {
@@ -137,7 +136,7 @@ impl Signatures<'_> {
             member.requested < request["created"].as_u64(),
             "a superseded request takes effect",
         )?;
-        if replaces_recovery_key(request, self.rules) {
+        if replaces_recovery_key(request) {
             return self.author_is_of(name).and(self.approve("organisations"));
         }
         if let Some(host) = request["host"].as_str() {

@@ -7,7 +7,7 @@ use super::census::{Census, Site};
 use crate::{
     history::{Action, CustodyAction, Request, RowChange, Timing, Transaction},
     model::Org,
-    violation::{KnownFault, Promise, Violation},
+    violation::{Promise, Violation},
 };
 
 #[derive(Clone, Default)]
@@ -69,10 +69,7 @@ impl Durability {
                 }
             }
         }
-        let violations = missing
-            .into_iter()
-            .filter_map(|(position, site)| self.check_missing(position, site, census));
-        violations.min_by_key(|violation| violation.fault)
+        missing.into_iter().find_map(|(position, site)| self.check_missing(position, site, census))
     }
 
     fn check_missing(
@@ -87,17 +84,7 @@ impl Durability {
                 && members.iter().any(|member| census.is_for(position, *member))
         };
         census.sites.iter().find(|other| is_source(other))?;
-        let violation = broken("a content does not come back", position, site, census)?;
-        let rules_of_bare_share = |member: &Org| {
-            census.model.inventory.bare_shares.get(&(census.item(position).id.clone(), *member))
-        };
-        let entitled = site.members.iter().filter(|member| census.is_for(position, **member));
-        let rules: Option<Vec<&u32>> = entitled.map(rules_of_bare_share).collect();
-        // Adopting later rules does not bring the signature back.
-        Some(match rules.into_iter().flatten().max() {
-            Some(rules) => violation.caused_by(Some(KnownFault::ValidatorStripsShare), *rules),
-            None => violation,
-        })
+        broken("a content does not come back", position, site, census)
     }
 
     pub fn check_action(&mut self, action: &Action, census: &Census<'_>) -> Option<Violation> {

@@ -103,7 +103,7 @@ impl<'a> RefusedEdit<'a> {
     fn keeper_lacks(&self, position: usize) -> bool {
         let model = self.census.model;
         let keeper = model.definitions.keeper_of(&self.row.record.record_type);
-        model.rules >= 5 && keeper.is_some_and(|keeper| self.census.lacks(position, keeper))
+        keeper.is_some_and(|keeper| self.census.lacks(position, keeper))
     }
 
     /// A keeper that does not find a target cannot tell whether a missing record is the one.
@@ -167,8 +167,7 @@ impl<'a> RefusedEdit<'a> {
             .iter()
             .flat_map(|content| ["from", "to", "lines"].map(|field| content.0.get(field)));
         let accounts: BTreeSet<_> = accounts.map(|account| json!(account).to_string()).collect();
-        model.rules < 5
-            || accounts.iter().any(|account| account.contains(party.as_str()))
+        accounts.iter().any(|account| account.contains(party.as_str()))
             || moves
                 .iter()
                 .flat_map(|rule| rule.from.iter().chain(&rule.to))

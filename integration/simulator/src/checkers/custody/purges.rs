@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::census::describe;
 use crate::{
     model::{Commit, ItemKind, Model, Org, Record, organisations},
-    violation::{KnownFault, Promise::Durability, Violation},
+    violation::{Promise::Durability, Violation},
     world::World,
 };
 
@@ -74,15 +74,10 @@ impl PurgeConsent {
             losers.extend(bound.filter(|holder| self.erased.insert((*holder, position))));
         }
         for loser in losers.into_iter().filter(is_ignored) {
-            let is_known = !current.contains(&loser) || meets_policy == Some(true);
-            let violation = Durability.violation(
+            violations.push(Durability.violation(
                 "a holder loses its copy without the consent of its admin",
                 format!("{loser}, by the purge of {}", describe(item, model)),
-            );
-            violations.push(
-                violation
-                    .caused_by(is_known.then_some(KnownFault::PurgeWithoutHolder), model.rules),
-            );
+            ));
         }
         violations
     }

@@ -85,10 +85,6 @@ pub fn check_outcome(
         give_up(FILTERS, "one owner has forged a second record with the same key and holders");
         return None;
     }
-    if model.rules < 5 && has_ambiguous_link(model) {
-        give_up(FILTERS, "under rules 4, a link to one of two namesakes cannot be read");
-        return None;
-    }
 
     let summary = "a namesake stops a run over a filter";
     if let Err(Error::Refusal(objection)) = result
@@ -104,11 +100,9 @@ pub fn check_outcome(
 
 /// No row can tell such records apart. They exist only if each holder that endorsed them is dishonest.
 fn has_forged_duplicate(model: &Model) -> bool {
-    // From rules 5 on, a name means a purged record only if there is no other.
-    let counts_purged = model.rules < 5;
-
+    // A name means a purged record only if there is no other.
     let mut seen = BTreeSet::new();
-    for record in model.records.iter().filter(|record| counts_purged || !record.is_purged()) {
+    for record in model.records.iter().filter(|record| !record.is_purged()) {
         // A changed key may be that of another record.
         if record.current().content.text("/id") != Some(&record.name.key) {
             return true;
@@ -123,12 +117,6 @@ fn has_forged_duplicate(model: &Model) -> bool {
         }
     }
     false
-}
-
-fn has_ambiguous_link(model: &Model) -> bool {
-    let mut targets =
-        model.records.iter().flat_map(|record| record.last_transition().targets("link", model));
-    targets.any(|(target, _)| model.is_ambiguous(&target.name))
 }
 
 /// Whichever record the user has meant, one key cannot stand for two.

@@ -3,8 +3,8 @@
 //! A history with private books and honest keepers gets a public twin. That must accept all that
 //! the history commits, and refuse all that it refuses, unless private books cannot express the
 //! edit. The twin ends when it cannot follow: at a restatement, at a private revision that repeats
-//! its content, at a link that no keeper vouches for, at netted transactions that cannot become
-//! one, or at a known fault.
+//! its content, at a link that no keeper vouches for, or at netted transactions that cannot become
+//! one.
 
 mod namesakes;
 mod private_edit;
@@ -12,21 +12,17 @@ mod twin;
 
 use std::{iter, sync::Arc};
 
-use minidlt_protocol::{
-    rows::Objection,
-    state::{self, RecordReader as _},
-    transaction::Transaction,
-};
+use minidlt_protocol::{rows::Objection, state, transaction::Transaction};
 use minidlt_sandbox::{CommittedBlock, Error, Result};
 
 pub(super) use self::private_edit::edited;
 use self::{private_edit::PrivateEdit, twin::Twin};
-use super::{consent::with_removed_peers, conservation::read_book};
+use super::conservation::read_book;
 use crate::{
     coverage::{give_up, judge},
     history::{Action, Request, Timing},
-    model::{Model, Origin, Policy, Record, Revision},
-    violation::{KnownFault, Promise, Violation},
+    model::{Model, Origin, Record, Revision},
+    violation::{Promise, Violation},
     world::{World, convert},
 };
 
@@ -110,8 +106,7 @@ fn follow(
             block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok());
         let accepted: Vec<_> = accepted.map(|(transaction, _)| &***transaction).collect();
         let mut rest = accepted.iter().copied().peekable();
-        let may_be_netted = block.header.rules.get() >= 5
-            && accepted.iter().filter(|other| other.needs_decision()).count() > 1;
+        let may_be_netted = accepted.iter().filter(|other| other.needs_decision()).count() > 1;
         while let Some(transaction) = rest.next() {
             if transaction.restatement().is_some() {
                 return Ok(Some(Ending::CannotFollow("a book was restated")));
@@ -178,12 +173,7 @@ fn follow(
                     let detail = format!("{}: {}", first.name, refusal.detail);
                     let violation =
                         Promise::OneMeaning.violation("only private books accept an edit", detail);
-                    let cause = revised.iter().find_map(|(record, revision)| {
-                        cause_of_acceptance(transaction, record, revision, &refusal, world, model)
-                    });
-                    return Ok(Some(Ending::Violation(
-                        violation.caused_by(cause, revised[0].1.origin.definitions.rules),
-                    )));
+                    return Ok(Some(Ending::Violation(violation)));
                 }
                 other => other?,
             }
@@ -213,12 +203,10 @@ fn follow_netted(
     }
 }
 
-/// Only a private record can be signed again unchanged: that is how it gives up the veto of
-/// rules 4.
+/// Only a private record can be signed again unchanged.
 fn is_renewal((record, revision): &(&Record, &Revision)) -> bool {
     let before = revision.replaces.checked_sub(1).map(|index| &record.revisions[index]);
-    revision.origin.definitions.rules >= 5
-        && before.is_some_and(|before| before.content == revision.content)
+    before.is_some_and(|before| before.content == revision.content)
 }
 
 /// Whether the twin needs a record. Nothing depends on deals, which often have namesakes.
@@ -241,13 +229,11 @@ fn revised_by<'a>(id: &str, model: &'a Model) -> Vec<(&'a Record, &'a Revision)>
 fn has_loose_link(record: &Record, revision: &Revision, model: &Model) -> bool {
     let Origin { definitions, signers, .. } = &*revision.origin;
     let transition = record.transition_in(revision.replaces, definitions);
-    let Some(target_type) =
-        transition.terms.keyed.references.get("link").filter(|_| definitions.rules >= 5)
-    else {
+    let Some(target_type) = transition.terms.keyed.references.get("link") else {
         return false;
     };
     let is_trusted = definitions.types[target_type].keyed.private.is_some()
-        && transition.terms.pinned_type(definitions.rules).is_none()
+        && transition.terms.pinned_type().is_none()
         && transition.kept_target("link", signers[0].organisation, model).is_none();
     let has_raced = |target: &Record| {
         target.revisions.iter().any(|other| transition.is_concurrent(target, other))
@@ -257,59 +243,6 @@ fn has_loose_link(record: &Record, revision: &Revision, model: &Model) -> bool {
     is_trusted
         || outlives_target
         || transition.targets("link", model).iter().any(|(target, _)| has_raced(target))
-}
-
-/// Up to rules 4, holders check an edit when they endorse it, and only against the records that
-/// they share with its author.
-fn cause_of_acceptance(
-    transaction: &Transaction,
-    record: &Record,
-    revision: &Revision,
-    refusal: &Objection,
-    world: &World,
-    model: &Model,
-) -> Option<KnownFault> {
-    let signers = &revision.origin.signers;
-    for book in record.type_of(revision).keyed.moves.iter().map(|rule| &rule.book) {
-        let mut issuers = model.issuers_since(book, &revision.origin);
-        let has_signed = |issuer: &Option<Policy>| {
-            issuer.iter().all(|policy| policy.is_met(signers, &revision.content))
-        };
-        let is_about_signers =
-            refusal.detail.contains("is not met") || refusal.detail.contains("issue in book");
-        let Some(Some(issuer)) =
-            issuers.next().filter(|issuer| is_about_signers && !has_signed(issuer))
-        else {
-            continue;
-        };
-        if issuer.is_met(&with_removed_peers(revision, model), &revision.content) {
-            return Some(KnownFault::PeerIssuesForAnyone);
-        }
-        if issuers.any(has_signed) {
-            return Some(KnownFault::FormerIssuerIssues);
-        }
-    }
-    let is_later = |revision: &Revision| {
-        let committed = convert(&revision.origin.id)
-            .ok()
-            .and_then(|id| world.network.chain.state.committed(&id).ok()?);
-        committed.is_some_and(|committed| committed.created >= transaction.created)
-    };
-    let author = signers.first()?.organisation;
-    // After a purge, the author can take a namesake for the target.
-    let is_unseen = |target: &Record| {
-        model.namesakes(&target.name).any(Record::is_purged)
-            || is_later(target.current())
-            || (target.tag.is_some() && !target.holders().contains(&author))
-    };
-    let transition = record.transition_in(revision.replaces, &revision.origin.definitions);
-    let mut blamed =
-        transition.terms.keyed.references.keys().filter(|field| refusal.detail.contains(*field));
-    let is_unchecked = blamed.any(|field| {
-        !model.has_honest_node(author)
-            || transition.targets(field, model).iter().any(|(target, _)| is_unseen(target))
-    });
-    is_unchecked.then_some(KnownFault::PrivateReferenceUnchecked)
 }
 
 /// The checker of promise 1 compares the private books with the same model.
@@ -365,10 +298,5 @@ fn check_refusal(
     {
         return Ok(None);
     }
-    let violation =
-        Promise::OneMeaning.violation("only public books accept an edit", &refusal.detail);
-    Ok(Some(
-        violation
-            .caused_by(edits.iter().find_map(|edit| edit.cause_of(refusal, model)), model.rules),
-    ))
+    Ok(Some(Promise::OneMeaning.violation("only public books accept an edit", &refusal.detail)))
 }

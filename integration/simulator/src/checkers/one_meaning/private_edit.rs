@@ -2,12 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_protocol::rows::Objection;
-
 use crate::{
     history::{Request, Row, RowChange, Transaction},
     model::{Fields, Model, Org, Origin, Record, Revision, Route},
-    violation::KnownFault,
 };
 
 pub(super) struct PrivateEdit {
@@ -67,18 +64,17 @@ impl PrivateEdit {
     }
 
     /// An author names only the private records that it has, and the assets of which the payer has
-    /// an amount. From rules 5 on, the keeper reads a link in its place.
+    /// an amount. The keeper reads a link in its place.
     fn can_name_targets(&self, model: &Model) -> bool {
         let transition = self.record.last_transition();
-        if model.rules >= 5 && transition.has_unreadable_link(self.author, model) {
+        if transition.has_unreadable_link(self.author, model) {
             return false;
         }
         if ["link", "lot"].iter().any(|field| self.sets(field) && self.has_several(field, model)) {
             return false;
         }
 
-        let reads_link = model.rules < 5 && transition.reads_link();
-        let lacks_link = self.lacks("link", model) && (reads_link || self.sets("link"));
+        let lacks_link = self.lacks("link", model) && self.sets("link");
         let lacks_lot = self.lacks("lot", model) && self.sets("lot");
         !lacks_link && (!lacks_lot || self.has_bought_lot(model))
     }
@@ -115,17 +111,6 @@ impl PrivateEdit {
                 content.text("/from") == Some(&account.name)
                     && content.text("/lot") == Some(&account.asset)
             })
-    }
-
-    pub fn cause_of(&self, refusal: &Objection, model: &Model) -> Option<KnownFault> {
-        let reads_link = self.record.last_transition().reads_link();
-        if refusal.kind == "ambiguous-key" && reads_link && self.has_several("link", model) {
-            return Some(KnownFault::NamesakeStopsStep);
-        }
-
-        let is_stuck =
-            refusal.kind == "bad-reference" && self.lacks("lot", model) && self.sets("lot");
-        is_stuck.then_some(KnownFault::BoughtAssetStuck)
     }
 }
 

@@ -30,6 +30,7 @@ impl Twin {
             rules,
             definitions: Definitions::default(),
             dishonest: [].into(),
+            trusted: [].into(),
         })?;
         let mut twin = Self { source: world.network.chain.registry.clone(), world };
         twin.adopt(&original.network.chain.registry, original);

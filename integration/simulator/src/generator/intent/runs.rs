@@ -73,10 +73,6 @@ impl Generator {
         _: &World,
         model: &Model,
     ) -> Option<Action> {
-        if !model.definitions.keeps_versions() {
-            return None;
-        }
-
         let record = self.subject(model, |record| !record.current().consent.is_empty())?;
         let mut actions = Vec::new();
         if !is_outdated(record, model) {

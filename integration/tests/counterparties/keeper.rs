@@ -67,10 +67,6 @@ impl Example {
     }
 }
 
-fn securities(rules: u32) -> Example {
-    Example::changed("securities", |genesis| genesis["rules"] = json!(rules))
-}
-
 #[test]
 fn check_sees_earlier_transactions_of_its_decision() {
     let mut trade = Example::start("invoices");
@@ -135,80 +131,63 @@ fn long_history_does_not_redirect_a_link() {
 
 #[test]
 fn keeper_skips_no_check() {
-    for rules in [4, 5] {
-        let mut trade = Example::changed("invoices", |genesis| {
-            genesis["rules"] = json!(rules);
-            genesis["record_types"]["order"]["keyed"] =
-                json!({"key": ["number"], "private": {"holders": ["/supplier", "/buyer"]}});
-            genesis["record_types"].as_object_mut().expect("types").remove("delivery");
-            genesis["books"].as_object_mut().expect("books").remove("ordered");
-        });
-        trade.accepts("Buyer", &order("Buyer"));
-        if rules == 4 {
-            trade.accepts("Supplier", &invoice("I", "Buyer"));
-        } else {
-            trade.refuses("Supplier", &invoice("I", "Buyer"), "the keeper does not have");
-        }
-    }
+    let mut trade = Example::changed("invoices", |genesis| {
+        genesis["record_types"]["order"]["keyed"] =
+            json!({"key": ["number"], "private": {"holders": ["/supplier", "/buyer"]}});
+        genesis["record_types"].as_object_mut().expect("types").remove("delivery");
+        genesis["books"].as_object_mut().expect("books").remove("ordered");
+    });
+    trade.accepts("Buyer", &order("Buyer"));
+    trade.refuses("Supplier", &invoice("I", "Buyer"), "the keeper does not have");
 }
 
 #[test]
 fn former_issuer_issues_nothing_that_still_waits() {
-    for rules in [4, 5] {
-        let mut market = securities(rules);
-        let deposit = market.endorsed("Northwind", DEPOSIT);
-        let held_back = market.decided();
-        let basis = |market: &Example| {
-            Basis::read(&*market.network.chain.state, &name("Depository")).expect("read")
-        };
-        let before = basis(&market);
-        market.set_running("Depository", false);
-        let issue = json!({"organisation": "Fjord", "role": "admin"});
-        let book = json!({
-            "name": "cash",
-            "revision": 0,
-            "decimals": 2,
-            "keeper": "Depository",
-            "issue": issue,
-        });
-        market.operate(
-            "Northwind Depository Baltic Fjord Harbour",
-            json!({"change": {"set_book": book}}),
-        );
-        assert_eq!(basis(&market).keeper != before.keeper, rules == 5);
-        let late =
-            market.clone().network.commit_block(held_back, market.network.chain.registry.rules);
-        assert_eq!(late.is_err(), rules == 5);
-        market.set_running("Depository", true);
-        assert_eq!(market.is_refused_by_keeper(&deposit), rules == 5);
-    }
+    let mut market = Example::start("securities");
+    let deposit = market.endorsed("Northwind", DEPOSIT);
+    let held_back = market.decided();
+    let basis = |market: &Example| {
+        Basis::read(&*market.network.chain.state, &name("Depository")).expect("read")
+    };
+    let before = basis(&market);
+    market.set_running("Depository", false);
+    let issue = json!({"organisation": "Fjord", "role": "admin"});
+    let book = json!({
+        "name": "cash",
+        "revision": 0,
+        "decimals": 2,
+        "keeper": "Depository",
+        "issue": issue,
+    });
+    market.operate(
+        "Northwind Depository Baltic Fjord Harbour",
+        json!({"change": {"set_book": book}}),
+    );
+    assert!(basis(&market).keeper != before.keeper);
+    let late = market.clone().network.commit_block(held_back, market.network.chain.registry.rules);
+    assert!(late.is_err());
+    market.set_running("Depository", true);
+    assert!(market.is_refused_by_keeper(&deposit));
 }
 
 #[test]
 fn key_is_used_once_whoever_holds_it() {
-    for rules in [4, 5] {
-        let mut market = securities(rules);
-        let for_baltic = DEPOSIT.replace("Fjord", "Baltic");
-        let [second, third] =
-            [(); 2].map(|()| market.sign("Northwind", &for_baltic).expect("signed"));
-        let first = market.endorsed("Northwind", DEPOSIT);
+    let mut market = Example::start("securities");
+    let for_baltic = DEPOSIT.replace("Fjord", "Baltic");
+    let [second, third] = [(); 2].map(|()| market.sign("Northwind", &for_baltic).expect("signed"));
+    let first = market.endorsed("Northwind", DEPOSIT);
 
-        let mut race = market.clone();
-        race.network.submit(&second).expect("the key is still free");
-        assert_eq!(race.is_refused_by_keeper(&second), rules == 5);
+    let mut race = market.clone();
+    race.network.submit(&second).expect("the key is still free");
+    assert!(race.is_refused_by_keeper(&second));
 
-        assert!(!market.is_refused_by_keeper(&first));
-        let purge = json!({"record": first.id, "holders": ["Depository", "Fjord", "Northwind"]});
-        market.operate("Northwind Depository Fjord", json!({"custody": {"purge": purge}}));
-        assert_eq!(market.sign("Northwind", &for_baltic).is_err(), rules == 5);
-        market.network.nodes.get_mut(&name("Northwind")).expect("a node").is_honest = false;
-        market.network.nodes.get_mut(&name("Depository")).expect("a node").wipe();
-        market.network.catch_up().expect("it fetches its contents");
-        let told = market.commit(&third).err().map(|error| error.to_string());
-        assert_eq!(
-            told.as_ref().map(|told| told.contains("its key stays taken")),
-            (rules == 5).then_some(true),
-            "{told:?}"
-        );
-    }
+    assert!(!market.is_refused_by_keeper(&first));
+    let purge = json!({"record": first.id, "holders": ["Depository", "Fjord", "Northwind"]});
+    market.operate("Northwind Depository Fjord", json!({"custody": {"purge": purge}}));
+    assert!(market.sign("Northwind", &for_baltic).is_err());
+    market.network.nodes.get_mut(&name("Northwind")).expect("a node").is_honest = false;
+    market.network.nodes.get_mut(&name("Depository")).expect("a node").wipe();
+    market.network.catch_up().expect("it fetches its contents");
+    let refusal = market.commit(&third).expect_err("a second record").to_string();
+    assert!(refusal.contains("its key stays taken"), "{refusal}");
 }

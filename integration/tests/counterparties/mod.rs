@@ -1,5 +1,5 @@
-//! Dishonest counterparties in memory, where the examples' scenarios cannot reach: races, other
-//! rules, dishonest nodes.
+//! Dishonest counterparties in memory, where the examples' scenarios cannot reach: races and
+//! dishonest nodes.
 
 mod arrival;
 mod authority;

@@ -37,9 +37,8 @@ lot:
 ";
 const RING: [&str; 3] = ["A Baltic Fjord 70", "B Fjord Harbour 70", "C Harbour Baltic 70"];
 
-pub(super) fn clearing(rules: u32, debts: &[&str]) -> Example {
+pub(super) fn clearing(debts: &[&str]) -> Example {
     let mut example = Example::changed("securities", |genesis| {
-        genesis["rules"] = json!(rules);
         genesis["record_types"] = yaml(TYPES);
         genesis["books"]["goods"] = yaml("{decimals: 0, keeper: Depository, assets: lot}");
     });
@@ -112,27 +111,25 @@ impl Example {
 }
 
 #[test]
-fn ring_settles_from_rules_5_and_other_debts_do_not() {
-    for (rules, nets) in [(4, false), (5, true)] {
-        let debts = [&RING[..], &["X Baltic Fjord 900", "Y Fjord Larkspur 1"]].concat();
-        let mut example = clearing(rules, &debts);
-        let steps = ["X", "A", "B", "Y", "C"].map(|id| step("debt", id));
-        assert_eq!(example.clone().decide_together(steps), [false, nets, nets, false, nets]);
+fn ring_settles_and_other_debts_do_not() {
+    let debts = [&RING[..], &["X Baltic Fjord 900", "Y Fjord Larkspur 1"]].concat();
+    let mut example = clearing(&debts);
+    let steps = ["X", "A", "B", "Y", "C"].map(|id| step("debt", id));
+    assert_eq!(example.clone().decide_together(steps), [false, true, true, false, true]);
 
-        for stepped in [3 * usize::from(nets), 0] {
-            let report = example.run_steps(None).expect("a report");
-            assert_eq!(report["stepped"], stepped);
-            let errors = report["errors"].as_array().expect("errors");
-            assert_eq!(errors.len(), if nets { 2 } else { 5 });
-            assert!(errors.iter().all(|error| error["kind"] == "shortfall"), "{report}");
-        }
-        example.assert_sound_and_empty();
+    for stepped in [3, 0] {
+        let report = example.run_steps(None).expect("a report");
+        assert_eq!(report["stepped"], stepped);
+        let errors = report["errors"].as_array().expect("errors");
+        assert_eq!(errors.len(), 2);
+        assert!(errors.iter().all(|error| error["kind"] == "shortfall"), "{report}");
     }
+    example.assert_sound_and_empty();
 }
 
 #[test]
 fn netting_skips_no_other_check() {
-    let mut example = clearing(5, &RING);
+    let mut example = clearing(&RING);
     let [a, b, c] = ["A", "B", "C"].map(|id| step("debt", id));
     let twice = [&a, &b, &c, &a, &b, &c].map(Clone::clone);
     assert_eq!(example.clone().decide_together(twice), [true, true, true, false, false, false]);
@@ -161,7 +158,7 @@ fn netting_skips_no_other_check() {
 
 #[test]
 fn lots_are_not_made_of_each_other_across_transactions() {
-    let mut example = clearing(5, &[]);
+    let mut example = clearing(&[]);
     example.accepts("Baltic", "lot {id: K, to: Baltic, uses: [], status: open}");
     example.accepts("Baltic", "lot {id: L, to: Baltic, input: K, uses: [{used: 1}], status: open}");
     let steps = ["K", "L"].map(|id| step("lot", id));
@@ -173,7 +170,7 @@ fn lots_are_not_made_of_each_other_across_transactions() {
 
 #[test]
 fn keeper_awaits_the_rest_of_a_group_for_a_while_and_nothing_else() {
-    let mut example = clearing(5, &RING);
+    let mut example = clearing(&RING);
     let (signers, edit) = debt("X Fjord Baltic 70", "settled");
     let ordinary = example.sign(&signers, &edit).expect("signed");
     example.network.submit(&ordinary).expect("endorsed");
@@ -204,7 +201,7 @@ fn many_uncovered_payments_of_one_account_do_not_stop_a_ring() {
         debt(RING.get(number).copied().unwrap_or(&uncovered), "settled")
     });
     assert_eq!(
-        clearing(5, &[]).decide_together(edits),
+        clearing(&[]).decide_together(edits),
         std::array::from_fn(|number| number < RING.len())
     );
 }

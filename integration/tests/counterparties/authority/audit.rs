@@ -192,7 +192,7 @@ fn honest_keeper_is_judged_by_the_closings_of_its_time() {
 
 #[test]
 fn keeper_that_nets_lots_made_of_each_other_is_reported() {
-    let mut market = super::super::netting::clearing(5, &[]);
+    let mut market = super::super::netting::clearing(&[]);
     market.accepts("Baltic", "lot {id: K, to: Baltic, uses: [], status: open}");
     market.accepts("Baltic", "lot {id: L, to: Baltic, input: K, uses: [{used: 1}], status: open}");
     market.accepts("Baltic", "lot {id: K, input: L, uses: [{used: 1}]}");

@@ -40,7 +40,7 @@ use minidlt_protocol::{
     draft::Draft,
     endorsement::{Answer, EndorsementContent, Reason, Verdict},
     evidence::{Evidence, state_key},
-    genesis::make_restart_genesis,
+    genesis::{Genesis, make_restart_genesis},
     governance::{AcceptRecordType, Change, ChangeRefused, SetRecordType},
     hiding,
     keyed::{EditRefusal, Moment, Origin},
@@ -131,12 +131,12 @@ fn formats_equal_the_pinned_vectors() {
 }
 
 fn members(vectors: &mut Vectors) {
-    let network = Network::bft();
+    let network = Network::under(RulesVersion::FIRST);
     vectors.encoded("identity", &identity(TRADER.0));
     vectors.bytes("public key of trader", key(TRADER.1).public_key().to_bytes());
     for (name, mode) in [("bft", ConsensusMode::Bft), ("full-consent", ConsensusMode::FullConsent)]
     {
-        let genesis = common::genesis(mode);
+        let genesis = Genesis { rules: RulesVersion::FIRST, ..common::genesis(mode) };
         let (head, _) = genesis_head(&genesis).expect("genesis executes");
         vectors.text(&format!("genesis {name}, id"), genesis.id().to_string());
         vectors.text(&format!("genesis {name}, state root"), head.state_root.to_string());
@@ -148,7 +148,7 @@ fn members(vectors: &mut Vectors) {
 }
 
 fn transactions(vectors: &mut Vectors) {
-    let network = Network::bft();
+    let network = Network::under(RulesVersion::FIRST);
     let record = json!({"a": [null, true, -1, 1.5, 4_294_967_296u64], "é": {"": "text"}});
     let body = network.body_of(TRADER.0, u64::MAX, &[record, json!("second")]);
     vectors.encoded("body", &body);
@@ -286,7 +286,7 @@ fn contracts(vectors: &mut Vectors, network: &Network) {
 }
 
 fn keyed(vectors: &mut Vectors) {
-    let mut food = food::Food::new();
+    let mut food = food::Food::under(RulesVersion::THIRD);
     vectors.text(
         "genesis with types, as JSON",
         serde_json::to_string(&food.network.genesis).expect("it encodes"),
@@ -406,7 +406,7 @@ fn private(vectors: &mut Vectors, network: &Network) {
         "private record, as a file",
         draft.expect("it is of this network").to_text().expect("it is small"),
     );
-    let network = Network::by_second_rules();
+    let network = Network::under(RulesVersion::SECOND);
     let signed = network.private(private_record());
     let transaction = TransactionBytes::from(&signed);
     let shared = network.shared(&signed);
@@ -510,7 +510,7 @@ fn chain(network: &Network) -> Vec<CertifiedBlock> {
 }
 
 fn blocks(vectors: &mut Vectors) {
-    let network = Network::bft();
+    let network = Network::under(RulesVersion::FIRST);
     let chain = chain(&network);
     let CertifiedBlock { block, certificate } = &chain[0];
     vectors.encoded("header", &block.header);
@@ -621,7 +621,7 @@ fn coded(vectors: &mut Vectors, what: &str, error: &ErrorDetail) -> ExecutionRes
 }
 
 fn successor(vectors: &mut Vectors) {
-    let network = Network::bft();
+    let network = Network::under(RulesVersion::FIRST);
     let snapshot = network.snapshot(&chain(&network));
     let mut successor = make_restart_genesis(&network.genesis, snapshot, [node(3)].into(), NOW)
         .expect("it can be carried on");
@@ -636,7 +636,7 @@ fn successor(vectors: &mut Vectors) {
 }
 
 fn agreement(vectors: &mut Vectors) {
-    let network = Network::bft();
+    let network = Network::under(RulesVersion::FIRST);
     let height = Height::new(7);
     let round = Round::new(2);
     let block = Hash::from_bytes([0xb1; 32]);
@@ -700,7 +700,7 @@ fn agreement(vectors: &mut Vectors) {
 }
 
 fn evidence(vectors: &mut Vectors) {
-    let network = Network::bft();
+    let network = Network::under(RulesVersion::FIRST);
     let precommit = |block| network.vote(3, Phase::Precommit, 1, block);
     let precommits = Evidence::Votes { first: precommit(Some(1)), second: precommit(Some(2)) };
     let proposals =
@@ -729,7 +729,7 @@ fn evidence(vectors: &mut Vectors) {
 }
 
 fn messages(vectors: &mut Vectors) {
-    let network = Network::bft();
+    let network = Network::under(RulesVersion::FIRST);
     let exported = [0xe1; 32];
     let binding = digest(Domain::Alive, &network.id, &[&exported]);
     vectors.text("alive, binding", binding.to_string());
@@ -830,7 +830,7 @@ fn messages(vectors: &mut Vectors) {
 }
 
 fn state_and_proofs(vectors: &mut Vectors) {
-    let genesis = common::genesis(ConsensusMode::Bft);
+    let genesis = Network::under(RulesVersion::FIRST).genesis;
     for (key, value) in genesis_writes(&genesis) {
         let name = format!("state, {}", String::from_utf8(key).expect("keys are readable"));
         vectors.bytes(&name, value.expect("genesis removes nothing"));
@@ -841,7 +841,7 @@ fn state_and_proofs(vectors: &mut Vectors) {
         let (_, proof) = prove(&memory, 0, key.as_bytes()).expect("a proof");
         vectors.bytes(&format!("proof of {name}, {key}"), proof);
     }
-    let network = Network::bft();
+    let network = Network::under(RulesVersion::FIRST);
     let chain = chain(&network);
     for (name, key) in [("presence", "policy/orderers"), ("absence", "user/nobody@Org01")] {
         vectors.text(
@@ -858,7 +858,7 @@ fn state_and_proofs(vectors: &mut Vectors) {
 }
 
 fn withdrawals(vectors: &mut Vectors) {
-    let network = Network::bft();
+    let network = Network::under(RulesVersion::FIRST);
     for (name, author, replaced) in
         [("by an admin", common::ADMIN.0, false), ("for a replacement", TRADER.0, true)]
     {

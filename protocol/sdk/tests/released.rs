@@ -1,40 +1,28 @@
-//! Contracts that were written for an earlier release of the SDK compile and do the same as then.
-//! Their sources are as they were, but for the line `#![no_std]`, which only a whole crate can
-//! have.
+//! Contracts that were written for release 0.6.0 of the SDK compile and do the same as then. Their
+//! sources are as they were, but for the line `#![no_std]`, which only a whole crate can have.
 
-/// The examples of a commit, with the scenarios that it tested them by.
-macro_rules! release {
-    ($name:ident, $directory:literal) => {
-        #[path = $directory]
-        mod $name {
-            use minidlt_contract::prelude::Ledger;
+use minidlt_contract::prelude::{Ledger, RecordId, Signers};
 
-            mod registry;
-            mod settlement;
-
-            #[test]
-            fn released_contracts_do_the_same_with_the_sdk_of_today() {
-                Ledger::new(registry::FUNCTIONS)
-                    .play(include_str!(concat!($directory, "/registry.json")));
-                Ledger::new(settlement::FUNCTIONS)
-                    .play(include_str!(concat!($directory, "/settlement.json")));
-            }
-        }
-    };
+#[rustfmt::skip]
+#[path = "released/e945dafb"]
+mod released {
+    // No example reads a balance, so this contract does.
+    pub mod cover;
+    pub mod pledge;
+    pub mod registry;
+    pub mod settlement;
 }
 
-release!(first, "released/252916a");
-release!(second, "released/b6767b80");
+use released::{cover, pledge, registry, settlement};
 
-// The third release has the examples of the second, and this one.
-#[rustfmt::skip]
-#[path = "released/0556a389/pledge.rs"]
-mod pledge;
+#[test]
+fn released_contracts_pass_their_scenarios() {
+    Ledger::new(registry::FUNCTIONS).play(include_str!("released/e945dafb/registry.json"));
+    Ledger::new(settlement::FUNCTIONS).play(include_str!("released/e945dafb/settlement.json"));
+}
 
 #[test]
 fn released_contract_reads_a_record_by_its_key() {
-    use minidlt_contract::prelude::{Ledger, RecordId, Signers};
-
     let mut ledger = Ledger::new(pledge::FUNCTIONS);
     let seller = Signers::of("anna@Org01");
     let id =
@@ -48,15 +36,8 @@ fn released_contract_reads_a_record_by_its_key() {
         .is_err_and(|why| why.contains("pledged already")));
 }
 
-// The fourth release has no new example. This contract uses what its SDK added.
-#[rustfmt::skip]
-#[path = "released/cb2b8ab0/cover.rs"]
-mod cover;
-
 #[test]
 fn released_contract_reads_a_balance() {
-    use minidlt_contract::prelude::{Ledger, Signers};
-
     let mut ledger = Ledger::new(cover::FUNCTIONS);
     ledger.set_balance("cash", "Bank", "EUR", "100.5", "30");
     let answer =

@@ -1,6 +1,8 @@
 //! A food chain on the test network: lots, which each organisation numbers by itself; shipments,
 //! which hold lots and are received; and assets, whose keys are common.
 
+use std::sync::Arc;
+
 use minidlt_protocol::{
     block::{CertifiedBlock, SharedTransaction},
     genesis::Genesis,
@@ -9,6 +11,7 @@ use minidlt_protocol::{
     record_proof::RecordProof,
     state::ExecutionResult,
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction},
+    types::RulesVersion,
     vote::ConsensusMode,
 };
 use serde_json::{Value, json};
@@ -67,9 +70,20 @@ impl Food {
         Self::of(food_genesis())
     }
 
+    pub fn under(rules: RulesVersion) -> Self {
+        Self::of(Genesis { rules, ..food_genesis() })
+    }
+
     pub fn of(genesis: Genesis) -> Self {
         let network = Network::of(genesis);
         Self { ledger: network.ledger(), network, chain: vec![] }
+    }
+
+    /// Puts these rules in force, without the blocks of an adoption.
+    pub fn adopt(&mut self, rules: RulesVersion) {
+        Arc::make_mut(&mut self.ledger.registry).adopt(rules);
+        self.network.registry = self.ledger.registry.clone();
+        self.network.genesis.rules = rules;
     }
 
     /// Signs as the first signer, and endorses as the others.

@@ -53,7 +53,7 @@ fn change_of_custody_fails_unless_it_fits_a_record_that_is_on_the_ledger() {
             given,
             &Engine::default(),
         );
-        match done.expect("it executes").outcomes.remove(0) {
+        match done.expect("it executes").outcomes.remove(0).readable() {
             ExecutionResult::Ok => String::new(),
             ExecutionResult::Failed { reason } => reason,
             other @ ExecutionResult::Returned(_) => panic!("{other:?}"),

@@ -283,7 +283,11 @@ fn kinds_of_keys_in_a_genesis_need_their_rules() {
         |g, key| g.users[1].public_key = key,
     ];
     for change in changes {
-        let refused = check(|g| change(g, other())).unwrap_err();
+        let refused = check(|g| {
+            change(g, other());
+            g.rules = RulesVersion::FIRST;
+        })
+        .unwrap_err();
         assert!(
             matches!(refused, GenesisError::KeyKind { kind: KeyKind::Ed25519, .. }),
             "{refused}"
@@ -293,6 +297,7 @@ fn kinds_of_keys_in_a_genesis_need_their_rules() {
             g.rules = RulesVersion::SECOND;
         });
         assert_eq!(allowed, Ok(()));
+        assert_eq!(check(|g| change(g, other())), Ok(()));
     }
     let unknown = RulesVersion::new(RulesVersion::LATEST.get() + 1);
     assert_eq!(

@@ -31,7 +31,7 @@ fn alive() -> Content {
         height: Height::new(3),
         head: Hash::from_bytes([7; 32]),
         binding,
-        rules: RulesVersion::FIRST,
+        rules: RulesVersion::LATEST,
         program: None,
     };
     Content::Sync(SyncContent::Alive(alive))

@@ -21,7 +21,7 @@ use minidlt_protocol::{
         Body, Endorsement, Operation, SignedTransaction, Transaction, TransactionBytes, open,
         statement_of,
     },
-    types::{Hash, RulesVersion},
+    types::Hash,
 };
 use serde_json::json;
 
@@ -37,7 +37,6 @@ static REGISTRY: LazyLock<Arc<Registry>> = LazyLock::new(|| {
     let admin = genesis.users.iter_mut().find(|user| user.identity() == identity(ADMIN.0)).unwrap();
     admin.roles.insert(Role::PolicyInvoker);
     genesis.policies.insert(name("policies"), Policy::Majority { majority: Role::Admin.into() });
-    genesis.rules = RulesVersion::THIRD;
     let order = json!({"order": {"schema": true, "policy": leaf("Org02", Role::Submitter)}});
     genesis.record_types = serde_json::from_value(order).unwrap();
     genesis.registry().into()
@@ -238,8 +237,6 @@ fn others_learn_nothing_of_remarks_and_private_proposals() {
     assert!(!private.withdrawn(NOW).unwrap().is_told_to(&other));
     let changes = node_with(&[&open, &private]).changes();
     assert_eq!([true, false].map(|with_private| changes.seen(with_private)), [2, 1]);
-    let second = changed(|registry| registry.rules = RulesVersion::SECOND);
-    assert_eq!(Proposal::new(private_order(1), &second).unwrap_err(), NotKept::Private);
 }
 
 #[test]

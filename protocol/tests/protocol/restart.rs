@@ -1,5 +1,5 @@
-//! The recovery genesis of earlier releases: what it carries over, and every reason for which one
-//! is refused.
+//! The recovery genesis of releases 0.1.0 and 0.2.0: what it carries over, and every reason for
+//! which one is refused. What also holds for today's recovery genesis is tested with both.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,7 +11,10 @@ use minidlt_protocol::{
     codec,
     crypto::SecretKey,
     evidence,
-    genesis::{self, Genesis, Predecessor, RecoveryGenesisError, make_restart_genesis},
+    genesis::{
+        self, ChainEnd, Genesis, Predecessor, RecoveryGenesisError, make_recovery_genesis,
+        make_restart_genesis,
+    },
     governance::{Change, ChangeNode, ChangeUser, EnrolUser, FormerKeyFor, SetRecordType},
     limits::{MAX_GENESIS_BYTES, MAX_PREDECESSORS},
     registry::{EntryKey, MemberStatus, NodeRole, Policy, Role, policies},
@@ -25,7 +28,7 @@ use minidlt_protocol::{
 };
 
 use crate::common::{
-    ADMIN, ADMINS, BROKER, Ledger, NOW, Network, TRADER, identity, key, name, network, node,
+    ADMIN, ADMINS, BROKER, Ledger, NOW, Network, TRADER, identity, key, name, node,
 };
 
 /// A user who is enrolled in the last block.
@@ -68,13 +71,25 @@ fn chain_of(network: &Network) -> Vec<CertifiedBlock> {
     ])
 }
 
+/// Makes a recovery genesis in the form that the release of the network's rules made.
 fn make(
     network: &Network,
     chain: &[CertifiedBlock],
     without: &[u8],
 ) -> Result<Genesis, RecoveryGenesisError> {
     let without: BTreeSet<Identity> = without.iter().map(|at| node(*at)).collect();
-    make_restart_genesis(&network.genesis, network.snapshot(chain), without, NOW)
+    let snapshot = network.snapshot(chain);
+    if [RulesVersion::FIRST, RulesVersion::SECOND].contains(&network.genesis.rules) {
+        return make_restart_genesis(&network.genesis, snapshot, without, NOW);
+    }
+
+    let mut ledger = network.ledger();
+    for certified in chain {
+        ledger.take(network, certified);
+    }
+    let Ledger { head, registry, .. } = ledger;
+    let end = ChainEnd { head, registry, last: snapshot.last, voter_changes: vec![] };
+    make_recovery_genesis(&network.genesis, end, without, NOW)
 }
 
 /// Signs as the admins of this many organisations.
@@ -83,7 +98,7 @@ fn signed(mut genesis: Genesis, admins: usize) -> Genesis {
     genesis
 }
 
-static NETWORK: LazyLock<Network> = LazyLock::new(Network::bft);
+static NETWORK: LazyLock<Network> = LazyLock::new(|| Network::under(RulesVersion::FIRST));
 static CHAIN: LazyLock<Vec<CertifiedBlock>> = LazyLock::new(|| chain_of(&NETWORK));
 static SUCCESSOR: LazyLock<Genesis> =
     LazyLock::new(|| signed(make(&NETWORK, &CHAIN, &[GONE]).unwrap(), 3));
@@ -94,12 +109,12 @@ fn before(genesis: &mut Genesis) -> &mut Predecessor {
 
 #[test]
 fn recovery_genesis_carries_the_state_and_suspends_lost_nodes() {
-    for mode in [ConsensusMode::Bft, ConsensusMode::FullConsent] {
-        let network = network(mode);
+    for consensus in [ConsensusMode::Bft, ConsensusMode::FullConsent] {
+        let network = Network::of(Genesis { consensus, ..NETWORK.genesis.clone() });
         let successor = signed(make(&network, &chain_of(&network), &[GONE]).unwrap(), 3);
         assert_eq!(genesis::check(&successor), Ok(()));
         let registry = successor.registry();
-        assert_eq!(registry.mode, mode);
+        assert_eq!(registry.mode, consensus);
         let validators: Vec<_> = registry
             .validators_at(Height::new(1))
             .as_slice()
@@ -123,7 +138,7 @@ fn recovery_genesis_carries_the_state_and_suspends_lost_nodes() {
         let mut state = crate::common::MemoryState::default();
         state.apply(update);
         assert_eq!(
-            state::registry(&state, 0, mode).unwrap(),
+            state::registry(&state, 0, consensus).unwrap(),
             registry,
             "a node reads back the same"
         );
@@ -147,10 +162,14 @@ fn unused_policies_do_not_prevent_a_recovery_genesis() {
         let chain = network.chain(&[vec![network.transaction(TRADER, 1)]]);
         make(&network, &chain, &[GONE]).map(|made| genesis::check(&signed(made, 3)))
     };
-    assert_eq!(check(RulesVersion::SECOND, "suppliers"), Ok(Ok(())));
-    for (rules, used) in
-        [(RulesVersion::FIRST, "suppliers"), (RulesVersion::SECOND, policies::PURGE)]
-    {
+    for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
+        assert_eq!(check(rules, "suppliers"), Ok(Ok(())));
+    }
+    for (rules, used) in [
+        (RulesVersion::FIRST, "suppliers"),
+        (RulesVersion::SECOND, policies::PURGE),
+        (RulesVersion::LATEST, policies::PURGE),
+    ] {
         assert!(!matches!(check(rules, used), Ok(Ok(()))), "{used}");
     }
 }
@@ -192,12 +211,14 @@ fn record_types_do_not_prevent_a_recovery_genesis() {
             .chain(&[vec![network.shared(&signed_by)], vec![network.transaction(TRADER, 2)]]);
         make(network, &chain, &[GONE]).map(|made| signed(made, 3))
     };
-    let successor = made(RulesVersion::SECOND).unwrap();
-    assert_eq!(genesis::check(&successor), Ok(()));
-    let registry = successor.registry();
-    assert_eq!(registry.nodes[&node(GONE)].standing, MemberStatus::Suspended);
-    assert!(registry.record_types.contains_key(&name("trade")));
     assert!(matches!(made(RulesVersion::FIRST), Err(RecoveryGenesisError::Without { .. })));
+    for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
+        let successor = made(rules).unwrap();
+        assert_eq!(genesis::check(&successor), Ok(()));
+        let registry = successor.registry();
+        assert_eq!(registry.nodes[&node(GONE)].standing, MemberStatus::Suspended);
+        assert!(registry.record_types.contains_key(&name("trade")));
+    }
 }
 
 /// All entries of a ledger's state.
@@ -314,7 +335,7 @@ fn recovery_genesis_keeps_evidence_of_the_old_chain_apart() {
     let key = |depth: usize| {
         ["predecessor/".repeat(depth), format!("evidence/{byzantine}")].concat().into_bytes()
     };
-    let mut network = Network::bft();
+    let mut network = Network::under(RulesVersion::FIRST);
     let mut old: Vec<Option<Vec<u8>>> = vec![];
     for depth in 0..3 {
         // Each chain has evidence with the same height, round and phase.
@@ -349,41 +370,44 @@ fn recovery_genesis_keeps_evidence_of_the_old_chain_apart() {
 
 #[test]
 fn recovery_genesis_id_does_not_depend_on_its_signatures() {
-    let unsigned = make(&NETWORK, &CHAIN, &[GONE]).unwrap();
-    for admins in 0..=4 {
-        let some = signed(unsigned.clone(), admins);
-        assert_eq!(some.id(), SUCCESSOR.id());
-        assert_eq!(genesis::check_unsigned(&some), Ok(()));
-        assert_eq!(genesis::check(&some).is_ok(), admins >= 3, "{admins}");
-        let text = serde_json::to_string(&some).unwrap();
-        assert_eq!(
-            codec::decode_canonical::<Genesis>(&codec::encode(&some), MAX_GENESIS_BYTES),
-            Ok(some.clone())
-        );
-        assert_eq!(serde_json::from_str::<Genesis>(&text).unwrap(), some);
+    for rules in [RulesVersion::FIRST, RulesVersion::LATEST] {
+        let network = Network::under(rules);
+        let unsigned = make(&network, &chain_of(&network), &[GONE]).unwrap();
+        for admins in 0..=4 {
+            let some = signed(unsigned.clone(), admins);
+            assert_eq!(some.id(), unsigned.id());
+            assert_eq!(genesis::check_unsigned(&some), Ok(()));
+            assert_eq!(genesis::check(&some).is_ok(), admins >= 3, "{admins}");
+            let text = serde_json::to_string(&some).unwrap();
+            assert_eq!(
+                codec::decode_canonical::<Genesis>(&codec::encode(&some), MAX_GENESIS_BYTES),
+                Ok(some.clone())
+            );
+            assert_eq!(serde_json::from_str::<Genesis>(&text).unwrap(), some);
+        }
+        let error = genesis::check(&signed(unsigned.clone(), 2)).unwrap_err().to_string();
+        assert!(error.contains("policy 'organisations' is not met"), "{error}");
+        // If no node is suspended, the policy `orderers` is not needed.
+        let mut network = Network::under(rules);
+        let all = |n| minidlt_protocol::registry::Policy::Leaf {
+            organisation: name(n),
+            role: Role::Admin.into(),
+        };
+        network.genesis.policies.insert(name("orderers"), all("Org04"));
+        let genesis = network.genesis.clone();
+        let network = Network {
+            id: genesis.id(),
+            registry: genesis.registry().into(),
+            head: genesis_head(&genesis).unwrap().0,
+            ..network
+        };
+        let chain = network.chain(&[vec![], vec![]]);
+        assert_eq!(genesis::check(&signed(make(&network, &chain, &[]).unwrap(), 3)), Ok(()));
+        let error = genesis::check(&signed(make(&network, &chain, &[GONE]).unwrap(), 3))
+            .unwrap_err()
+            .to_string();
+        assert!(error.contains("policy 'orderers' is not met; missing: admin of Org04"), "{error}");
     }
-    let error = genesis::check(&signed(unsigned.clone(), 2)).unwrap_err().to_string();
-    assert!(error.contains("policy 'organisations' is not met"), "{error}");
-    // If no node is suspended, the policy `orderers` is not needed.
-    let mut network = Network::bft();
-    let all = |n| minidlt_protocol::registry::Policy::Leaf {
-        organisation: name(n),
-        role: Role::Admin.into(),
-    };
-    network.genesis.policies.insert(name("orderers"), all("Org04"));
-    let genesis = network.genesis.clone();
-    let network = Network {
-        id: genesis.id(),
-        registry: genesis.registry().into(),
-        head: genesis_head(&genesis).unwrap().0,
-        ..network
-    };
-    let chain = network.chain(&[vec![], vec![]]);
-    assert_eq!(genesis::check(&signed(make(&network, &chain, &[]).unwrap(), 3)), Ok(()));
-    let error = genesis::check(&signed(make(&network, &chain, &[GONE]).unwrap(), 3))
-        .unwrap_err()
-        .to_string();
-    assert!(error.contains("policy 'orderers' is not met; missing: admin of Org04"), "{error}");
 }
 
 type Edit = (&'static str, fn(&mut Genesis));
@@ -450,42 +474,47 @@ fn recovery_genesis_names_every_edit() {
 
 #[test]
 fn recovery_genesis_signatures_are_checked() {
-    let check = |edit: &dyn Fn(&mut Genesis)| {
-        let mut genesis = SUCCESSOR.clone();
-        edit(&mut genesis);
-        genesis::check_unsigned(&genesis).expect_err("edited").to_string()
-    };
-    let other = check(&|g| g.created = g.created.plus_millis(1));
-    assert!(other.contains("signatures: admin@Org01: "), "over another: {other}");
-    let twice = check(&|g| {
-        let first = before(g).signatures[0].clone();
-        before(g).signatures.push(first);
-    });
-    assert!(twice.contains("admin@Org01 stands twice"), "{twice}");
-    let consent = |who: &str, secret: SecretKey| check(&|g| g.consent(identity(who), &secret));
-    let stranger = consent("stranger@Org01", key(99));
-    assert!(stranger.contains("stranger@Org01 is not a user in good standing"), "{stranger}");
-    let suspended = consent("auditor@Org03", key(13));
-    assert!(suspended.contains("auditor@Org03 is not a user in good standing"), "{suspended}");
-    let node = consent("node0@Org01", key(1));
-    assert!(node.contains("node0@Org01 is not a user"), "{node}");
-    let forged = consent("admin@Org04", key(99));
-    assert!(forged.contains("signatures: admin@Org04: "), "{forged}");
-    let many = check(&|g| {
-        let first = before(g).signatures[0].clone();
-        before(g).signatures.extend(vec![first; 64]);
-    });
-    assert!(many.contains("at most 64"), "{many}");
-    // Signatures of users without the role do not count.
-    let mut genesis = make(&NETWORK, &CHAIN, &[GONE]).unwrap();
-    for (who, seed) in [TRADER, BROKER, CLERK] {
-        genesis.consent(identity(who), &key(seed));
+    for (rules, limit) in [(RulesVersion::FIRST, 64), (RulesVersion::LATEST, 256)] {
+        let network = Network::under(rules);
+        let unsigned = make(&network, &chain_of(&network), &[GONE]).unwrap();
+        let successor = signed(unsigned.clone(), 3);
+        let check = |edit: &dyn Fn(&mut Genesis)| {
+            let mut genesis = successor.clone();
+            edit(&mut genesis);
+            genesis::check_unsigned(&genesis).expect_err("edited").to_string()
+        };
+        let other = check(&|g| g.created = g.created.plus_millis(1));
+        assert!(other.contains("signatures: admin@Org01: "), "over another: {other}");
+        let twice = check(&|g| {
+            let first = before(g).signatures[0].clone();
+            before(g).signatures.push(first);
+        });
+        assert!(twice.contains("admin@Org01 stands twice"), "{twice}");
+        let consent = |who: &str, secret: SecretKey| check(&|g| g.consent(identity(who), &secret));
+        let stranger = consent("stranger@Org01", key(99));
+        assert!(stranger.contains("stranger@Org01 is not a user in good standing"), "{stranger}");
+        let suspended = consent("auditor@Org03", key(13));
+        assert!(suspended.contains("auditor@Org03 is not a user in good standing"), "{suspended}");
+        let node = consent("node0@Org01", key(1));
+        assert!(node.contains("node0@Org01 is not a user"), "{node}");
+        let forged = consent("admin@Org04", key(99));
+        assert!(forged.contains("signatures: admin@Org04: "), "{forged}");
+        let many = check(&|g| {
+            let first = before(g).signatures[0].clone();
+            before(g).signatures.extend(vec![first; limit]);
+        });
+        assert!(many.contains(&format!("at most {limit}")), "{many}");
+        // Signatures of users without the role do not count.
+        let mut genesis = unsigned;
+        for (who, seed) in [TRADER, BROKER, CLERK] {
+            genesis.consent(identity(who), &key(seed));
+        }
+        assert_eq!(genesis::check_unsigned(&genesis), Ok(()));
+        assert!(genesis::check(&genesis).is_err());
+        // Signing again replaces the earlier signature.
+        genesis.consent(identity(TRADER.0), &key(TRADER.1));
+        assert_eq!(before(&mut genesis).signatures.len(), 3);
     }
-    assert_eq!(genesis::check_unsigned(&genesis), Ok(()));
-    assert!(genesis::check(&genesis).is_err());
-    // Signing again replaces the earlier signature.
-    genesis.consent(identity(TRADER.0), &key(TRADER.1));
-    assert_eq!(before(&mut genesis).signatures.len(), 3);
 }
 
 /// Clients check a genesis without the engine of contracts, and must not refuse what nodes accept.

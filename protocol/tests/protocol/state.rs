@@ -49,7 +49,7 @@ fn state_of_genesis_is_proven() {
     let mut state = MemoryState::default();
     assert_eq!(state.apply(made), head.state_root);
     let writes = genesis_writes(&genesis);
-    assert_eq!(writes.len(), 1 + 4 + 4 + 7 + 1 + 1);
+    assert_eq!(writes.len(), 1 + 4 + 4 + 7 + 1 + 1 + 1);
     for (key, value) in &writes {
         proven(&state, 0, &head.state_root, key, value.as_ref());
     }

@@ -100,7 +100,7 @@ fn withdrawal_voids_the_same_signatures_in_its_own_block_and_in_later_ones() {
         (BROKER, BROKER, &[ADMINS[2]], None),
     ];
     for (by, of, endorsers, void) in cases {
-        let mut market = Market::new(RulesVersion::FOURTH);
+        let mut market = Market::new(RulesVersion::LATEST);
         let both = [market.withdrawal(by, of), market.order(endorsers)];
         let mut pool = Mempool::default();
         both.iter().for_each(|one| pool.insert(one.clone(), NOW).unwrap());
@@ -127,7 +127,7 @@ fn withdrawal_voids_the_same_signatures_in_its_own_block_and_in_later_ones() {
 
 #[test]
 fn withdrawal_fails_only_after_its_transaction_took_effect() {
-    let mut market = Market::new(RulesVersion::FOURTH);
+    let mut market = Market::new(RulesVersion::LATEST);
     let late =
         ExecutionResult::Failed { reason: r#"{"code":"late-withdrawal","height":"1"}"#.into() };
     assert_eq!(
@@ -163,29 +163,31 @@ fn withdrawal_fails_only_after_its_transaction_took_effect() {
 
 #[test]
 fn withdrawal_is_for_the_signer_and_the_signers_admins_from_rules_4_on() {
-    let market = Market::new(RulesVersion::FOURTH);
-    let earlier = Market::new(RulesVersion::THIRD);
-    let of_trader =
-        json!({"withdraw": {"proposal": market.order(&[]).id, "user": identity(TRADER.0)}});
-    for (market, withdrawal, reason) in [
-        (
-            &market,
-            market.signed(ADMINS[1], of_trader, &ADMINS[2..]),
-            "only trader@Org01 and admins of Org01",
-        ),
-        (&market, market.withdrawal(TRADER, ADMIN), "only admin@Org01 and admins of Org01"),
-        (&market, market.withdrawal(ADMINS[1], PEER), "is not a user"),
-        (&market, market.withdrawal(AUDITOR, AUDITOR), "role"),
-        (&earlier, earlier.withdrawal(TRADER, TRADER), "from version 4 of the rules on"),
-    ] {
-        let said = market.check(&[withdrawal]).unwrap_err();
-        assert!(said.contains(reason), "{said}");
+    for rules in [RulesVersion::FOURTH, RulesVersion::LATEST] {
+        let market = Market::new(rules);
+        let earlier = Market::new(RulesVersion::THIRD);
+        let of_trader =
+            json!({"withdraw": {"proposal": market.order(&[]).id, "user": identity(TRADER.0)}});
+        for (market, withdrawal, reason) in [
+            (
+                &market,
+                market.signed(ADMINS[1], of_trader, &ADMINS[2..]),
+                "only trader@Org01 and admins of Org01",
+            ),
+            (&market, market.withdrawal(TRADER, ADMIN), "only admin@Org01 and admins of Org01"),
+            (&market, market.withdrawal(ADMINS[1], PEER), "is not a user"),
+            (&market, market.withdrawal(AUDITOR, AUDITOR), "role"),
+            (&earlier, earlier.withdrawal(TRADER, TRADER), "from version 4 of the rules on"),
+        ] {
+            let said = market.check(&[withdrawal]).unwrap_err();
+            assert!(said.contains(reason), "{said}");
+        }
     }
 }
 
 #[test]
 fn withdrawal_of_a_user_does_not_undo_that_of_an_admin() {
-    let mut market = Market::new(RulesVersion::FOURTH);
+    let mut market = Market::new(RulesVersion::LATEST);
     market.commit(&[market.withdrawal(ADMINS[1], ADMINS[1]), market.withdrawal(BROKER, BROKER)]);
     assert!(
         market
@@ -197,7 +199,7 @@ fn withdrawal_of_a_user_does_not_undo_that_of_an_admin() {
 
 #[test]
 fn proposal_follows_the_withdrawals_on_the_ledger() {
-    let mut market = Market::new(RulesVersion::FOURTH);
+    let mut market = Market::new(RulesVersion::LATEST);
     let registry = market.ledger.registry.clone();
     let proposal = Proposal::new(market.order(&[]), &registry).unwrap();
     let mut proposal = proposal.endorsed(&market.order(&[BROKER]).endorsements, &registry).unwrap();

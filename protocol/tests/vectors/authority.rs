@@ -2,11 +2,13 @@
 
 use minidlt_protocol::{
     books::{BalanceId, Closing, Control},
+    genesis::Genesis,
     governance::{Change, CloseBook, SetBook},
     registry::Move,
     state,
     tally::PostingLog,
     transaction::Operation,
+    types::RulesVersion,
     vote::ConsensusMode,
 };
 use serde_json::{from_value, json};
@@ -18,7 +20,8 @@ use crate::{
 };
 
 fn add(vectors: &mut Vectors) {
-    let mut food = Food::of(with_clearing(genesis(ConsensusMode::Bft)));
+    let genesis = with_clearing(genesis(ConsensusMode::Bft));
+    let mut food = Food::of(Genesis { rules: RulesVersion::FIFTH, ..genesis });
     let book = name("clearing");
     vectors.text("genesis with an authority, id", food.network.id.to_string());
     let set = SetBook::new(book.clone(), None, food.ledger.registry.books[&book].clone());

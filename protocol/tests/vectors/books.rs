@@ -2,11 +2,13 @@
 
 use minidlt_protocol::{
     books::BalanceId,
+    genesis::Genesis,
     governance::{self, Change},
     keyed::{Edit, EditConsent},
     state,
     tally::PostingLog,
     transaction::{Body, Content, Operation},
+    types::RulesVersion,
     vote::ConsensusMode,
 };
 use serde_json::{from_value, json};
@@ -19,7 +21,8 @@ use crate::{
 };
 
 pub(super) fn add(vectors: &mut Vectors) {
-    let mut food = Food::of(with_cash(genesis(ConsensusMode::Bft)));
+    let genesis = with_cash(genesis(ConsensusMode::Bft));
+    let mut food = Food::of(Genesis { rules: RulesVersion::FOURTH, ..genesis });
     vectors.text(
         "genesis with books, as JSON",
         serde_json::to_string(&food.network.genesis).expect("it encodes"),

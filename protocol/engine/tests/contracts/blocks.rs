@@ -13,12 +13,12 @@ use minidlt_protocol::{
     mempool::{BlockBudget, Bounds, Mempool},
     state::{self, ExecutionResult},
     transaction::{Content, Operation, Refusal, SignedTransaction, Transaction},
-    types::Timestamp,
+    types::{RulesVersion, Timestamp},
 };
 use serde_json::json;
 
 use crate::{
-    common::{ADMIN, ADMINS, BROKER, NOW, TRADER, identity, name, node},
+    common::{ADMIN, ADMINS, BROKER, NOW, Network, TRADER, identity, name, node},
     support::{COUNTER, INVOKER, World, admin_of, contract, reason, returned},
 };
 
@@ -67,9 +67,9 @@ fn failed_call_undoes_its_own_transaction_only() {
     assert_eq!(world.ledger.head.state_version, version);
 }
 
-#[test]
-fn call_reads_its_caller_and_committed_records() {
-    let mut world = World::new();
+/// Checks what calls read. Returns the results of the last block, and the id of the record in it.
+fn read_caller_and_records(rules: RulesVersion) -> (World, Vec<ExecutionResult>, String) {
+    let mut world = World::of(Network::under(rules));
     let module = contract(
         r#"(func (export "who") (local $n i32)
             (local.set $n (call $caller (i32.const 0) (i32.const 4096)))
@@ -119,8 +119,19 @@ fn call_reads_its_caller_and_committed_records() {
         "of its own block there is none yet"
     );
 
-    // A recovery genesis executes this block again, but does not contain the earlier records. Its
-    // signers learn which results differ.
+    (world, outcomes, later_id)
+}
+
+#[test]
+fn call_reads_its_caller_and_committed_records() {
+    read_caller_and_records(RulesVersion::LATEST);
+}
+
+/// It executes the last block again, but does not contain the earlier records. Its signers learn
+/// which results differ.
+#[test]
+fn recovery_genesis_of_the_first_release_may_have_other_results() {
+    let (world, outcomes, later_id) = read_caller_and_records(RulesVersion::FIRST);
     let snapshot = world.network.snapshot(&world.blocks);
     let successor =
         make_restart_genesis(&world.network.genesis, snapshot, [node(3)].into(), NOW).unwrap();

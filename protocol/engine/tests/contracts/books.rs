@@ -2,7 +2,6 @@
 
 use minidlt_protocol::{
     contract::{At, ContractQuery, Invoke, Mode, SharedReader, ask},
-    genesis::Genesis,
     limits::contracts::FUEL_PER_BALANCE,
     registry::{Policy, Role},
     state::ExecutionResult,
@@ -82,10 +81,7 @@ fn call_sees_the_moves_of_its_block_and_a_query_the_balance_as_it_was() {
 
 #[test]
 fn module_that_reads_balances_is_refused_before_version_4() {
-    let mut world = World::of(Network::of(Genesis {
-        rules: RulesVersion::THIRD,
-        ..genesis(ConsensusMode::Bft)
-    }));
+    let mut world = World::of(Network::under(RulesVersion::THIRD));
     let signed = deploy(&mut world);
     let refusal = world.parsed(&signed).check_rules(&world.ledger.registry).unwrap_err();
     assert!(refusal.to_string().ends_with("(minidlt rules adopt 4)"), "{refusal}");

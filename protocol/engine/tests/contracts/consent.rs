@@ -11,11 +11,12 @@ use minidlt_protocol::{
     registry::{self, EntryKey, NodeRole, Policy, Role},
     state::ExecutionResult,
     transaction::{Operation, Refusal, SignedTransaction},
+    types::RulesVersion,
 };
 use serde_json::json;
 
 use crate::{
-    common::{ADMIN, ADMINS, BROKER, TRADER, identity, name, node},
+    common::{ADMIN, ADMINS, BROKER, Network, TRADER, identity, name, node},
     support::{COUNTER, FUEL, World, admin_of, contract, reason, returned},
 };
 
@@ -63,64 +64,50 @@ fn endorsed_by_most(world: &World, signed: &mut SignedTransaction) {
     ADMINS[1..3].iter().for_each(|(who, seed)| world.network.endorse(signed, who, *seed));
 }
 
-#[test]
-fn contract_is_disabled_if_an_organisation_it_needs_is_removed() {
-    let mut world = World::new();
-    deployed(&mut world, "theirs", &[3]);
-    deployed(&mut world, "shared", &[0, 3]);
-    deployed(&mut world, "ours", &[0]);
-    let mut call = world.invoke(TRADER, "shared", "count", json!("k"));
-    [ADMIN, ADMINS[3]].iter().for_each(|(who, seed)| world.network.endorse(&mut call, who, *seed));
-    world.commit(&[call]);
-    let remove = remove(&mut world, "Org04");
-    assert!(world.admit(&remove).is_ok(), "it holds nobody in place");
-    let record = world.sign(TRADER, world.network.body(TRADER.0, 1).operation);
-    assert_eq!(world.commit(&[record, remove]), [ExecutionResult::Ok, ExecutionResult::Ok]);
-    assert_eq!(
-        ["theirs", "shared", "ours"].map(|called| standing(&world, called)),
-        [MemberStatus::Disabled, MemberStatus::Disabled, MemberStatus::Active]
-    );
-    assert_eq!(world.ledger.registry.contracts[&name("shared")].revision, 1);
-    assert_eq!(
-        world.state("shared"),
-        [("\"k\"".into(), "1".into())].into(),
-        "what it keeps can still be read"
-    );
-    let changed = |called: &str| world.changed.contains(&(EntryKey::Contract(name(called)), 1));
-    assert_eq!(
-        ["theirs", "shared", "ours"].map(changed),
-        [true, true, false],
-        "its history has it, with the removal"
-    );
-    let read = minidlt_protocol::state::registry(
-        &world.ledger.state,
-        world.ledger.head.state_version,
-        minidlt_protocol::vote::ConsensusMode::Bft,
-    );
-    assert_eq!(read.unwrap(), *world.ledger.registry, "a node that starts reads the same");
-}
-
-#[test]
-fn contract_is_disabled_if_a_member_it_needs_is_suspended() {
-    let mut world = World::new();
+/// A ledger with a contract whose policy only the broker meets.
+fn with_brokers_contract(rules: RulesVersion) -> World {
+    let mut world = World::of(Network::under(rules));
     let broker = Policy::Leaf { organisation: name("Org02"), role: Role::Submitter.into() };
     let mut deploy = world.deploy("counter", &counter(), broker);
     world.network.endorse(&mut deploy, BROKER.0, BROKER.1);
     world.commit(&[deploy]);
-    let suspend = |revision, standing| {
-        let user = identity(BROKER.0);
-        let standing = Some(standing);
-        let change =
-            ChangeUser { user, revision, public_key: None, roles: None, gateways: None, standing };
-        Operation::Change(Change::ChangeUser(change).into())
-    };
-    let suspended = world.sign(ADMINS[1], suspend(0, registry::MemberStatus::Suspended));
+    world
+}
+
+fn set_broker(revision: u64, standing: registry::MemberStatus) -> Operation {
+    let user = identity(BROKER.0);
+    let standing = Some(standing);
+    let change =
+        ChangeUser { user, revision, public_key: None, roles: None, gateways: None, standing };
+    Operation::Change(Change::ChangeUser(change).into())
+}
+
+#[test]
+fn contract_is_disabled_if_a_member_it_needs_is_revoked_but_not_if_suspended() {
+    for rules in [RulesVersion::FOURTH, RulesVersion::LATEST] {
+        let mut world = with_brokers_contract(rules);
+        let suspended = world.sign(ADMINS[1], set_broker(0, registry::MemberStatus::Suspended));
+        assert_eq!(world.commit(&[suspended]), [ExecutionResult::Ok]);
+        assert_eq!(standing(&world, "counter"), MemberStatus::Active);
+
+        let revoked = world.sign(ADMINS[1], set_broker(1, registry::MemberStatus::Revoked));
+        assert_eq!(world.commit(&[revoked]), [ExecutionResult::Ok]);
+        assert_eq!(standing(&world, "counter"), MemberStatus::Disabled);
+        let enable = world.enable("counter", 1);
+        assert!(world.admit(&enable).unwrap_err().is_lack_of_endorsements());
+    }
+}
+
+#[test]
+fn contract_is_disabled_if_a_member_it_needs_is_suspended_before_rules_4() {
+    let mut world = with_brokers_contract(RulesVersion::THIRD);
+    let suspended = world.sign(ADMINS[1], set_broker(0, registry::MemberStatus::Suspended));
     assert!(world.admit(&suspended).is_ok());
     world.commit(&[suspended]);
     assert_eq!(standing(&world, "counter"), MemberStatus::Disabled);
     let enable = world.enable("counter", 1);
     assert!(world.admit(&enable).unwrap_err().is_lack_of_endorsements());
-    let resumed = world.sign(ADMINS[1], suspend(1, registry::MemberStatus::Active));
+    let resumed = world.sign(ADMINS[1], set_broker(1, registry::MemberStatus::Active));
     world.commit(&[resumed]);
     let mut enable = world.enable("counter", 1);
     world.network.endorse(&mut enable, BROKER.0, BROKER.1);

@@ -91,11 +91,7 @@ fn world() -> World {
     };
     let record_types =
         [(name("lot"), of(KeyRules::default())), (name("shipment"), of(shipment))].into();
-    let mut world = World::of(Network::of(Genesis {
-        rules: RulesVersion::THIRD,
-        record_types,
-        ..genesis(ConsensusMode::Bft)
-    }));
+    let mut world = World::of(Network::of(Genesis { record_types, ..genesis(ConsensusMode::Bft) }));
     let deploy = deploy(&mut world);
     assert_eq!(world.commit(&[deploy]), [ExecutionResult::Ok]);
     world
@@ -202,8 +198,8 @@ fn record_is_found_by_its_whole_name_and_is_paid_for_once() {
 
 #[test]
 fn module_that_reads_by_key_is_refused_on_arrival_and_in_blocks_before_version_3() {
-    for network in [Network::bft(), Network::by_second_rules()] {
-        let mut world = World::of(network);
+    for rules in [RulesVersion::FIRST, RulesVersion::SECOND] {
+        let mut world = World::of(Network::under(rules));
         let signed = deploy(&mut world);
         let refusal = world.admit(&signed).unwrap_err();
         assert_eq!(refusal.kind(), "rules-too-old");

@@ -310,9 +310,9 @@ impl World {
     }
 }
 
-/// The reason of a failed transaction.
-pub fn reason(outcome: &ExecutionResult) -> &str {
-    match outcome {
+/// Why a transaction failed, in English.
+pub fn reason(outcome: &ExecutionResult) -> String {
+    match outcome.clone().readable() {
         ExecutionResult::Failed { reason } => reason,
         other => panic!("it did not fail: {other:?}"),
     }

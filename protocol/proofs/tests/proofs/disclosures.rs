@@ -3,6 +3,7 @@
 use minidlt_protocol::{
     private::{DisclosedField, Disclosure, DisclosureError, PrivateContent, PrivateRecord},
     transaction::Content,
+    vote::ConsensusMode,
 };
 use serde_json::json;
 
@@ -27,7 +28,7 @@ fn disclosed(
 
 #[test]
 fn disclosure_proves_its_fields_and_shows_no_others() {
-    let network = Network::by_second_rules();
+    let network = Network::bft();
     let (_, made) = disclosed(&network, &["quantity", "price"]);
     let text = made.expect("the fields are there").to_text();
     assert!(
@@ -36,7 +37,8 @@ fn disclosure_proves_its_fields_and_shows_no_others() {
     );
     let read = Disclosure::from_text(&text).expect("as it was written");
     assert_eq!(read.verify(&network.genesis).expect("it holds").author.to_string(), TRADER.0);
-    assert!(read.verify(&Network::bft().genesis).is_err(), "it is of another network");
+    let other = crate::common::genesis(ConsensusMode::FullConsent);
+    assert!(read.verify(&other).is_err(), "it is of another network");
     assert!(matches!(disclosed(&network, &["colour"]).1, Err(DisclosureError::NoField(_))));
     assert!(
         disclosed(&network, &[]).1.expect("made").verify(&network.genesis).is_err(),
@@ -51,7 +53,7 @@ fn disclosure_proves_its_fields_and_shows_no_others() {
 /// discloses a field, he cannot show it as his own.
 #[test]
 fn root_of_another_author_proves_nothing() {
-    let network = Network::by_second_rules();
+    let network = Network::bft();
     let record = Content::from_json(&json!({"bid": 27.18}));
     let by = |author| PrivateContent::new(identity(author), [3; 32], record.clone());
     let own = by(TRADER.0);
@@ -75,7 +77,7 @@ fn root_of_another_author_proves_nothing() {
 /// What others wrote may be more than a record can hold.
 #[test]
 fn disclosure_of_a_value_that_no_record_can_hold_is_refused() {
-    let network = Network::by_second_rules();
+    let network = Network::bft();
     let text = disclosed(&network, &["price"]).1.expect("the field is there").to_text();
     for value in
         [format!("{}1{}", "[".repeat(60), "]".repeat(60)), format!("\"{}\"", "a".repeat(1 << 20))]
@@ -87,7 +89,7 @@ fn disclosure_of_a_value_that_no_record_can_hold_is_refused() {
 
 #[test]
 fn edited_disclosure_is_refused() {
-    let network = Network::by_second_rules();
+    let network = Network::bft();
     let (content, made) = disclosed(&network, &["quantity", "price"]);
     let good = made.expect("the fields are there");
     let refused = |fields: Vec<DisclosedField>| {

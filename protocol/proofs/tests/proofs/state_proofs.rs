@@ -72,7 +72,7 @@ fn state_keys_survive_parsing() {
         key.parse::<EntryKey>().ok().map(|parsed| (parsed.to_string(), key))
     });
     let asked: Vec<_> = asked.collect();
-    assert_eq!(asked.len(), 4 + 4 + 7 + 1 + 1, "all but the network's own");
+    assert_eq!(asked.len(), 4 + 4 + 7 + 1 + 1 + 1, "all but the network's own");
     assert!(asked.iter().all(|(parsed, key)| parsed == key));
 }
 

@@ -182,7 +182,7 @@ fn block_with_too_many_or_too_large_transactions_is_refused() {
 fn built_block_follows_the_head() {
     let compact = build(
         &NETWORK.head,
-        RulesVersion::FIRST,
+        RulesVersion::LATEST,
         Round::ZERO,
         node(1),
         NOW.minus_millis(5),

@@ -303,14 +303,15 @@ fn reason(reason: EvidenceRejected) -> ExecutionResult {
     ExecutionResult::Failed { reason: reason.to_string() }
 }
 
-/// Executes a block with these transactions.
+/// Executes a block with these transactions. Its failures are returned in English.
 fn commit(
     ledger: &mut Ledger,
     signed: &[SignedTransaction],
 ) -> (Vec<SharedTransaction>, Vec<ExecutionResult>) {
     let list: Vec<_> = signed.iter().map(|signed| NETWORK.shared(signed)).collect();
     let certified = NETWORK.certified(&ledger.head, &list, &[0, 1, 2]);
-    (list, ledger.take(&NETWORK, &certified).outcomes)
+    let outcomes = ledger.take(&NETWORK, &certified).outcomes;
+    (list, outcomes.into_iter().map(ExecutionResult::readable).collect())
 }
 
 #[test]

@@ -30,8 +30,12 @@ fn private(holders: &[&str]) -> PrivateRecord {
 }
 
 fn registry() -> Registry {
+    registry_under(RulesVersion::LATEST)
+}
+
+fn registry_under(rules: RulesVersion) -> Registry {
     let mut registry = (*NETWORK.registry).clone();
-    registry.rules = RulesVersion::SECOND;
+    registry.rules = rules;
     registry
 }
 
@@ -83,7 +87,10 @@ fn private_record_that_nobody_can_hold_is_refused() {
         judged(author, Operation::Private(record.into()), &[0, 1, 2, 3], &[], registry)
     };
     let record = || private(&["Org01", "Org03"]);
-    assert_eq!(kind(refused(TRADER, record(), &NETWORK.registry)), "rules-too-old");
+    assert_eq!(
+        kind(refused(TRADER, record(), &registry_under(RulesVersion::FIRST))),
+        "rules-too-old"
+    );
     assert_eq!(kind(refused(BROKER, private(&["Org01", "Org03"]), &good)), "author-no-holder");
     assert_eq!(kind(refused(AUDITOR, record(), &good)), "role-missing");
     assert_eq!(kind(refused(TRADER, private(&["Org01", "Org09"]), &good)), "unfit-holder");
@@ -94,11 +101,10 @@ fn private_record_that_nobody_can_hold_is_refused() {
     assert_eq!(kind(refused(TRADER, record(), &without_peer)), "unfit-holder");
     let typed = || PrivateRecord { record_type: Some(name("trade")), ..record() };
     assert_eq!(kind(refused(TRADER, typed(), &good)), "unknown-record-type");
+    let named = Policy::Named { organisation_in: "/seller".into(), role: Role::Admin.into() };
     for (policy, expected) in [
-        (
-            Policy::Named { organisation_in: "/seller".into(), role: Role::Admin.into() },
-            "type-not-private",
-        ),
+        // Its holders apply this policy, because blocks cannot.
+        (named.clone(), "ok"),
         (Policy::Leaf { organisation: name("Org03"), role: NodeRole::Peer.into() }, "ok"),
         (Policy::Leaf { organisation: name("Org01"), role: Role::Submitter.into() }, "ok"),
         // People of holders can read the record before they sign.
@@ -120,7 +126,7 @@ fn private_record_that_nobody_can_hold_is_refused() {
         let schema = Schema::compile(&Content::from_json(&json!({}))).expect("a schema");
         let trade = RecordType {
             schema,
-            policy: Some(policy),
+            policy: Some(policy.clone()),
             standing: MemberStatus::Active,
             revision: 0,
             keyed: None,
@@ -133,6 +139,10 @@ fn private_record_that_nobody_can_hold_is_refused() {
         let mut registry = good.clone();
         registry.put(Entry::RecordType(name("trade"), trade));
         assert_eq!(kind(refused(TRADER, typed(), &registry)), expected);
+        if policy == named {
+            registry.rules = RulesVersion::SECOND;
+            assert_eq!(kind(refused(TRADER, typed(), &registry)), "type-not-private");
+        }
         if expected == "private-not-held" {
             let typed = Operation::Private(typed().into());
             assert_eq!(kind(judged(TRADER, typed, &[0, 2], &[ADMINS[2]], &registry)), "ok");
@@ -155,38 +165,53 @@ fn private_record_that_nobody_can_hold_is_refused() {
 
 #[test]
 fn custody_changes_with_the_consent_of_those_whom_it_concerns() {
-    let registry = registry();
-    let share = |with| CustodyChange::Share(Share { record: ROOT, root: ROOT, with: name(with) });
-    let judge = |author,
-                 change: CustodyChange,
-                 nodes: &[u8],
-                 admins: &[(&str, u8)],
-                 registry: &Registry| {
-        kind(judged(author, Operation::Custody(change.into()), nodes, admins, registry))
-    };
-    assert_eq!(judge(TRADER, share("Org02"), &[1], &[], &registry), "ok");
-    assert_eq!(judge(TRADER, share("Org02"), &[0, 2], &[], &registry), "private-not-held");
-    assert_eq!(judge(TRADER, share("Org09"), &[], &[], &registry), "unfit-holder");
-    assert_eq!(judge(TRADER, share("Org02"), &[1], &[], &NETWORK.registry), "rules-too-old");
+    // From rules 5 on, a share also needs a node that serves its author, and a holder must have
+    // accepted the policy for purges.
+    for (rules, by_fewer) in [
+        (RulesVersion::SECOND, "ok"),
+        (RulesVersion::FOURTH, "ok"),
+        (RulesVersion::FIFTH, "private-not-held"),
+        (RulesVersion::LATEST, "private-not-held"),
+    ] {
+        let registry = registry_under(rules);
+        let share =
+            |with| CustodyChange::Share(Share { record: ROOT, root: ROOT, with: name(with) });
+        let judge = |author,
+                     change: CustodyChange,
+                     nodes: &[u8],
+                     admins: &[(&str, u8)],
+                     registry: &Registry| {
+            kind(judged(author, Operation::Custody(change.into()), nodes, admins, registry))
+        };
+        assert_eq!(judge(TRADER, share("Org02"), &[0, 1], &[], &registry), "ok");
+        assert_eq!(judge(TRADER, share("Org02"), &[1], &[], &registry), by_fewer);
+        assert_eq!(judge(TRADER, share("Org02"), &[0, 2], &[], &registry), "private-not-held");
+        assert_eq!(judge(TRADER, share("Org09"), &[], &[], &registry), "unfit-holder");
+        assert_eq!(
+            judge(TRADER, share("Org02"), &[1], &[], &registry_under(RulesVersion::FIRST)),
+            "rules-too-old"
+        );
 
-    // Nodes sign a purge by themselves. So an admin of each holder must sign, too, unless there is
-    // a policy.
-    let purge =
-        || CustodyChange::Purge(Purge { record: ROOT, holders: names(&["Org01", "Org03"]) });
-    assert_eq!(judge(ADMIN, purge(), &[0, 2], &[ADMINS[2]], &registry), "ok");
-    assert_eq!(judge(ADMIN, purge(), &[0, 2], &[], &registry), "private-not-held");
-    assert_eq!(judge(ADMIN, purge(), &[0], &[ADMINS[2]], &registry), "private-not-held");
-    assert_eq!(judge(TRADER, purge(), &[0, 2], &[ADMINS[2]], &registry), "private-not-held");
-    let mut loose = registry.clone();
-    let policy = Policy::Leaf { organisation: name("Org01"), role: Role::Submitter.into() };
-    loose.put(Entry::Policy(name(policies::PURGE), PolicyEntry { policy, revision: 0 }));
-    assert_eq!(judge(TRADER, purge(), &[0, 2], &[], &loose), "ok");
-    assert_eq!(judge(TRADER, purge(), &[0], &[], &loose), "private-not-held");
+        // Nodes sign a purge by themselves. So an admin of each holder must sign, too, unless there is
+        // a policy.
+        let purge =
+            || CustodyChange::Purge(Purge { record: ROOT, holders: names(&["Org01", "Org03"]) });
+        assert_eq!(judge(ADMIN, purge(), &[0, 2], &[ADMINS[2]], &registry), "ok");
+        assert_eq!(judge(ADMIN, purge(), &[0, 2], &[], &registry), "private-not-held");
+        assert_eq!(judge(ADMIN, purge(), &[0], &[ADMINS[2]], &registry), "private-not-held");
+        assert_eq!(judge(TRADER, purge(), &[0, 2], &[ADMINS[2]], &registry), "private-not-held");
+        let mut loose = registry.clone();
+        let policy = Policy::Leaf { organisation: name("Org01"), role: Role::Submitter.into() };
+        loose.put(Entry::Policy(name(policies::PURGE), PolicyEntry { policy, revision: 0 }));
+        assert_eq!(judge(TRADER, purge(), &[0, 2], &[], &loose), by_fewer);
+        assert_eq!(judge(TRADER, purge(), &[0], &[], &loose), "private-not-held");
 
-    // A holder without a node cannot endorse it, and its admin must still consent.
-    let mut without_peer = registry;
-    let third = Node { standing: MemberStatus::Revoked, ..without_peer.nodes[&node(2)].clone() };
-    without_peer.put(Entry::Node(third));
-    assert_eq!(judge(ADMIN, purge(), &[0], &[ADMINS[2]], &without_peer), "ok");
-    assert_eq!(judge(ADMIN, purge(), &[0], &[], &without_peer), "private-not-held");
+        // A holder without a node cannot endorse it, and its admin must still consent.
+        let mut without_peer = registry;
+        let third =
+            Node { standing: MemberStatus::Revoked, ..without_peer.nodes[&node(2)].clone() };
+        without_peer.put(Entry::Node(third));
+        assert_eq!(judge(ADMIN, purge(), &[0], &[ADMINS[2]], &without_peer), "ok");
+        assert_eq!(judge(ADMIN, purge(), &[0], &[], &without_peer), "private-not-held");
+    }
 }

@@ -31,7 +31,6 @@ fn user((who, seed): (&str, u8), roles: &[&str]) -> User {
 /// Org01 has two treasurers, Org02 one. A payment needs two of its payer's.
 fn registry() -> Registry {
     let mut registry = governance::registry();
-    registry.rules = RulesVersion::THIRD;
     for user in [
         user(ANNA, &["submitter", "treasurer"]),
         user(BEN, &["treasurer"]),
@@ -222,7 +221,8 @@ fn older_rules_refuse_what_their_programs_cannot_read() {
         operations.push(
             json!({"invoke": {"contract": "a", "function": "f", "fuel": 1, "needs": policy}}),
         );
-        let mut genesis = common::genesis(ConsensusMode::Bft);
+        let mut genesis =
+            Genesis { rules: RulesVersion::FIRST, ..common::genesis(ConsensusMode::Bft) };
         genesis.policies.insert(name("a"), read(policy));
         assert!(matches!(
             genesis::check(&genesis),
@@ -244,7 +244,9 @@ fn older_rules_refuse_what_their_programs_cannot_read() {
         Genesis { rules: RulesVersion::SECOND, ..common::genesis(ConsensusMode::Bft) };
     genesis.users.push(user(BEN, &["treasurer"]));
     assert!(matches!(genesis::check(&genesis), Err(GenesisError::OwnRoles { list: "users", .. })));
-    assert_eq!(genesis::check(&Genesis { rules: RulesVersion::THIRD, ..genesis }), Ok(()));
+    for rules in [RulesVersion::THIRD, RulesVersion::LATEST] {
+        assert_eq!(genesis::check(&Genesis { rules, ..genesis.clone() }), Ok(()));
+    }
 }
 
 #[test]

@@ -7,8 +7,8 @@ use minidlt_protocol::{
     crypto::{CryptoError, Domain, Signature, Statement, digest},
     governance::{Change, ChangeNode, ChangeOrganisation, ChangeUser, RemoveOrganisation},
     limits::{
-        CLOCK_WINDOW_MILLIS, MAX_BULK_TRANSACTION_BYTES, MAX_ENDORSEMENTS, MAX_LIFETIME_MILLIS,
-        MAX_RECORDS, MAX_TRANSACTION_BYTES,
+        CLOCK_WINDOW_MILLIS, LONGEST_LIFETIME_MILLIS, MAX_BULK_TRANSACTION_BYTES, MAX_ENDORSEMENTS,
+        MAX_LIFETIME_MILLIS, MAX_RECORDS, MAX_TRANSACTION_BYTES,
     },
     merkle,
     record_type::Records,
@@ -77,7 +77,7 @@ fn malformed(result: Result<Verified<Transaction>, Refusal>, says: &str) {
 }
 
 #[test]
-fn transaction_lives_for_90_days_by_the_third_rules_alone() {
+fn transaction_lives_for_90_days_from_the_third_rules_on() {
     let lives = |days: u64, more: u64, rules| {
         let signed = signed(|b| b.expires = NOW.plus_millis(days * MAX_LIFETIME_MILLIS + more));
         let mut registry = Registry::clone(&NETWORK.registry);
@@ -87,7 +87,9 @@ fn transaction_lives_for_90_days_by_the_third_rules_alone() {
             .is_ok()
     };
     assert!(lives(1, 0, RulesVersion::SECOND) && !lives(1, 1, RulesVersion::SECOND));
-    assert!(lives(90, 0, RulesVersion::THIRD) && !lives(90, 1, RulesVersion::THIRD));
+    for rules in [RulesVersion::THIRD, RulesVersion::LATEST] {
+        assert!(lives(90, 0, rules) && !lives(90, 1, rules));
+    }
 }
 
 #[test]
@@ -152,12 +154,12 @@ fn transaction_of_another_network_or_time_is_refused() {
     malformed(admit(&signed(|b| b.expires = b.created), 0), "expires before");
     malformed(admit(&signed(|b| b.expires = b.created.minus_millis(1)), 0), "expires before");
     malformed(
-        admit(&signed(|b| b.expires = NOW.plus_millis(MAX_LIFETIME_MILLIS + 1)), 0),
-        "longer than 24 hours",
+        admit(&signed(|b| b.expires = NOW.plus_millis(LONGEST_LIFETIME_MILLIS + 1)), 0),
+        "longer than 90 days",
     );
     // The limits themselves are accepted.
     assert!(admit(&signed(|b| (b.created, b.expires) = (NOW.minus_millis(1), NOW)), 0).is_ok());
-    assert!(admit(&signed(|b| b.expires = NOW.plus_millis(MAX_LIFETIME_MILLIS)), 0).is_ok());
+    assert!(admit(&signed(|b| b.expires = NOW.plus_millis(LONGEST_LIFETIME_MILLIS)), 0).is_ok());
     let created = NOW.plus_millis(CLOCK_WINDOW_MILLIS);
     assert!(
         admit(&signed(|b| (b.created, b.expires) = (created, created.plus_millis(1))), 0).is_ok()
@@ -396,9 +398,11 @@ fn endorsements_are_checked() {
     let mut many = NETWORK.signed(TRADER, 1);
     (0..65).for_each(|at| NETWORK.endorse(&mut many, &format!("clerk{at}@Org01"), TRADER.1));
     let many = Transaction::parse(TransactionBytes::from(&many), &NETWORK.id).expect("well formed");
-    let refused = many.authorise(&NETWORK.registry, None).unwrap_err();
+    let refused = many.authorise(&Network::under(RulesVersion::FIRST).registry, None).unwrap_err();
     assert!(refused.to_string().contains("more than 64 endorsements"), "{refused}");
-    assert_eq!(many.authorise(&Network::by_second_rules().registry, None), Ok(()));
+    for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
+        assert_eq!(many.authorise(&Network::under(rules).registry, None), Ok(()));
+    }
     let mut high = NETWORK.signed(TRADER, 1);
     NETWORK.endorse(&mut high, ADMIN.0, ADMIN.1);
     high.endorsements[0].signature = high_s(&high.endorsements[0].signature);

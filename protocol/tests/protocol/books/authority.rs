@@ -52,7 +52,7 @@ fn clearing_genesis() -> Genesis {
             with(pay, json!({"to": "Org04", "forced": true, "when": "self.kind == 'levy'"})),
         ]), Value::Null),
     });
-    let mut genesis = Genesis { rules: RulesVersion::FIFTH, ..market_genesis() };
+    let mut genesis = market_genesis();
     for (type_name, definition) in types.as_object().unwrap() {
         genesis
             .record_types
@@ -285,7 +285,7 @@ fn authority_comes_only_with_a_new_book_and_hands_itself_over() {
 
 #[test]
 fn options_of_rules_5_make_a_block_of_rules_4_invalid() {
-    let market = Market::new();
+    let market = Market::under_rules(RulesVersion::FOURTH);
     let bill = with(json!(clearing_genesis().record_types[&name("bill")]), json!({"name": "bill"}));
     let book = with(book(), json!({"name": "clearing"}));
     for change in

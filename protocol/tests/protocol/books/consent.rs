@@ -28,13 +28,19 @@ fn payer_signs_whatever_the_edit_claims() {
 
 #[test]
 fn issuing_more_and_consuming_less_need_the_issuer() {
-    let mut market = Market::new();
-    market.needs(&[DEPOSITORY], market.0.set("issue", "bonds", json!({"quantity": 700})), &[]);
-    market.needs(&[SELLER], market.0.set("issue", "bonds", json!({"quantity": 650})), &[]);
-    market.needs(&[SELLER], create("redemption", report()), &[SELLER]);
-    assert_eq!(market.bonds(), ["550/0", "0/0", "550/0"]);
-    market.needs(&[SELLER, DEPOSITORY], market.0.cancel("redemption", "T"), &[]);
-    assert_eq!(market.bonds(), ["650/0", "0/0", "650/0"]);
+    for (rules, reducers) in [
+        (RulesVersion::FOURTH, &[SELLER][..]),
+        (RulesVersion::FIFTH, &[SELLER, DEPOSITORY]),
+        (RulesVersion::LATEST, &[SELLER, DEPOSITORY]),
+    ] {
+        let mut market = Market::under_rules(rules);
+        market.needs(&[DEPOSITORY], market.0.set("issue", "bonds", json!({"quantity": 700})), &[]);
+        market.needs(reducers, market.0.set("issue", "bonds", json!({"quantity": 650})), &[]);
+        market.needs(&[SELLER], create("redemption", report()), &[SELLER]);
+        assert_eq!(market.bonds(), ["550/0", "0/0", "550/0"]);
+        market.needs(&[SELLER, DEPOSITORY], market.0.cancel("redemption", "T"), &[]);
+        assert_eq!(market.bonds(), ["650/0", "0/0", "650/0"]);
+    }
 }
 
 #[test]
@@ -81,8 +87,8 @@ fn agreed_terms_bind_both_sides_and_settlement_is_final() {
 }
 
 #[test]
-fn majority_cannot_use_consent_under_other_terms() {
-    let mut market = Market::matched();
+fn change_of_a_type_voids_consent_under_rules_4() {
+    let mut market = Market::matched_under(RulesVersion::FOURTH);
     assert_eq!(
         market.change_type("trade", "", json!({"indexes": ["isin"], "schema": {"type": "object"}})),
         "ok"
@@ -150,23 +156,37 @@ fn record_cannot_avoid_its_moves_by_being_private() {
 
 #[test]
 fn payer_cannot_swap_a_delivered_asset_for_one_with_the_same_key() {
-    let mut market = Market::new();
-    let moves =
-        json!([{"book": "mass", "asset": "/lot", "from": "Org02", "to": "Org03", "amount": 5}]);
-    let keyed = json!({"key": ["id"], "references": {"lot": "lot"}, "moves": moves});
-    assert_eq!(
-        market.govern(json!({"set_record_type": {"name": "sale", "schema": true, "keyed": keyed}})),
-        "ok"
-    );
-    let lot = create("lot", json!({"id": "L", "at": "Org02", "kg": 5}));
-    market.must(&[SELLER], lot.clone(), &[]);
-    market.must(&[BUYER], create("sale", json!({"id": "S", "lot": "L", "note": true})), &[BUYER]);
-    market.must(&[BUYER], lot, &[]);
-    // The references of the old content can no longer be read, so its names are looked up again.
-    assert_eq!(market.change_type("sale", "/keyed/references", json!({"note": "lot"})), "ok");
-    let swap = market.0.set("sale", "S@Org02", json!({"note": null}));
-    says(market.send(&[BUYER], swap, &[BUYER]), "write it as KEY@OWNER");
-    assert_eq!(market.has("mass", "Org03", "L@Org01"), "5/0");
+    // The old content does not fit the new references. Rules 4 then look up its names again, and
+    // later rules read it by its own version.
+    for (rules, expected) in [
+        (RulesVersion::FOURTH, "write it as KEY@OWNER"),
+        (RulesVersion::FIFTH, "ok"),
+        (RulesVersion::LATEST, "ok"),
+    ] {
+        let mut market = Market::under_rules(rules);
+        let moves =
+            json!([{"book": "mass", "asset": "/lot", "from": "Org02", "to": "Org03", "amount": 5}]);
+        let keyed = json!({"key": ["id"], "references": {"lot": "lot"}, "moves": moves});
+        assert_eq!(
+            market.govern(
+                json!({"set_record_type": {"name": "sale", "schema": true, "keyed": keyed}})
+            ),
+            "ok"
+        );
+        let lot = create("lot", json!({"id": "L", "at": "Org02", "kg": 5}));
+        market.must(&[SELLER], lot.clone(), &[]);
+        market.must(
+            &[BUYER],
+            create("sale", json!({"id": "S", "lot": "L", "note": true})),
+            &[BUYER],
+        );
+        market.must(&[BUYER], lot, &[]);
+        assert_eq!(market.change_type("sale", "/keyed/references", json!({"note": "lot"})), "ok");
+        let swap = market.0.set("sale", "S@Org02", json!({"note": null}));
+        says(market.send(&[BUYER], swap, &[BUYER]), expected);
+        assert_eq!(market.has("mass", "Org03", "L@Org01"), "5/0");
+        assert_eq!(market.has("mass", "Org03", "L@Org02"), "0/0");
+    }
 }
 
 #[test]

@@ -60,15 +60,17 @@ fn book_and_five_types_take_one_transaction_from_rules_5() {
         .map(drop)
         .unwrap_err();
     assert_eq!(old.kind(), "rules-too-old");
-    let mut food = network(RulesVersion::FIFTH);
-    food.check(MAJORITY, together(application())).unwrap();
-    assert_eq!(commit(&mut food, MAJORITY, application()), "ok");
-    assert_eq!(food.ledger.registry.record_types.len(), 10);
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut food = network(rules);
+        food.check(MAJORITY, together(application())).unwrap();
+        assert_eq!(commit(&mut food, MAJORITY, application()), "ok");
+        assert_eq!(food.ledger.registry.record_types.len(), 10);
+    }
 }
 
 #[test]
 fn each_type_gets_one_version_that_pins_the_old_ones() {
-    let mut food = network(RulesVersion::FIFTH);
+    let mut food = network(RulesVersion::LATEST);
     commit(&mut food, MAJORITY, application());
     let indexed = with(ring_member(2), json!({"revision": 0, "indexes": ["next"]}));
     assert_eq!(
@@ -86,7 +88,7 @@ fn each_type_gets_one_version_that_pins_the_old_ones() {
 
 #[test]
 fn one_refused_part_changes_nothing() {
-    let mut food = network(RulesVersion::FIFTH);
+    let mut food = network(RulesVersion::LATEST);
     commit(&mut food, MAJORITY, application());
     assert_eq!(commit(&mut food, MAJORITY, json!({"record_types": [changed(1)]})), "ok");
     let before = food.ledger.registry.clone();
@@ -120,7 +122,7 @@ fn one_refused_part_changes_nothing() {
 
 #[test]
 fn form_is_bounded_and_hides_no_adoption() {
-    let food = network(RulesVersion::FIFTH);
+    let food = network(RulesVersion::LATEST);
     let policy = |name: String| json!({"name": name, "policy": admin_of(SELLER)});
     for (lists, cause) in [
         (json!({}), "sets 0 definitions"),
@@ -140,11 +142,11 @@ fn form_is_bounded_and_hides_no_adoption() {
 
 #[test]
 fn types_share_the_budget_for_compiling() {
-    let food = network(RulesVersion::FIFTH);
+    let food = network(RulesVersion::LATEST);
     let is_costly = |pattern: &String| {
         let schema = Schema::compile_by(
             &Content::from_json(&json!({"pattern": pattern})),
-            RulesVersion::FIFTH,
+            RulesVersion::LATEST,
         );
         schema.is_ok_and(|schema| schema.compile_cost() > MAX_COMPILE_COST / 32)
     };

@@ -67,8 +67,8 @@ fn unsound_moves_are_refused() {
 }
 
 #[test]
-fn no_change_alters_what_existing_records_move() {
-    let mut market = Market::new();
+fn moves_and_states_never_change_under_rules_4() {
+    let mut market = Market::under_rules(RulesVersion::FOURTH);
     for (of, pointer, fields) in [
         ("trade", "/keyed/moves/0", json!({"to": "Org03"})),
         ("trade", "/keyed", json!({"states": null})),
@@ -81,6 +81,26 @@ fn no_change_alters_what_existing_records_move() {
     }
     let new_state = json!({"first": ["reported", "instant"], "posted": ["settled", "instant"]});
     assert_eq!(market.change_type("trade", "/keyed/states", new_state), "ok");
+}
+
+#[test]
+fn other_moves_or_states_make_a_new_version_from_rules_5() {
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut market = Market::under_rules(rules);
+        market.redefine("trade", "/keyed/moves/0", json!({"to": "Org03"}));
+        market.redefine("trade", "/keyed/states", json!({"field": "stage"}));
+        market.redefine("trade", "/keyed/states", json!({"pending": ["reported"]}));
+        market.redefine("trade", "/keyed/states/steps/2", json!({"to": "matched"}));
+        market.redefine("trade", "/keyed", json!({"states": null}));
+        assert_eq!(market.versions("trade"), [0, 1, 2, 3, 4, 5]);
+
+        says(market.change_type("lot", "/keyed", json!({"references": {}})), "from 'references'");
+    }
+}
+
+#[test]
+fn no_change_lets_an_owner_raise_its_asset_alone() {
+    let mut market = Market::new();
     for amend in [
         Value::Null,
         json!({"organisation_in": "/at", "role": "admin"}),
@@ -138,7 +158,7 @@ fn only_the_issuer_of_a_book_changes() {
 
 #[test]
 fn older_rules_refuse_every_new_field() {
-    let mut market = Market(Food::new());
+    let mut market = Market(Food::under(RulesVersion::THIRD));
     for change in [
         json!({"set_book": {"name": "mass", "decimals": 0, "assets": "order"}}),
         new_type(json!({"moves": [{"book": "mass", "to": "/to", "amount": 1}]})),

@@ -2,13 +2,13 @@
 
 mod authority;
 mod balances;
+mod comparison;
 mod consent;
 mod definition_sets;
 mod definitions;
 mod matching;
 mod model;
 mod offers;
-mod old_clients;
 mod rules_6;
 mod self_transfers;
 mod versions;
@@ -117,8 +117,7 @@ fn market_genesis() -> Genesis {
     });
     let record_types = serde_json::from_value(types).unwrap();
     let books = serde_json::from_value(books).unwrap();
-    let mut genesis =
-        Genesis { rules: RulesVersion::FOURTH, record_types, books, ..genesis(ConsensusMode::Bft) };
+    let mut genesis = Genesis { record_types, books, ..genesis(ConsensusMode::Bft) };
     genesis
         .users
         .iter_mut()
@@ -159,9 +158,13 @@ fn with(mut object: Value, fields: Value) -> Value {
 struct Market(Food);
 
 impl Market {
-    /// The seller has 600 bonds, and the buyer 1,000 euros.
     fn new() -> Self {
-        let mut market = Self(Food::of(market_genesis()));
+        Self::under_rules(RulesVersion::LATEST)
+    }
+
+    /// The seller has 600 bonds, and the buyer 1,000 euros.
+    fn under_rules(rules: RulesVersion) -> Self {
+        let mut market = Self(Food::of(Genesis { rules, ..market_genesis() }));
         minidlt_protocol::genesis::check(&market.0.network.genesis).unwrap();
         market.must(&[DEPOSITORY], issue("bonds", "Org01", json!(600), 0), &[]);
         market.must(&[DEPOSITORY], issue("cash", "Org02", json!(0), 1_000), &[]);
@@ -169,7 +172,11 @@ impl Market {
     }
 
     fn matched() -> Self {
-        let mut market = Self::new();
+        Self::matched_under(RulesVersion::LATEST)
+    }
+
+    fn matched_under(rules: RulesVersion) -> Self {
+        let mut market = Self::under_rules(rules);
         market.must(&[SELLER], create("trade", report()), &[SELLER]);
         market.must(&[BUYER], market.trade(json!({"status": "matched"})), BOTH);
         market

@@ -24,12 +24,22 @@ fn sums(model: &Model) -> [(i64, i64); 4] {
 
 #[test]
 fn balances_agree_with_a_model_at_every_height() {
+    compare_with_model(RulesVersion::LATEST, false);
+}
+
+/// Later rules need cover for a move from an account to itself, which sums do not show.
+#[test]
+fn self_transfers_agree_with_the_model_under_rules_4() {
+    compare_with_model(RulesVersion::FOURTH, true);
+}
+
+fn compare_with_model(rules: RulesVersion, has_self_transfers: bool) {
     let mut seed = 1_u64;
     let mut below = |end: usize| {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (seed >> 33) as usize % end
     };
-    let mut market = Market::new();
+    let mut market = Market::under_rules(rules);
     let mut model = Model::new();
     let mut past = Vec::new();
     let mut all = Vec::new();
@@ -45,7 +55,7 @@ fn balances_agree_with_a_model_at_every_height() {
                 let old = (!untouched.is_empty() && below(2) == 0)
                     .then(|| untouched.remove(below(untouched.len())));
                 let from = below(4);
-                let to = below(4);
+                let to = if has_self_transfers { below(4) } else { (from + 1 + below(3)) % 4 };
                 let quantity = below(150);
                 let id = old.clone().unwrap_or(fresh.clone());
                 let state = ["idle", "held", "done", "done"][below(4)];

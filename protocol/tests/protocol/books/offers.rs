@@ -32,6 +32,8 @@ fn only_a_colleague_replaces_an_offer_and_only_from_rules_5() {
         (RulesVersion::FOURTH, BROKER, true),
         (RulesVersion::FIFTH, BROKER, false),
         (RulesVersion::FIFTH, TRADER, true),
+        (RulesVersion::LATEST, BROKER, false),
+        (RulesVersion::LATEST, TRADER, true),
     ] {
         let market = market(rules);
         let offer = shared(&market, &[BUYER], Operation::Revise(vec![break_of(&market)]));
@@ -44,7 +46,7 @@ fn only_a_colleague_replaces_an_offer_and_only_from_rules_5() {
 
 #[test]
 fn colleague_voids_an_offer_and_nothing_else() {
-    let mut market = market(RulesVersion::FIFTH);
+    let mut market = market(RulesVersion::LATEST);
     let payment = market.consented(transfer("A", ("Org02", "Org01"), 1, "idle"), &[BUYER]);
     let without_buyer = market
         .consented(market.trade(json!({"status": "matched", "to": "Org03"})), &[SELLER, OTHER]);

@@ -10,20 +10,9 @@ use super::*;
 
 const FIFTH: RulesVersion = RulesVersion::FIFTH;
 const SIXTH: RulesVersion = RulesVersion::SIXTH;
+const LATEST: RulesVersion = RulesVersion::LATEST;
 
 impl Market {
-    fn under_rules(rules: RulesVersion) -> Self {
-        let mut market = Self::new().with_rules_5();
-        market.adopt(rules);
-        market
-    }
-
-    fn adopt(&mut self, rules: RulesVersion) {
-        self.0.network.genesis.rules = rules;
-        Arc::make_mut(&mut self.0.ledger.registry).adopt(rules);
-        self.0.network.registry = self.0.ledger.registry.clone();
-    }
-
     /// The seller has entered the payment `P` of one bond, and paid it with the buyer's approval.
     fn with_payment(rules: RulesVersion) -> Self {
         let mut market = Self::under_rules(rules);
@@ -101,7 +90,7 @@ fn escrow(key: &str) -> Value {
 
 #[test]
 fn upgrade_needs_a_new_approval_on_one_route() {
-    for rules in [FIFTH, SIXTH] {
+    for rules in [FIFTH, SIXTH, LATEST] {
         for approver in [OTHER, DEPOSITORY] {
             let mut market = Market::with_payment(rules);
             market.redefine("payment", "/keyed/states/steps/0", json!({"policy": admin_of(OTHER)}));
@@ -119,7 +108,7 @@ fn upgrade_needs_a_new_approval_on_one_route() {
 
 #[test]
 fn upgrade_repeats_unchanged_steps_only_if_it_moves_more() {
-    let mut market = Market::with_payment(SIXTH);
+    let mut market = Market::with_payment(LATEST);
     market.redefine("payment", "", json!({"schema": {"required": ["id"]}}));
     assert_eq!(market.upgrade_payment(&[SELLER], json!({"quantity": 90})), "unsigned");
     assert_eq!(market.upgrade_payment(&[SELLER], json!({})), "ok");
@@ -130,7 +119,7 @@ fn upgrade_repeats_unchanged_steps_only_if_it_moves_more() {
 
 #[test]
 fn upgrade_repeats_the_steps_if_it_changes_an_incomplete_move() {
-    let mut market = Market::under_rules(SIXTH);
+    let mut market = Market::new();
     let steps = json!([
         {"from": "entered", "to": "approved", "policy": admin_of(OTHER)},
         {"from": "approved", "to": "paid", "fields": ["payee"]},
@@ -154,7 +143,7 @@ fn upgrade_repeats_the_steps_if_it_changes_an_incomplete_move() {
 
 #[test]
 fn upgrade_passes_the_new_checks_of_earlier_steps_and_the_new_policy() {
-    let mut market = Market::with_payment(SIXTH);
+    let mut market = Market::with_payment(LATEST);
     let checks = json!([{"rule": "has(self.approved) && oldSelf.approved"}]);
     market.redefine("payment", "/keyed/states/steps/0", json!({"checks": checks}));
     market.redefine("payment", "/keyed", json!({"amend": admin_of(SELLER)}));
@@ -167,7 +156,7 @@ fn upgrade_passes_the_new_checks_of_earlier_steps_and_the_new_policy() {
 
 #[test]
 fn upgrade_needs_a_route_to_its_state() {
-    let mut market = Market::with_payment(SIXTH);
+    let mut market = Market::with_payment(LATEST);
     let steps = json!([{"from": "entered", "to": "sent"}, {"from": "paid", "to": "sent"}]);
     market.redefine("payment", "/keyed/states", json!({"steps": steps}));
     assert_eq!(market.upgrade_payment(&ADMINS, json!({})), "upgrade-without-route");
@@ -175,7 +164,7 @@ fn upgrade_needs_a_route_to_its_state() {
 
 #[test]
 fn upgrade_keeps_newly_fixed_fields_and_may_fill_them() {
-    let mut market = Market::with_payment(SIXTH);
+    let mut market = Market::with_payment(LATEST);
     market.redefine("payment", "/keyed", json!({"fixed": ["quantity", "fee"]}));
     assert_eq!(market.upgrade_payment(&ADMINS, json!({"quantity": 90})), "upgrade-changes-fixed");
     assert_eq!(market.upgrade_payment(&[SELLER], json!({"fee": 2})), "ok");
@@ -183,7 +172,7 @@ fn upgrade_keeps_newly_fixed_fields_and_may_fill_them() {
 
 #[test]
 fn asset_is_upgraded_only_while_it_is_whole() {
-    let mut market = Market::under_rules(SIXTH);
+    let mut market = Market::new();
     let lot = |key: &str| json!({"id": key, "at": "Org01", "kg": 100});
     market.must(&[SELLER], create("lot", lot("A")), &[SELLER]);
     market.must(&[SELLER], create("lot", lot("B")), &[SELLER]);
@@ -203,51 +192,60 @@ fn asset_is_upgraded_only_while_it_is_whole() {
 fn later_link_pins_its_target_without_a_check() {
     assert_eq!(Market::with_unchecked_link(FIFTH).collect_with_own_receipt(), "ok");
 
-    let mut market = Market::with_unchecked_link(SIXTH);
-    says(market.change_type("receipt", "", json!({"standing": "suspended"})), "must stay active");
-    says(market.collect_with_own_receipt(), "newer than the agreed version 0");
-    assert_eq!(market.versions("escrow"), [0, 1]);
+    for rules in [SIXTH, LATEST] {
+        let mut market = Market::with_unchecked_link(rules);
+        says(
+            market.change_type("receipt", "", json!({"standing": "suspended"})),
+            "must stay active",
+        );
+        says(market.collect_with_own_receipt(), "newer than the agreed version 0");
+        assert_eq!(market.versions("escrow"), [0, 1]);
 
-    assert_eq!(market.under(0, &[SELLER], create("receipt", json!({"id": "S"})), &[]), "ok");
-    assert_eq!(market.collect_with("E", json!({"receipt": "S"})), "ok");
+        assert_eq!(market.under(0, &[SELLER], create("receipt", json!({"id": "S"})), &[]), "ok");
+        assert_eq!(market.collect_with("E", json!({"receipt": "S"})), "ok");
+    }
 }
 
 #[test]
 fn adoption_pins_the_later_links_of_stored_versions_in_new_rows() {
-    let mut market = Market::with_unchecked_link(FIFTH);
-    market.redefine("escrow", "/keyed/states/steps/0", json!({"fields": []}));
-    let before = market.0.ledger.registry.clone();
-    market.adopt(SIXTH);
+    for rules in [SIXTH, LATEST] {
+        let mut market = Market::with_unchecked_link(FIFTH);
+        market.redefine("escrow", "/keyed/states/steps/0", json!({"fields": []}));
+        let before = market.0.ledger.registry.clone();
+        market.0.adopt(rules);
 
-    let registry = market.0.ledger.registry.clone();
-    let added = registry.version_rows(Some(&before));
-    assert_eq!(added.len(), 1);
-    assert_eq!(added[0].0, b"type-version/escrow/0/links");
+        let registry = market.0.ledger.registry.clone();
+        let added = registry.version_rows(Some(&before));
+        assert_eq!(added.len(), 1);
+        assert_eq!(added[0].0, b"type-version/escrow/0/links");
 
-    let entries = registry.keys().map(|key| (key.to_bytes(), registry.encoded(&key)));
-    let rows = entries.chain(registry.version_rows(None));
-    let read = Registry::read(registry.mode, rows.map(|(key, value)| (key, value.unwrap())));
-    assert_eq!(read.unwrap().pinned_version(&name("escrow"), 0, &name("receipt")), Some(0));
+        let entries = registry.keys().map(|key| (key.to_bytes(), registry.encoded(&key)));
+        let rows = entries.chain(registry.version_rows(None));
+        let read = Registry::read(registry.mode, rows.map(|(key, value)| (key, value.unwrap())));
+        assert_eq!(read.unwrap().pinned_version(&name("escrow"), 0, &name("receipt")), Some(0));
 
-    says(market.collect_with_own_receipt(), "newer than the agreed version 0");
+        says(market.collect_with_own_receipt(), "newer than the agreed version 0");
+    }
 }
 
 #[test]
 fn adoption_reopens_no_version_that_a_check_has_pinned() {
-    let mut market = Market::with_unchecked_link(FIFTH);
-    let references = json!({"receipt": "receipt", "order": "receipt"});
-    market.redefine("escrow", "/keyed", json!({"references": references}));
-    let checks = json!([{"rule": "!has(self.order) || refs.order.id != ''"}]);
-    market.redefine("escrow", "", json!({"checks": checks}));
-    market.must(&[SELLER], create("escrow", escrow("F")), &[SELLER]);
+    for rules in [SIXTH, LATEST] {
+        let mut market = Market::with_unchecked_link(FIFTH);
+        let references = json!({"receipt": "receipt", "order": "receipt"});
+        market.redefine("escrow", "/keyed", json!({"references": references}));
+        let checks = json!([{"rule": "!has(self.order) || refs.order.id != ''"}]);
+        market.redefine("escrow", "", json!({"checks": checks}));
+        market.must(&[SELLER], create("escrow", escrow("F")), &[SELLER]);
 
-    market.redefine("receipt", "", json!({"policy": admin_of(OTHER)}));
-    market.adopt(SIXTH);
-    assert!(!market.0.ledger.registry.is_open_version(&name("receipt"), 0));
+        market.redefine("receipt", "", json!({"policy": admin_of(OTHER)}));
+        market.0.adopt(rules);
+        assert!(!market.0.ledger.registry.is_open_version(&name("receipt"), 0));
 
-    assert_eq!(market.send(&[OTHER], create("receipt", json!({"id": "R"})), &[]), "ok");
-    let collect = market.0.set("escrow", "F", json!({"status": "collected", "receipt": "R"}));
-    assert_eq!(market.under(2, &[BUYER], collect, &[SELLER]), "ok");
+        assert_eq!(market.send(&[OTHER], create("receipt", json!({"id": "R"})), &[]), "ok");
+        let collect = market.0.set("escrow", "F", json!({"status": "collected", "receipt": "R"}));
+        assert_eq!(market.under(2, &[BUYER], collect, &[SELLER]), "ok");
+    }
 }
 
 #[test]
@@ -261,18 +259,18 @@ fn row_upgrades_its_record_only_if_that_opens_and_blocks_no_step() {
     ];
 
     for (of, change, is_free) in changes {
-        let mut market = Market::with_unchecked_link(SIXTH);
+        let mut market = Market::with_unchecked_link(LATEST);
         market.redefine(of, "", change);
 
         let row = with(escrow("E"), json!({"quantity": 10}));
-        let verdict = old_clients::verdict_for(&market, "admin@Org01", "escrow", &row, true);
+        let verdict = comparison::verdict(&market, "admin@Org01", "escrow", &row);
         assert_eq!(verdict == "Changed", is_free, "{verdict}");
     }
 }
 
 #[test]
 fn step_has_room_in_a_record_that_is_full() {
-    for (rules, expected) in [(FIFTH, "unfit-record"), (SIXTH, "ok")] {
+    for (rules, expected) in [(FIFTH, "unfit-record"), (SIXTH, "ok"), (LATEST, "ok")] {
         let mut market = Market::with_unchecked_link(rules);
         let padded = |length: usize| with(escrow("F"), json!({"terms": "x".repeat(length)}));
         let size = Content::from_json(&padded(1_000)).as_bytes().len();
@@ -287,7 +285,8 @@ fn step_has_room_in_a_record_that_is_full() {
 
 #[test]
 fn line_overrides_an_account_only_in_a_declared_field() {
-    for (rules, expected) in [(FIFTH, "ok"), (SIXTH, "line-overrides-record")] {
+    let refused = "line-overrides-record";
+    for (rules, expected) in [(FIFTH, "ok"), (SIXTH, refused), (LATEST, refused)] {
         let mut market = Market::under_rules(rules);
         let of_lines = with(bonds_for_buyer(), json!({"each": "/lines", "to": "/payee"}));
         market.add_type("bill", json!({"moves": [of_lines]}));
@@ -308,7 +307,7 @@ fn line_overrides_an_account_only_in_a_declared_field() {
 
 #[test]
 fn edit_without_a_version_keeps_that_of_its_record() {
-    let mut market = Market::with_unchecked_link(SIXTH);
+    let mut market = Market::with_unchecked_link(LATEST);
     let limit = |maximum: u64| json!({"schema": {"properties": {"kg": {"maximum": maximum}}}});
     market.redefine("receipt", "", limit(10));
     assert_eq!(market.submit(&[SELLER], vec![create("receipt", json!({"id": "R"}))]), "ok");
@@ -349,7 +348,7 @@ fn node_adds_the_version_to_an_edit_under_rules_5() {
 
 #[test]
 fn order_of_fields_makes_no_version() {
-    for (rules, versions) in [(FIFTH, 3), (SIXTH, 2)] {
+    for (rules, versions) in [(FIFTH, 3), (SIXTH, 2), (LATEST, 2)] {
         let mut market = Market::with_payment(rules);
         for order in [["id", "quantity"], ["quantity", "id"]] {
             let schema = json!({"properties": {"id": {}, "quantity": {}}, "x-order": order});
@@ -368,10 +367,12 @@ fn book_gets_a_unit_once() {
     };
     says(set(&mut Market::under_rules(FIFTH), "kg"), "need version 6");
 
-    let mut market = Market::under_rules(SIXTH);
-    for unit in ["000", "=A1", "k\u{202e}g", ""] {
-        says(set(&mut market, unit), "is a word or a sign");
+    for rules in [SIXTH, LATEST] {
+        let mut market = Market::under_rules(rules);
+        for unit in ["000", "=A1", "k\u{202e}g", ""] {
+            says(set(&mut market, unit), "is a word or a sign");
+        }
+        assert_eq!(set(&mut market, "m³"), "ok");
+        says(set(&mut market, "t"), "never changes");
     }
-    assert_eq!(set(&mut market, "m³"), "ok");
-    says(set(&mut market, "t"), "never changes");
 }

@@ -8,12 +8,6 @@ fn to_itself(id: &str, quantity: u64, status: &str) -> Edit {
     transfer(id, ("Org01", "Org01"), quantity, status)
 }
 
-fn adopt_fifth_rules(market: &mut Market) {
-    Arc::make_mut(&mut market.0.ledger.registry).rules = RulesVersion::FIFTH;
-    market.0.network.registry = market.0.ledger.registry.clone();
-    market.0.network.genesis.rules = RulesVersion::FIFTH;
-}
-
 /// The seller's balance after each movement.
 fn statement(market: &Market) -> Vec<String> {
     let state = &*market.0.ledger.state;
@@ -30,21 +24,26 @@ fn statement(market: &Market) -> Vec<String> {
 
 #[test]
 fn self_transfer_needs_cover_from_rules_5_and_an_old_one_can_be_taken_back() {
-    let mut market = Market::new();
-    market.must(&[SELLER], to_itself("old", 9_000, "done"), &[SELLER]);
-    adopt_fifth_rules(&mut market);
-    let refusal = market.send(&[SELLER], to_itself("A", 601, "done"), &[SELLER]);
-    says(refusal, "Org01 has 600 of X available in book 'bonds', and needs 601");
-    market.must(&[SELLER], to_itself("A", 600, "done"), &[SELLER]);
-    market.must(&[SELLER], market.0.set("transfer", "old", json!({"quantity": 8_000})), &[SELLER]);
-    market.must(&[SELLER], market.0.cancel("transfer", "old"), &[]);
-    assert_eq!(statement(&market), ["600", "9600", "600", "0", "600"]);
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut market = Market::under_rules(RulesVersion::FOURTH);
+        market.must(&[SELLER], to_itself("old", 9_000, "done"), &[SELLER]);
+        market.0.adopt(rules);
+        let refusal = market.send(&[SELLER], to_itself("A", 601, "done"), &[SELLER]);
+        says(refusal, "Org01 has 600 of X available in book 'bonds', and needs 601");
+        market.must(&[SELLER], to_itself("A", 600, "done"), &[SELLER]);
+        market.must(
+            &[SELLER],
+            market.0.set("transfer", "old", json!({"quantity": 8_000})),
+            &[SELLER],
+        );
+        market.must(&[SELLER], market.0.cancel("transfer", "old"), &[]);
+        assert_eq!(statement(&market), ["600", "9600", "600", "0", "600"]);
+    }
 }
 
 #[test]
 fn self_transfer_is_covered_by_its_reservation_or_by_the_credits_of_its_transaction() {
     let mut market = Market::new();
-    adopt_fifth_rules(&mut market);
     market.must(&[SELLER], to_itself("A", 600, "held"), &[SELLER]);
     says(market.send(&[SELLER], to_itself("B", 1, "done"), &[SELLER]), "has 0 of X available");
     market.must(&[DEPOSITORY], market.0.set("transfer", "A", json!({"status": "done"})), &[SELLER]);

@@ -1,4 +1,4 @@
-//! Under rules 5, a record lives under the version of its type that was signed.
+//! From rules 5 on, a record lives under the version of its type that was signed.
 
 use minidlt_protocol::{
     codec,
@@ -9,21 +9,9 @@ use minidlt_protocol::{
 use super::*;
 
 impl Market {
-    /// A trade was matched under rules 4, and rules 5 are in force.
-    pub(super) fn adopted() -> Self {
-        Self::matched().with_rules_5()
-    }
-
-    pub(super) fn with_rules_5(mut self) -> Self {
-        self.0.network.genesis.rules = RulesVersion::FIFTH;
-        Arc::make_mut(&mut self.0.ledger.registry).rules = RulesVersion::FIFTH;
-        self.0.network.registry = self.0.ledger.registry.clone();
-        self
-    }
-
     /// Also has the type `escrow`, which pays the buyer once the seller has confirmed a `delivery`.
     fn with_escrow(step_fields: &[&str]) -> Self {
-        let mut market = Self::adopted();
+        let mut market = Self::matched();
         let confirm = json!({"from": "ordered", "to": "confirmed", "policy": admin_of(SELLER)});
         let states = json!({"field": "status", "first": ["ordered"], "steps": [confirm]});
         market.add_type("delivery", json!({"states": states}));
@@ -126,33 +114,36 @@ fn delivery(key: &str) -> Edit {
 
 #[test]
 fn agreed_step_outlasts_other_policies_moves_and_a_suspension() {
-    let mut market = Market::adopted();
-    market.redefine("trade", "/keyed/states/steps/1", json!({"policy": admin_of(OTHER)}));
-    market.redefine("trade", "/keyed/moves/0", json!({"amount": 600}));
-    let settle = market.trade(json!({"status": "settled"}));
-    assert_eq!(market.under(0, &[OTHER], settle.clone(), BOTH), "unsigned");
-    assert_eq!(market.under(1, &ADMINS, settle.clone(), BOTH), "stale-terms");
-    assert_eq!(market.under(2, &ADMINS[1..], settle.clone(), BOTH), "unsigned");
-    assert_eq!(
-        market.under(0, &ADMINS, market.trade(json!({"quantity": 101})), BOTH),
-        "needs-upgrade"
-    );
-    assert_eq!(
-        market.under(0, BOTH, create("trade", with(report(), json!({"id": "U"}))), BOTH),
-        "stale-terms"
-    );
+    for rules in [RulesVersion::FOURTH, RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut market = Market::matched_under(rules);
+        market.0.adopt(RulesVersion::LATEST);
+        market.redefine("trade", "/keyed/states/steps/1", json!({"policy": admin_of(OTHER)}));
+        market.redefine("trade", "/keyed/moves/0", json!({"amount": 600}));
+        let settle = market.trade(json!({"status": "settled"}));
+        assert_eq!(market.under(0, &[OTHER], settle.clone(), BOTH), "unsigned");
+        assert_eq!(market.under(1, &ADMINS, settle.clone(), BOTH), "stale-terms");
+        assert_eq!(market.under(2, &ADMINS[1..], settle.clone(), BOTH), "unsigned");
+        assert_eq!(
+            market.under(0, &ADMINS, market.trade(json!({"quantity": 101})), BOTH),
+            "needs-upgrade"
+        );
+        assert_eq!(
+            market.under(0, BOTH, create("trade", with(report(), json!({"id": "U"}))), BOTH),
+            "stale-terms"
+        );
 
-    market.redefine("trade", "", json!({"standing": "suspended"}));
-    assert_eq!(market.under(2, &ADMINS, market.trade(json!({})), BOTH), "type-inactive");
-    assert_eq!(market.under(0, &[DEPOSITORY], settle, BOTH), "ok");
-    assert_eq!(market.bonds(), ["500/0", "100/0", "600/0"]);
-    assert_eq!(market.under(0, BOTH, market.0.cancel("trade", "T"), &[]), "ok");
-    assert_eq!(market.bonds(), ["600/0", "0/0", "600/0"]);
+        market.redefine("trade", "", json!({"standing": "suspended"}));
+        assert_eq!(market.under(2, &ADMINS, market.trade(json!({})), BOTH), "type-inactive");
+        assert_eq!(market.under(0, &[DEPOSITORY], settle, BOTH), "ok");
+        assert_eq!(market.bonds(), ["500/0", "100/0", "600/0"]);
+        assert_eq!(market.under(0, BOTH, market.0.cancel("trade", "T"), &[]), "ok");
+        assert_eq!(market.bonds(), ["600/0", "0/0", "600/0"]);
+    }
 }
 
 #[test]
 fn upgrade_needs_both_versions_and_replaces_the_moves() {
-    let mut market = Market::adopted();
+    let mut market = Market::matched();
     market.must(&[SELLER], transfer("A", ("Org01", "Org02"), 5, "done"), &[SELLER]);
     market.redefine("transfer", "/keyed/moves/0", json!({"amount": 2}));
     market.redefine("transfer", "/keyed", json!({"amend": admin_of(OTHER)}));
@@ -169,7 +160,7 @@ fn upgrade_needs_both_versions_and_replaces_the_moves() {
 
 #[test]
 fn only_what_judges_an_edit_makes_a_version() {
-    let mut market = Market::adopted();
+    let mut market = Market::matched();
     let definition = |title: &str, constant: &str| {
         json!({
             "schema": {
@@ -189,16 +180,18 @@ fn only_what_judges_an_edit_makes_a_version() {
 
 #[test]
 fn consent_to_a_definition_that_rules_4_dropped_is_given_again() {
-    let mut market = Market::matched();
-    market.redefine("trade", "/keyed/states/steps/1", json!({"policy": admin_of(OTHER)}));
-    let mut market = market.with_rules_5();
-    market.redefine("trade", "/keyed/moves/0", json!({"amount": 600}));
-    assert_eq!(market.versions("trade"), [1, 2]);
-    let settle = market.trade(json!({"status": "settled"}));
-    assert_eq!(market.under(0, &[OTHER], settle.clone(), BOTH), "stale-terms");
-    assert_eq!(market.under(1, &[OTHER], settle.clone(), BOTH), "unsigned");
-    assert_eq!(market.under(1, &[SELLER, BUYER, OTHER], settle, BOTH), "ok");
-    assert_eq!(market.bonds(), ["500/0", "100/0", "600/0"]);
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut market = Market::matched_under(RulesVersion::FOURTH);
+        market.redefine("trade", "/keyed/states/steps/1", json!({"policy": admin_of(OTHER)}));
+        market.0.adopt(rules);
+        market.redefine("trade", "/keyed/moves/0", json!({"amount": 600}));
+        assert_eq!(market.versions("trade"), [1, 2]);
+        let settle = market.trade(json!({"status": "settled"}));
+        assert_eq!(market.under(0, &[OTHER], settle.clone(), BOTH), "stale-terms");
+        assert_eq!(market.under(1, &[OTHER], settle.clone(), BOTH), "unsigned");
+        assert_eq!(market.under(1, &[SELLER, BUYER, OTHER], settle, BOTH), "ok");
+        assert_eq!(market.bonds(), ["500/0", "100/0", "600/0"]);
+    }
 }
 
 #[test]
@@ -236,7 +229,9 @@ fn later_link_needs_the_agreed_version_which_stays_open() {
         create("escrow", json!({"id": "F", "quantity": 9, "status": "held"})),
         &[SELLER],
     );
-    assert_eq!(market.under(2, &[BUYER], market.0.set("delivery", "N", json!({})), &[]), "ok");
+    let upgrade = market.0.set("delivery", "N", json!({}));
+    assert_eq!(market.under(2, &[BUYER], upgrade.clone(), &[]), "unsigned");
+    assert_eq!(market.under(2, &[BUYER, SELLER], upgrade, &[]), "ok");
     let collect = market.0.set("escrow", "F", json!({"status": "paid", "delivery": "N"}));
     says(market.send(&[BUYER], collect, &[SELLER]), "has not always had the agreed version 2");
 }
@@ -252,7 +247,7 @@ fn cancelled_record_satisfies_no_check() {
 #[test]
 fn higher_amount_runs_all_checks_and_always_runs_on_every_edit() {
     for always in [false, true] {
-        let mut market = Market::adopted();
+        let mut market = Market::matched();
         market.add_type("account", json!({}));
         market.redefine("transfer", "/keyed", json!({"references": {"from": "account"}}));
         let check =
@@ -286,7 +281,7 @@ fn higher_amount_runs_all_checks_and_always_runs_on_every_edit() {
 
 #[test]
 fn rules_4_refuse_always_in_every_spelling() {
-    let market = Market::new();
+    let market = Market::under_rules(RulesVersion::FOURTH);
     for check in [json!({"rule": "true", "always": true}), json!({"rule": "always(true)"})] {
         let set = json!({"set_record_type": {"name": "order", "schema": true, "checks": [check]}});
         let refusal = market
@@ -303,40 +298,42 @@ fn rules_4_refuse_always_in_every_spelling() {
 
 #[test]
 fn issuer_is_a_person_and_consents_to_what_it_has_issued() {
-    let mut market = Market::new();
-    let peer = json!({"organisation": "Org04", "role": "peer"});
-    let book = |name: &str, issue: &Value| {
-        json!({
-            "set_book": {"name": name, "decimals": 0, "issue": issue},
-        })
-    };
-    assert_eq!(market.govern(book("gold", &peer)), "ok");
-    let mut market = market.with_rules_5();
-    says(
-        market.govern(book("silver", &json!({"any": [peer, admin_of(OTHER)]}))),
-        "nodes sign for anybody",
-    );
-    assert_eq!(market.govern(book("silver", &json!({"all": [peer, admin_of(OTHER)]}))), "ok");
-    let mass = json!({
-        "name": "mass",
-        "revision": 0,
-        "decimals": 3,
-        "assets": "lot",
-        "issue": admin_of(OTHER),
-    });
-    says(market.govern(json!({"set_book": mass})), "never gets one");
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut market = Market::under_rules(RulesVersion::FOURTH);
+        let peer = json!({"organisation": "Org04", "role": "peer"});
+        let book = |name: &str, issue: &Value| {
+            json!({
+                "set_book": {"name": name, "decimals": 0, "issue": issue},
+            })
+        };
+        assert_eq!(market.govern(book("gold", &peer)), "ok");
+        market.0.adopt(rules);
+        says(
+            market.govern(book("silver", &json!({"any": [peer, admin_of(OTHER)]}))),
+            "nodes sign for anybody",
+        );
+        assert_eq!(market.govern(book("silver", &json!({"all": [peer, admin_of(OTHER)]}))), "ok");
+        let mass = json!({
+            "name": "mass",
+            "revision": 0,
+            "decimals": 3,
+            "assets": "lot",
+            "issue": admin_of(OTHER),
+        });
+        says(market.govern(json!({"set_book": mass})), "never gets one");
 
-    market.add_type(
-        "bar",
-        json!({"moves": [{"book": "gold", "asset": "Au", "to": "Org01", "amount": 1}]}),
-    );
-    market.needs(&[DEPOSITORY], create("bar", json!({"id": "B"})), &[]);
-    market.needs(&[DEPOSITORY], market.0.set("issue", "bonds", json!({"expires": 2099})), &[]);
+        market.add_type(
+            "bar",
+            json!({"moves": [{"book": "gold", "asset": "Au", "to": "Org01", "amount": 1}]}),
+        );
+        market.needs(&[DEPOSITORY], create("bar", json!({"id": "B"})), &[]);
+        market.needs(&[DEPOSITORY], market.0.set("issue", "bonds", json!({"expires": 2099})), &[]);
+    }
 }
 
 #[test]
 fn remaining_parties_cancel_without_a_removed_organisation() {
-    let mut market = Market::adopted();
+    let mut market = Market::matched();
     market.redefine("transfer", "/keyed", json!({"cancel": admin_of(OTHER)}));
     market.must(&[SELLER], transfer("A", ("Org01", "Org02"), 5, "held"), &[SELLER]);
     market.must(&[SELLER], transfer("B", ("Org01", "Org02"), 7, "done"), &[SELLER]);
@@ -356,7 +353,7 @@ fn remaining_parties_cancel_without_a_removed_organisation() {
 
 #[test]
 fn empty_line_does_not_pay_the_total() {
-    let mut market = Market::adopted();
+    let mut market = Market::matched();
     let each = json!({
         "book": "bonds",
         "each": "/lines",
@@ -385,7 +382,7 @@ fn empty_line_does_not_pay_the_total() {
 #[test]
 #[ignore = "ci"]
 fn versions_are_in_the_state_and_bounded() {
-    let mut market = Market(Food::of(Genesis { rules: RulesVersion::FIFTH, ..market_genesis() }));
+    let mut market = Market(Food::of(market_genesis()));
     let current = market.0.ledger.registry.record_types[&name("issue")].clone();
     let set =
         with(json!(SetRecordType::of(name("issue"), current)), json!({"policy": admin_of(OTHER)}));
@@ -426,7 +423,7 @@ fn payer_cannot_leave_by_an_upgrade_where_it_cannot_cancel() {
         lock("oldSelf.status != 'held'"),
         lock("oldSelf.status != 'held' || now > timestamp('2999-01-01T00:00:00Z')"),
     ] {
-        let mut market = Market::adopted();
+        let mut market = Market::matched();
         market.redefine("transfer", pointer, fields);
         market.must(&[SELLER], transfer("A", ("Org01", "Org02"), 5, "held"), &[SELLER]);
         market.redefine("transfer", "/keyed/states", json!({"pending": []}));
@@ -481,7 +478,7 @@ fn type_that_a_later_link_awaits_stays_active_and_public() {
 
 #[test]
 fn transaction_names_at_most_16_earlier_versions() {
-    let mut market = Market::adopted();
+    let mut market = Market::matched();
     let mut cancellations = Vec::new();
     for version in 0..=17 {
         let key = format!("A{version}");

@@ -52,22 +52,24 @@ fn verdict(depot: &Depot, private: &PrivateRecord, present: &[usize]) -> String 
     refusal.map_or("ok".into(), |refusal| refusal.to_string())
 }
 
-fn adopt(depot: &mut Depot) {
+fn adopt(depot: &mut Depot, rules: RulesVersion) {
     let food = &mut depot.food;
-    let (agreement, policy) =
-        Agreement { version: RulesVersion::FIFTH, from: Height::GENESIS }.policy();
+    let (agreement, policy) = Agreement { version: rules, from: Height::GENESIS }.policy();
     let change = Change::SetPolicy(SetPolicy { name: name(&agreement), revision: None, policy });
     let agreed = food.network.shared(&food.sign(&ADMINS[..3], Operation::Change(change.into())));
     assert_eq!(food.block_of(&[agreed]), ["ok"]);
-    food.network.genesis.rules = RulesVersion::FIFTH;
+    food.network.genesis.rules = rules;
     food.block_of(&[]);
     food.network.registry = food.ledger.registry.clone();
 }
 
 #[test]
 fn step_needs_only_the_nodes_of_keeper_and_signers_from_rules_5() {
-    for (rules, expected) in [(RulesVersion::FOURTH, "peer of Org02"), (RulesVersion::FIFTH, "ok")]
-    {
+    for (rules, expected) in [
+        (RulesVersion::FOURTH, "peer of Org02"),
+        (RulesVersion::FIFTH, "ok"),
+        (RulesVersion::LATEST, "ok"),
+    ] {
         let mut depot = reserved(rules);
         let private = step(&mut depot).private;
         says(&verdict(&depot, &private, &[SELLER, KEEPER]), expected);
@@ -79,7 +81,7 @@ fn step_needs_only_the_nodes_of_keeper_and_signers_from_rules_5() {
 
 #[test]
 fn keeper_takes_both_forms_of_a_step_and_no_amendment_as_one() {
-    let mut depot = reserved(RulesVersion::FIFTH);
+    let mut depot = reserved(RulesVersion::LATEST);
     let mut row = step(&mut depot);
     assert_eq!(depot.held(KEEPER, SELLER, &row), "ok");
     row.private.needs = None;
@@ -92,7 +94,7 @@ fn keeper_takes_both_forms_of_a_step_and_no_amendment_as_one() {
 
 #[test]
 fn keeper_alone_changes_neither_consent_nor_holders() {
-    let mut depot = reserved(RulesVersion::FIFTH);
+    let mut depot = reserved(RulesVersion::LATEST);
     let alone = PrivateRecord { needs: peers(&[KEEPER]), ..step(&mut depot).private };
     assert_eq!(verdict(&depot, &alone, &[KEEPER]), "ok", "only an audit can find this");
     for parties in [vec![], vec![org(SELLER), org(BUYER)]] {
@@ -121,37 +123,41 @@ fn keeper_alone_changes_neither_consent_nor_holders() {
 
 #[test]
 fn legacy_record_needs_all_nodes_until_its_parties_upgrade_it() {
-    let mut depot = reserved(RulesVersion::FOURTH);
-    adopt(&mut depot);
-    reserve(&mut depot, "B", 1);
-    let of_new = depot.row(SELLER, "payment", payment("B", 1, "paid"));
-    assert_eq!(verdict(&depot, &of_new.private, &[SELLER, KEEPER]), "ok");
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut depot = reserved(RulesVersion::FOURTH);
+        adopt(&mut depot, rules);
+        reserve(&mut depot, "B", 1);
+        let of_new = depot.row(SELLER, "payment", payment("B", 1, "paid"));
+        assert_eq!(verdict(&depot, &of_new.private, &[SELLER, KEEPER]), "ok");
 
-    let mut row = step(&mut depot);
-    says(&verdict(&depot, &row.private, &[SELLER, KEEPER]), "peer of Org02");
-    row.private.needs = peers(&[SELLER, KEEPER]);
-    let claimed = depot.sign(SELLER, &row);
-    says(&depot.settle(&[claimed])[0], REFUSED);
+        let mut row = step(&mut depot);
+        says(&verdict(&depot, &row.private, &[SELLER, KEEPER]), "peer of Org02");
+        row.private.needs = peers(&[SELLER, KEEPER]);
+        let claimed = depot.sign(SELLER, &row);
+        says(&depot.settle(&[claimed])[0], REFUSED);
 
-    // Nodes endorse by themselves, so neither a step nor their signatures alone may upgrade it.
-    row.private.needs = peers(&[SELLER, BUYER, KEEPER]);
-    assert_eq!(depot.held(BUYER, SELLER, &row), "bad-private-content");
-    row.content.record = Content::from_json(&payment("A", 60, "held"));
-    row.private.root = row.content.root().unwrap();
-    assert_eq!(depot.held(BUYER, SELLER, &row), "bad-private-content");
-    let Some(Policy::All { all }) = &mut row.private.needs else { panic!("no list") };
-    all.push(serde_json::from_value(json!({"organisation": "Org01", "role": "admin"})).unwrap());
-    all.sort();
-    assert_eq!(depot.held(BUYER, SELLER, &row), "ok");
-    let upgrade = depot.sign(SELLER, &row);
-    assert_eq!(depot.settle(&[upgrade]), ["ok"]);
-    let private = step(&mut depot).private;
-    assert_eq!(verdict(&depot, &private, &[SELLER, KEEPER]), "ok");
+        // Nodes endorse by themselves, so neither a step nor their signatures alone may upgrade it.
+        row.private.needs = peers(&[SELLER, BUYER, KEEPER]);
+        assert_eq!(depot.held(BUYER, SELLER, &row), "bad-private-content");
+        row.content.record = Content::from_json(&payment("A", 60, "held"));
+        row.private.root = row.content.root().unwrap();
+        assert_eq!(depot.held(BUYER, SELLER, &row), "bad-private-content");
+        let Some(Policy::All { all }) = &mut row.private.needs else { panic!("no list") };
+        all.push(
+            serde_json::from_value(json!({"organisation": "Org01", "role": "admin"})).unwrap(),
+        );
+        all.sort();
+        assert_eq!(depot.held(BUYER, SELLER, &row), "ok");
+        let upgrade = depot.sign(SELLER, &row);
+        assert_eq!(depot.settle(&[upgrade]), ["ok"]);
+        let private = step(&mut depot).private;
+        assert_eq!(verdict(&depot, &private, &[SELLER, KEEPER]), "ok");
+    }
 }
 
 #[test]
 fn absentee_is_asked_once_and_its_answer_decides_nothing() {
-    let mut depot = reserved(RulesVersion::FIFTH);
+    let mut depot = reserved(RulesVersion::LATEST);
     let operation = Operation::Private(step(&mut depot).private.into());
     let transaction: SharedTransaction =
         depot.food.network.shared(&depot.food.sign(&[ADMINS[SELLER]], operation));

@@ -6,7 +6,7 @@ use minidlt_protocol::{
         DifferenceKind::{Balances, Movements, Rules},
         Worksheet,
     },
-    types::{Hash, RulesVersion},
+    types::Hash,
 };
 use serde_json::json;
 
@@ -21,7 +21,7 @@ const ALL: [usize; 4] = [SELLER, BUYER, READER, KEEPER];
 
 /// These nodes have lost a payment of 30, and the extracts of these organisations.
 fn lost_payment(status: &str, nodes: &[usize], extracts: &[usize]) -> (Depot, LostContents) {
-    let mut depot = Depot::with_rules(RulesVersion::FIFTH);
+    let mut depot = Depot::new();
     assert_eq!(depot.submit(SELLER, "payment", payment("A", 30, status)), "ok");
     let ids: Vec<_> =
         extracts.iter().map(|of| depot.last_extract(*of)).chain([depot.last_record().id]).collect();

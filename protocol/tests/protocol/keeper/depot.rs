@@ -70,8 +70,7 @@ pub fn depot_genesis() -> Genesis {
     });
     let record_types = serde_json::from_value(types).unwrap();
     let books = serde_json::from_value(books).unwrap();
-    let mut genesis =
-        Genesis { rules: RulesVersion::FOURTH, record_types, books, ..genesis(ConsensusMode::Bft) };
+    let mut genesis = Genesis { record_types, books, ..genesis(ConsensusMode::Bft) };
     genesis
         .users
         .iter_mut()
@@ -136,7 +135,7 @@ pub struct Depot {
 impl Depot {
     /// The seller has 100 euros.
     pub fn new() -> Self {
-        Self::with_rules(RulesVersion::FOURTH)
+        Self::with_rules(RulesVersion::LATEST)
     }
 
     pub fn with_rules(rules: RulesVersion) -> Self {

@@ -79,7 +79,7 @@ fn extracts_stand_in_for_a_lost_record_until_it_is_back() {
 
 #[test]
 fn books_are_the_same_in_whatever_order_the_contents_come_back() {
-    let mut depot = Depot::with_rules(RulesVersion::FIFTH);
+    let mut depot = Depot::new();
     depot.submit(SELLER, "payment", payment("A", 60, "held"));
     depot.submit(BUYER, "deposit", deposit("E", "Org02", 5));
     depot.submit(SELLER, "payment", payment("A", 60, "paid"));
@@ -100,7 +100,7 @@ fn books_are_the_same_in_whatever_order_the_contents_come_back() {
 
 #[test]
 fn reset_empties_only_the_books_of_its_keeper_and_they_come_back_the_same() {
-    let mut depot = Depot::with_rules(RulesVersion::FIFTH);
+    let mut depot = Depot::new();
     let invoice = |to: &str| json!({"id": "I", "from": "Org01", "to": to});
     assert_eq!(depot.submit(SELLER, "invoice", invoice("Org02")), "ok");
     for account in ["Org01/a", "Org01/b", "Org01/c", "Org01/d"] {
@@ -140,7 +140,7 @@ fn late_record_shows_what_the_extracts_hid() {
 
 #[test]
 fn lost_extract_of_a_party_blocks_only_that_party_and_is_restated_from_the_others() {
-    for rules in [RulesVersion::FOURTH, RulesVersion::FIFTH] {
+    for rules in [RulesVersion::FOURTH, RulesVersion::FIFTH, RulesVersion::LATEST] {
         let mut depot = Depot::with_rules(rules);
         depot.submit(SELLER, "payment", payment("A", 60, "paid"));
         let ids = [depot.last_record().id, depot.last_extract(BUYER)];
@@ -174,22 +174,24 @@ fn keeper_without_its_own_extract_marks_its_accounts_and_decides_for_others() {
         "ok"
     );
 
-    let (mut depot, lost) = without_own_extract(RulesVersion::FIFTH, &[KEEPER]);
-    let before = root(&depot, KEEPER);
-    // Books of release 0.4.0 have none of these rows.
-    depot.nodes[READER].books.retain(|key, _| !key.starts_with(b"audit/~"));
-    assert_eq!(depot.submit(SELLER, "payment", payment("A", 60, "paid")), "ok");
-    assert_eq!(root(&depot, KEEPER), before);
-    // A marked extract is empty, so nobody needs it.
-    depot.lose(&[KEEPER], &[depot.last_record().id, depot.last_extract(KEEPER)]);
-    says(&depot.submit(SELLER, "payment", payment("B", 60, "paid")), "refused it");
-    assert_eq!(depot.submit(SELLER, "deposit", deposit("E", "Org01", 5)), "blocked");
-    let fee = json!({"id": "C", "from": "Org01", "to": "Org04", "amount": 1, "status": "paid"});
-    assert_eq!(depot.submit(SELLER, "payment", fee), "blocked");
-    depot.regain(KEEPER, &lost);
-    assert_eq!(depot.submit(SELLER, "deposit", deposit("F", "Org01", 5)), "ok");
-    assert_eq!([KEEPER, READER].map(|at| depot.has(at, "")), ["112/0"; 2]);
-    assert_eq!(depot.differences("cash"), [None; 4]);
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let (mut depot, lost) = without_own_extract(rules, &[KEEPER]);
+        let before = root(&depot, KEEPER);
+        // Books of release 0.4.0 have none of these rows.
+        depot.nodes[READER].books.retain(|key, _| !key.starts_with(b"audit/~"));
+        assert_eq!(depot.submit(SELLER, "payment", payment("A", 60, "paid")), "ok");
+        assert_eq!(root(&depot, KEEPER), before);
+        // A marked extract is empty, so nobody needs it.
+        depot.lose(&[KEEPER], &[depot.last_record().id, depot.last_extract(KEEPER)]);
+        says(&depot.submit(SELLER, "payment", payment("B", 60, "paid")), "refused it");
+        assert_eq!(depot.submit(SELLER, "deposit", deposit("E", "Org01", 5)), "blocked");
+        let fee = json!({"id": "C", "from": "Org01", "to": "Org04", "amount": 1, "status": "paid"});
+        assert_eq!(depot.submit(SELLER, "payment", fee), "blocked");
+        depot.regain(KEEPER, &lost);
+        assert_eq!(depot.submit(SELLER, "deposit", deposit("F", "Org01", 5)), "ok");
+        assert_eq!([KEEPER, READER].map(|at| depot.has(at, "")), ["112/0"; 2]);
+        assert_eq!(depot.differences("cash"), [None; 4]);
+    }
 }
 
 #[test]
@@ -223,6 +225,8 @@ fn payment_waits_for_funds_that_are_only_late() {
 #[test]
 fn mark_hides_no_movement() {
     for (rules, of, expected) in [
+        (RulesVersion::LATEST, SELLER, [Some(Balances), None, Some(Balances), Some(Balances)]),
+        (RulesVersion::LATEST, KEEPER, [None; 4]),
         (RulesVersion::FIFTH, SELLER, [Some(Balances), None, Some(Balances), Some(Balances)]),
         (RulesVersion::FIFTH, KEEPER, [None; 4]),
         (RulesVersion::FOURTH, KEEPER, [None, None, Some(Balances), Some(Balances)]),
@@ -251,7 +255,7 @@ fn mark_hides_no_movement() {
 
 #[test]
 fn restatement_needs_the_keeper_the_issuer_and_the_owner() {
-    let mut depot = Depot::with_rules(RulesVersion::FIFTH);
+    let mut depot = Depot::new();
     depot.lose(&ALL, &[depot.last_record().id, depot.last_extract(SELLER)]);
     let cash = Arc::make_mut(&mut depot.food.ledger.registry).books.get_mut(&name("cash")).unwrap();
     cash.issue = serde_json::from_value(json!({"organisation": "Org02", "role": "admin"})).unwrap();
@@ -278,7 +282,7 @@ fn restatement_needs_the_keeper_the_issuer_and_the_owner() {
 
 #[test]
 fn whoever_has_or_gets_the_lost_extract_finds_a_false_restatement_until_it_is_corrected() {
-    let (mut depot, lost) = without_own_extract(RulesVersion::FIFTH, &[KEEPER]);
+    let (mut depot, lost) = without_own_extract(RulesVersion::LATEST, &[KEEPER]);
     let sheet = depot.worksheet("cash", KEEPER);
     assert_eq!(depot.restate(&with_own_issue(sheet.clone(), "7000")), "ok");
     assert_eq!(depot.differences("cash"), [None, None, Some(Movements), None]);
@@ -297,7 +301,7 @@ fn whoever_has_or_gets_the_lost_extract_finds_a_false_restatement_until_it_is_co
 #[test]
 fn false_restatement_is_found_without_the_original() {
     for (forgery, kind) in [("amount", Rules), ("reserved", Rules), ("record", Movements)] {
-        let mut depot = Depot::with_rules(RulesVersion::FIFTH);
+        let mut depot = Depot::new();
         depot.submit(SELLER, "payment", payment("A", 60, "paid"));
         depot.lose(&ALL, &[depot.last_record().id, depot.last_extract(SELLER)]);
         let mut sheet = depot.worksheet("cash", SELLER);
@@ -318,7 +322,7 @@ fn false_restatement_is_found_without_the_original() {
 
 #[test]
 fn restatement_erases_no_finding() {
-    let mut depot = Depot::with_rules(RulesVersion::FIFTH);
+    let mut depot = Depot::new();
     let waiting = [pay(&mut depot, "A", 10)];
     let mut draft = depot.decide(&waiting);
     draft.decision.extracts[2].balances = waiting[0].id;
@@ -330,7 +334,7 @@ fn restatement_erases_no_finding() {
 
 #[test]
 fn restated_asset_is_still_issued_only_once() {
-    let mut depot = Depot::with_rules(RulesVersion::FIFTH);
+    let mut depot = Depot::new();
     let invoice = |id: &str, to: &str| json!({"id": id, "from": "Org01", "to": to});
     depot.submit(SELLER, "invoice", invoice("I", "Org02"));
     let first = depot.last_record();
@@ -346,13 +350,17 @@ fn restated_asset_is_still_issued_only_once() {
 #[test]
 fn reservation_of_a_lost_record_is_released_once_and_exactly() {
     for (stated, found) in [("-30", None), ("-35", Some(Movements))] {
-        let mut depot = Depot::with_rules(RulesVersion::FIFTH);
+        let mut depot = Depot::new();
         let [other, first, last] = [("B", 5), ("A", 20), ("A", 30)].map(|(id, amount)| {
             assert_eq!(depot.submit(SELLER, "payment", payment(id, amount, "held")), "ok");
             depot.last_record()
         });
         depot.lose(&ALL, &[first.id, last.id]);
-        for (rules, is_endorsed) in [(RulesVersion::FOURTH, false), (RulesVersion::FIFTH, true)] {
+        for (rules, is_endorsed) in [
+            (RulesVersion::FOURTH, false),
+            (RulesVersion::FIFTH, true),
+            (RulesVersion::LATEST, true),
+        ] {
             let mut registry = (*depot.food.ledger.registry).clone();
             registry.rules = rules;
             let checked =

@@ -14,7 +14,7 @@ fn pay_itself(depot: &mut Depot, id: &str, amount: u64) -> SharedTransaction {
 
 #[test]
 fn keeper_refuses_an_uncovered_self_transfer_from_rules_5() {
-    for rules in [RulesVersion::FOURTH, RulesVersion::FIFTH] {
+    for rules in [RulesVersion::FOURTH, RulesVersion::FIFTH, RulesVersion::LATEST] {
         let mut depot = Depot::with_rules(rules);
         let waiting = [pay_itself(&mut depot, "A", 100), pay_itself(&mut depot, "B", 101)];
         let results = depot.settle(&waiting);
@@ -26,8 +26,8 @@ fn keeper_refuses_an_uncovered_self_transfer_from_rules_5() {
 
 #[test]
 fn audit_reports_an_uncovered_self_transfer() {
-    let mut depot = Depot::with_rules(RulesVersion::FIFTH);
-    let mut richer = Depot::with_rules(RulesVersion::FIFTH);
+    let mut depot = Depot::new();
+    let mut richer = Depot::new();
     for (depot, amount) in [(&mut depot, 1), (&mut richer, 900)] {
         let deposit =
             depot.waiting(SELLER, "deposit", json!({"id": "E", "to": "Org01", "amount": amount}));

@@ -54,12 +54,20 @@ pub fn states(step_rules: &[&str]) -> Value {
 }
 
 fn chain(definition: Value) -> Food {
-    let mut genesis = with_orders(RulesVersion::FOURTH, definition);
+    chain_under(RulesVersion::LATEST, definition)
+}
+
+fn chain_under(version: RulesVersion, definition: Value) -> Food {
+    let mut genesis = with_orders(version, definition);
     genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::PolicyInvoker]));
     Food::of(genesis)
 }
 
 fn orders(rules: &[&str]) -> Food {
+    orders_under(RulesVersion::LATEST, rules)
+}
+
+fn orders_under(version: RulesVersion, rules: &[&str]) -> Food {
     let references = json!({"lot": "lot", "lots": "lot", "follows": "order"});
     let keyed = json!({
         "key": ["number"],
@@ -67,7 +75,7 @@ fn orders(rules: &[&str]) -> Food {
         "states": states(&["self.paid == self.total"]),
     });
     let definition = json!({"schema": schema(), "keyed": keyed, "checks": checks(rules)});
-    let mut food = chain(definition);
+    let mut food = chain_under(version, definition);
     assert_eq!(food.commit(FARM, vec![lot("L-1", 480), lot("L-2", 20)]), "ok");
     food
 }
@@ -196,7 +204,7 @@ fn checks_read_referenced_records_at_execution() {
         "a dishonest gateway gains nothing"
     );
     assert_eq!(food.at(food.now(), "lot", "L-3@Org01"), None);
-    let stored = ExecutionResult::failed(&at_gateway.details()[0], RulesVersion::FOURTH);
+    let stored = ExecutionResult::failed(&at_gateway.details()[0], RulesVersion::LATEST);
     assert_eq!(stored.details(), at_gateway.details());
     assert!(matches!(stored, ExecutionResult::Failed { reason } if !reason.contains(" is ")));
     for (edits, expected) in [
@@ -364,7 +372,7 @@ fn majority_cannot_set_a_bad_or_unbounded_check() {
         );
     }
     let bad =
-        with_orders(RulesVersion::FOURTH, json!({"schema": true, "checks": checks(&["1 +"])}));
+        with_orders(RulesVersion::LATEST, json!({"schema": true, "checks": checks(&["1 +"])}));
     assert!(genesis::check(&bad).unwrap_err().to_string().contains("check 1: at position"));
 }
 
@@ -442,7 +450,7 @@ fn third_rules_refuse_checks_and_deadlines_in_any_form() {
         bytes[0] += 1;
         codec::decode::<T>(&bytes, bytes.len()).is_ok()
     }
-    let food = Food::new();
+    let food = Food::under(RulesVersion::THIRD);
     let private = PrivateRecord::new(Hash::ZERO, vec![name("Org01")]);
     for operation in [
         setting(&food, "note", |set| set["checks"] = checks(&["true"])),
@@ -466,53 +474,57 @@ const AS_TEXT: &str = "self.note <= self.lot";
 
 #[test]
 fn fifth_rules_refuse_a_new_ambiguous_check_although_it_was_verified_before() {
-    let food = orders(&["true"]);
-    let mut adopted = Registry::clone(&food.ledger.registry);
-    adopted.rules = RulesVersion::FIFTH;
-    for operation in [
-        setting(&food, "order", |set| set["checks"] = checks(&[AS_TEXT])),
-        setting(&food, "order", |set| set["keyed"]["states"] = states(&[AS_TEXT])),
-        // The step's rule stays, but loses its meaning.
-        setting(&food, "order", |set| {
-            set["schema"]["properties"]["paid"]["type"] = json!(["number", "string"])
-        }),
-    ] {
-        let unverified = food.check(&ADMINS, operation).unwrap();
-        // This is the rule of blocks, which a dishonest gateway cannot skip.
-        let refusal = unverified.check_rules(&adopted).unwrap_err();
-        assert!(
-            refusal.kind() == "bad-record-type" && refusal.to_string().contains("as text"),
-            "{refusal}"
-        );
-        let waiting = unverified.verify(&food.ledger.registry).unwrap();
-        assert_eq!(waiting.check_rules(&adopted), Err(refusal));
+    let food = orders_under(RulesVersion::FOURTH, &["true"]);
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut adopted = Registry::clone(&food.ledger.registry);
+        adopted.rules = rules;
+        for operation in [
+            setting(&food, "order", |set| set["checks"] = checks(&[AS_TEXT])),
+            setting(&food, "order", |set| set["keyed"]["states"] = states(&[AS_TEXT])),
+            // The step's rule stays, but loses its meaning.
+            setting(&food, "order", |set| {
+                set["schema"]["properties"]["paid"]["type"] = json!(["number", "string"])
+            }),
+        ] {
+            let unverified = food.check(&ADMINS, operation).unwrap();
+            // This is the rule of blocks, which a dishonest gateway cannot skip.
+            let refusal = unverified.check_rules(&adopted).unwrap_err();
+            assert!(
+                refusal.kind() == "bad-record-type" && refusal.to_string().contains("as text"),
+                "{refusal}"
+            );
+            let waiting = unverified.verify(&food.ledger.registry).unwrap();
+            assert_eq!(waiting.check_rules(&adopted), Err(refusal));
+        }
+        let first = |rules| {
+            genesis::check(&with_orders(
+                rules,
+                json!({"schema": schema(), "checks": checks(&[AS_TEXT])}),
+            ))
+        };
+        first(RulesVersion::FOURTH).unwrap();
+        assert!(first(rules).unwrap_err().to_string().contains("as text"));
     }
-    let first = |rules| {
-        genesis::check(&with_orders(
-            rules,
-            json!({"schema": schema(), "checks": checks(&[AS_TEXT])}),
-        ))
-    };
-    first(RulesVersion::FOURTH).unwrap();
-    assert!(first(RulesVersion::FIFTH).unwrap_err().to_string().contains("as text"));
 }
 
 #[test]
 fn type_keeps_an_ambiguous_check_of_the_fourth_rules() {
-    let food = orders(&[AS_TEXT]);
+    let food = orders_under(RulesVersion::FOURTH, &[AS_TEXT]);
     assert_eq!(code(&food, vec![order(json!({"note": "1000", "lot": "L-1"}))]), "ok");
-    let mut adopted = Registry::clone(&food.ledger.registry);
-    adopted.rules = RulesVersion::FIFTH;
-    let extended = food
-        .check(&ADMINS, setting(&food, "order", |set| set["checks"] = checks(&[SUM, AS_TEXT])))
-        .unwrap();
-    extended.check_cost(&adopted).and_then(|()| extended.check_rules(&adopted)).unwrap();
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut adopted = Registry::clone(&food.ledger.registry);
+        adopted.rules = rules;
+        let extended = food
+            .check(&ADMINS, setting(&food, "order", |set| set["checks"] = checks(&[SUM, AS_TEXT])))
+            .unwrap();
+        extended.check_cost(&adopted).and_then(|()| extended.check_rules(&adopted)).unwrap();
+    }
 }
 
 #[test]
 fn months_need_the_fifth_rules() {
     const MONTHS: &str = "now < self.due.`addMonths`(1)";
-    let food = orders(&["self.note != 'addMonths(self.due, 1)'"]);
+    let food = orders_under(RulesVersion::FOURTH, &["self.note != 'addMonths(self.due, 1)'"]);
     for operation in [
         setting(&food, "order", |set| set["checks"] = checks(&[MONTHS])),
         setting(&food, "order", |set| set["keyed"]["states"] = states(&[MONTHS])),
@@ -535,5 +547,7 @@ fn months_need_the_fifth_rules() {
             .to_string()
             .contains("'addMonths' needs version 5")
     );
-    first(RulesVersion::FIFTH).unwrap();
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        first(rules).unwrap();
+    }
 }

@@ -90,7 +90,7 @@ pub struct Consortium {
 impl Consortium {
     /// With secrets of Org01 and Org02, and of Org01 and Org03.
     pub fn new(readers: &[usize]) -> Self {
-        Self::under(RulesVersion::FOURTH, readers)
+        Self::under(RulesVersion::LATEST, readers)
     }
 
     pub fn under(rules: RulesVersion, readers: &[usize]) -> Self {

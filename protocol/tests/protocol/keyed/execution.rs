@@ -215,7 +215,8 @@ fn large_record_is_named_and_defended_without_being_read() {
 
 #[test]
 fn failure_is_stored_as_data_from_rules_4_on_and_reads_the_same() {
-    let [old, new] = [RulesVersion::THIRD, RulesVersion::FOURTH].map(|rules| {
+    let versions = [RulesVersion::THIRD, RulesVersion::FOURTH, RulesVersion::LATEST];
+    let [old, fourth, new] = versions.map(|rules| {
         let mut food = stocked_by(rules);
         let edits = vec![lot("L-3", 1), create("shipment", shipment("S (2): {x}", &["L-4"]))];
         let transaction = food.network.shared(&food.sign(FARM, Operation::Revise(edits)));
@@ -242,6 +243,7 @@ fn failure_is_stored_as_data_from_rules_4_on_and_reads_the_same() {
         "values": {"field": "lines.lot", "target": "lot L-4"},
     }]);
     assert_eq!([json!(old.details()), json!(new.details())], [expected.clone(), expected]);
+    assert_eq!(fourth, new);
     assert_eq!(new.readable(), old);
 }
 

@@ -46,19 +46,21 @@ fn record_that_is_made_after_signing_takes_no_link() {
         outcome(food, &signed)
     };
     assert_eq!(raced(RulesVersion::THIRD, order("Org02", "L-1")), "L-1@Org01");
-    assert!(raced(RulesVersion::FOURTH, order("Org02", "L-1")).contains("L-1@Org01 is too recent"));
-    assert_eq!(raced(RulesVersion::FOURTH, order("Org02", "L-1@Org02")), "L-1@Org02");
-    assert_eq!(
-        raced(RulesVersion::FOURTH, order("Org01", "L-1")),
-        "L-1@Org01",
-        "a needless endorsement spoils nothing"
-    );
+    for rules in [RulesVersion::FOURTH, RulesVersion::LATEST] {
+        assert!(raced(rules, order("Org02", "L-1")).contains("L-1@Org01 is too recent"));
+        assert_eq!(raced(rules, order("Org02", "L-1@Org02")), "L-1@Org02");
+        assert_eq!(
+            raced(rules, order("Org01", "L-1")),
+            "L-1@Org01",
+            "a needless endorsement spoils nothing"
+        );
+    }
 }
 
 #[test]
 fn key_alone_names_what_all_signers_can_have_seen() {
     let signed_after = |seconds: u64, own: Vec<Edit>, beside: Vec<Edit>| {
-        let mut food = market(RulesVersion::FOURTH);
+        let mut food = market(RulesVersion::LATEST);
         own.into_iter().for_each(|edit| assert_eq!(food.commit(FARM, vec![edit]), "ok"));
         (0..seconds).for_each(|_| drop(food.block(vec![])));
         let signed = offer(&food, [beside, vec![order("Org02", "L-1")]].concat());
@@ -76,7 +78,7 @@ fn key_alone_names_what_all_signers_can_have_seen() {
 
 #[test]
 fn later_record_of_another_owner_spoils_no_offer() {
-    let mut food = market(RulesVersion::FOURTH);
+    let mut food = market(RulesVersion::LATEST);
     food.commit(FARM, vec![lot("L-2", 1)]);
     let signed = offer(&food, vec![order("Org02", "L-2")]);
     assert_eq!(food.commit(SHOP, vec![lot("L-2", 2)]), "ok");
@@ -85,7 +87,7 @@ fn later_record_of_another_owner_spoils_no_offer() {
 
 #[test]
 fn edits_that_are_dated_ahead_are_not_endorsed() {
-    let food = market(RulesVersion::FOURTH);
+    let food = market(RulesVersion::LATEST);
     let draft =
         Draft::of((&offer(&food, vec![order("Org02", "L-1")])).into(), &food.network.id).unwrap();
     let ahead_by = |millis| draft.check_date(draft.body.created.minus_millis(millis));

@@ -66,7 +66,7 @@ fn shipment(number: &str, lots: &[&str]) -> Value {
 
 /// A chain with two lots of Org01, a shipment of the first, and an asset of each organisation.
 fn stocked() -> Food {
-    stocked_by(RulesVersion::THIRD)
+    stocked_by(RulesVersion::LATEST)
 }
 
 fn stocked_by(rules: RulesVersion) -> Food {

@@ -50,7 +50,7 @@ fn scope(record_type: &str) -> Scope {
 impl Holders {
     /// With secrets for lots and shipments.
     fn new() -> Self {
-        Self::by(RulesVersion::THIRD)
+        Self::by(RulesVersion::LATEST)
     }
 
     fn by(rules: RulesVersion) -> Self {
@@ -320,7 +320,9 @@ fn holders_cannot_waive_a_policy_that_blocks_can_apply() {
 
 #[test]
 fn attachments_of_a_private_step_need_the_signatures_of_an_amendment() {
-    for (rules, is_refused) in [(RulesVersion::THIRD, false), (RulesVersion::FOURTH, true)] {
+    for (rules, is_refused) in
+        [(RulesVersion::THIRD, false), (RulesVersion::FOURTH, true), (RulesVersion::LATEST, true)]
+    {
         let mut holders = Holders::by(rules);
         let tag = holders.tag("shipment", "2026/P-1@Org01");
         let mut content = shipment("P-1", &[]);

@@ -177,8 +177,12 @@ fn holders_join_and_leave_and_only_current_ones_decide() {
     assert_eq!(all.purge(&[1, 2], first), "the record has other holders");
     assert!(all.purge(&[2], first).starts_with("only organisations"));
     assert_eq!(all.purge(&[1, 3], first), "ok");
-    assert_eq!(all.read(2, "1"), Err("missing"));
     assert_eq!(all.compare("1", json!({})), Err("record-cancelled"));
+
+    // A former holder keeps its revisions until it signs a purge, too.
+    assert_eq!(all.read(2, "1").unwrap().revision, 3);
+    assert_eq!(all.purge(&[2], first), "ok");
+    assert_eq!(all.read(2, "1"), Err("missing"));
 }
 
 #[test]
@@ -355,7 +359,9 @@ fn genesis_refuses_invalid_private_types() {
         genesis::check(&with_orders(rules, definition)).map(drop).map_err(|error| error.to_string())
     };
     let valid = json!({"holders": ["/seller", "Org02"], "readers": ["Org04"]});
-    assert_eq!(check(RulesVersion::FOURTH, valid.clone()), Ok(()));
+    for rules in [RulesVersion::FOURTH, RulesVersion::LATEST] {
+        assert_eq!(check(rules, valid.clone()), Ok(()));
+    }
     assert!(
         check(RulesVersion::THIRD, valid).unwrap_err().contains("'private' from 'rules: 4' on")
     );
@@ -367,7 +373,7 @@ fn genesis_refuses_invalid_private_types() {
         (json!({"holders": []}), "'holders'"),
         (json!({"holders": ["Org02"], "readers": ["Org02"]}), "twice"),
     ] {
-        let error = check(RulesVersion::FOURTH, private).unwrap_err();
+        let error = check(RulesVersion::LATEST, private).unwrap_err();
         assert!(error.contains(words), "{words}: {error}");
     }
 }

@@ -1,8 +1,6 @@
 //! Whom a purge binds. The stores erase nothing, like a host that has the contents for another
 //! member.
 
-use std::sync::Arc;
-
 use minidlt_protocol::{
     inventory::Purges,
     private::{CustodyChange, PrivateRecord, Purge},
@@ -52,7 +50,7 @@ fn purge(record: Hash, holders: &[usize]) -> Operation {
 
 #[test]
 fn former_holders_and_their_readers_keep_revisions_until_they_sign() {
-    let (mut all, ids) = with_former_holders(RulesVersion::FIFTH);
+    let (mut all, ids) = with_former_holders(RulesVersion::LATEST);
     assert!(all.purge(&[2], ids[0]).starts_with("only organisations"), "it cannot end the record");
     assert_eq!(all.purge(&[1], ids[0]), "ok");
     assert_eq!(seen(&all), ["", "12", "34", "1234"]);
@@ -81,9 +79,8 @@ fn purge_of_version_4_binds_all_for_ever() {
     let (mut all, ids) = with_former_holders(RulesVersion::FOURTH);
     let repeated = Purge { record: ids[0], holders: orgs(&[1]) };
     let mut followed = Purges::default();
-    for rules in [RulesVersion::FOURTH, RulesVersion::FIFTH] {
-        Arc::make_mut(&mut all.food.ledger.registry).rules = rules;
-        all.food.network.genesis.rules = rules;
+    for rules in [RulesVersion::FOURTH, RulesVersion::FIFTH, RulesVersion::LATEST] {
+        all.food.adopt(rules);
         followed.add(&repeated, &all.food.ledger.registry);
         assert_eq!(all.purge(&[1], ids[0]), "ok");
         assert_eq!(seen(&all), [""; 4]);
@@ -94,7 +91,7 @@ fn purge_of_version_4_binds_all_for_ever() {
 
 #[test]
 fn readers_do_not_wait_for_a_removed_holder() {
-    let (mut all, ids) = with_former_holders(RulesVersion::FIFTH);
+    let (mut all, ids) = with_former_holders(RulesVersion::LATEST);
     assert_eq!(all.purge(&[1], ids[4]), "ok");
     let removal = change(json!({"remove_organisation": {"organisation": "Org03", "revision": 0}}));
     assert_eq!(all.execute(&[1, 2, 4], removal), "ok");
@@ -121,29 +118,32 @@ fn policy_stands_in_only_for_holders_that_have_accepted_it() {
     let by_seller =
         |all: &Consortium| all.judged(&[ADMINS[0], PEERS[0], PEERS[1]], purge(Hash::ZERO, &[1, 2]));
 
-    let mut old = Consortium::new(&[]);
+    let mut old = Consortium::under(RulesVersion::FOURTH, &[]);
     set(&mut old, None, "admin");
     assert_eq!(by_seller(&old), "ok");
 
-    let mut all = Consortium::under(RulesVersion::FIFTH, &[]);
-    set(&mut all, None, "admin");
-    assert_eq!(by_seller(&all), "private-not-held");
-    assert_eq!(
-        all.judged(&[ADMINS[0], ADMINS[1], PEERS[0], PEERS[1]], purge(Hash::ZERO, &[1, 2])),
-        "ok"
-    );
-    assert_ne!(
-        all.judged(&[ADMINS[0], ADMINS[2], ADMINS[3]], accept(0)),
-        "ok",
-        "a majority cannot accept for it"
-    );
-    assert_eq!(all.execute(&[2], accept(0)), "ok");
-    assert_eq!(by_seller(&all), "ok");
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut all = Consortium::under(rules, &[]);
+        set(&mut all, None, "admin");
+        assert_eq!(by_seller(&all), "private-not-held");
+        assert_eq!(
+            all.judged(&[ADMINS[0], ADMINS[1], PEERS[0], PEERS[1]], purge(Hash::ZERO, &[1, 2])),
+            "ok"
+        );
+        assert_ne!(
+            all.judged(&[ADMINS[0], ADMINS[2], ADMINS[3]], accept(0)),
+            "ok",
+            "a majority cannot accept for it"
+        );
+        assert_eq!(all.execute(&[2], accept(0)), "ok");
+        assert_eq!(by_seller(&all), "ok");
 
-    for (revision, role, accepted) in [(1, "submitter", "ok"), (2, "peer", "private-not-held")] {
-        set(&mut all, Some(revision - 1), role);
-        assert_eq!(by_seller(&all), "private-not-held", "it accepted another revision");
-        assert_eq!(all.execute(&[2], accept(revision)), "ok");
-        assert_eq!(by_seller(&all), accepted);
+        for (revision, role, accepted) in [(1, "submitter", "ok"), (2, "peer", "private-not-held")]
+        {
+            set(&mut all, Some(revision - 1), role);
+            assert_eq!(by_seller(&all), "private-not-held", "it accepted another revision");
+            assert_eq!(all.execute(&[2], accept(revision)), "ok");
+            assert_eq!(by_seller(&all), accepted);
+        }
     }
 }

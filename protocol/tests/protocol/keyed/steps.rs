@@ -19,6 +19,7 @@ use crate::common::{
 
 const THIRD: RulesVersion = RulesVersion::THIRD;
 const FOURTH: RulesVersion = RulesVersion::FOURTH;
+const LATEST: RulesVersion = RulesVersion::LATEST;
 const ORDER: &str = "1@Org01";
 
 /// A chain with an order of Org01 to this receiver.
@@ -52,7 +53,7 @@ fn nobody_is_named_for_a_step_that_another_took() {
         {"from": "received", "to": "closed", "policy": party("/from"), "fields": ["to"]},
         {"from": "closed", "to": "open", "policy": party("/from"), "fields": ["to"]},
     ]));
-    for (rules, alone) in [(THIRD, true), (FOURTH, false)] {
+    for (rules, alone) in [(THIRD, true), (FOURTH, false), (LATEST, false)] {
         let mut food = ordered(rules, &keyed, json!("Org01"));
         let set = |food: &Food, fields| allowed(food, &food.set("order", ORDER, fields));
         assert_eq!(
@@ -88,8 +89,10 @@ fn waiting_edit_is_judged_again_by_new_rules() {
     let verified = food.network.shared(&food.sign(FARM, renaming));
     let mut registry = (*food.ledger.registry).clone();
     assert_eq!(verified.check_rules(&registry), Ok(()));
-    registry.rules = FOURTH;
-    assert_eq!(verified.check_rules(&registry).unwrap_err().kind(), "policy-not-met");
+    for rules in [FOURTH, LATEST] {
+        registry.rules = rules;
+        assert_eq!(verified.check_rules(&registry).unwrap_err().kind(), "policy-not-met");
+    }
 }
 
 #[test]
@@ -108,18 +111,22 @@ fn step_adds_documents_only_if_its_type_says_so() {
     let receiver = [false, true, true];
     let both = [false, false, true];
     assert_eq!(with_terms(THIRD, &keyed), [receiver, receiver]);
-    assert_eq!(with_terms(FOURTH, &keyed), [both, both]);
+    for rules in [FOURTH, LATEST] {
+        assert_eq!(with_terms(rules, &keyed), [both, both]);
+    }
     for (documents, expected) in [(true, receiver), (false, both)] {
         keyed["states"]["steps"][0]["documents"] = json!(documents);
-        assert_eq!(with_terms(FOURTH, &keyed), [expected, both]);
+        for rules in [FOURTH, LATEST] {
+            assert_eq!(with_terms(rules, &keyed), [expected, both]);
+        }
 
         // Release 0.3.0 cannot read the member, whatever its value.
         let old = genesis::check(&with_orders(THIRD, json!({"schema": true, "keyed": keyed})));
         assert!(old.unwrap_err().to_string().contains("from 'rules: 4' on"));
         let set = serde_json::from_value(json!({"name": "order", "schema": true, "keyed": keyed}))
             .unwrap();
-        let refusal =
-            Food::new().check(&[ADMIN], Operation::Change(Change::SetRecordType(set).into()));
+        let refusal = Food::under(THIRD)
+            .check(&[ADMIN], Operation::Change(Change::SetRecordType(set).into()));
         assert_eq!(refusal.unwrap_err().kind(), "rules-too-old");
     }
 }
@@ -132,27 +139,29 @@ fn owner_signs_for_a_party_that_a_record_does_not_name() {
         [food.set("order", ORDER, json!({"to": "Org02"})), food.cancel("order", ORDER)]
             .map(|edit| allowed(&food, &edit))
     };
-    for to in [json!(""), Value::Null, json!(5)] {
-        // Under the second policy, a stranger must not take the record by naming itself.
-        for amend in [json!({"all": [party("/from"), party("/to")]}), party("/to")] {
-            assert_eq!(repairs(THIRD, amend.clone(), &to), [[false; 3]; 2]);
-            assert_eq!(repairs(FOURTH, amend, &to), [[false, false, true], [true, false, true]]);
+    for rules in [FOURTH, LATEST] {
+        for to in [json!(""), Value::Null, json!(5)] {
+            // Under the second policy, a stranger must not take the record by naming itself.
+            for amend in [json!({"all": [party("/from"), party("/to")]}), party("/to")] {
+                assert_eq!(repairs(THIRD, amend.clone(), &to), [[false; 3]; 2]);
+                assert_eq!(repairs(rules, amend, &to), [[false, false, true], [true, false, true]]);
+            }
+            let or_registrar =
+                json!({"any": [party("/to"), {"organisation": "Org02", "role": "submitter"}]});
+            assert_eq!(
+                repairs(rules, or_registrar, &to),
+                [[false, true, true]; 2],
+                "the owner gains nothing"
+            );
         }
-        let or_registrar =
-            json!({"any": [party("/to"), {"organisation": "Org02", "role": "submitter"}]});
+        let two_of_three =
+            json!({"at_least": 2, "of": [party("/to"), party("/bank"), party("/insurer")]});
         assert_eq!(
-            repairs(FOURTH, or_registrar, &to),
-            [[false, true, true]; 2],
-            "the owner gains nothing"
+            repairs(rules, two_of_three, &json!("Org02"))[1],
+            [false, false, true],
+            "the owner counts once"
         );
+        let food = ordered(rules, &amended_by(party("/to")), json!("Org02"));
+        assert_eq!(allowed(&food, &food.set("order", ORDER, json!({"to": ""}))), [false; 3]);
     }
-    let two_of_three =
-        json!({"at_least": 2, "of": [party("/to"), party("/bank"), party("/insurer")]});
-    assert_eq!(
-        repairs(FOURTH, two_of_three, &json!("Org02"))[1],
-        [false, false, true],
-        "the owner counts once"
-    );
-    let food = ordered(FOURTH, &amended_by(party("/to")), json!("Org02"));
-    assert_eq!(allowed(&food, &food.set("order", ORDER, json!({"to": ""}))), [false; 3]);
 }

@@ -49,7 +49,7 @@ pub(super) fn warnings(
         warnings.extend(veto_warning(reader, target, rules));
         if !privacy.holders.contains(&keeper.to_string()) && !privacy.readers.contains(keeper) {
             warnings.push(format!(
-                "its checks read records of type {target}, which its keeper may not have. From \
+                "its checks read records of type {target}, which its keeper may not have. It \
                  version 5 of the rules on, it refuses such edits; add {keeper} to that type's \
                  holders"
             ));
@@ -76,8 +76,8 @@ pub fn link_warnings(
         let Some(privacy) = types.get(*target).and_then(RecordType::privacy) else { continue };
         if !privacy.holders.contains(&keeper.to_string()) && !privacy.readers.contains(keeper) {
             warnings.push(format!(
-                "a step links records of type {target}, which its keeper may not have. From \
-                 version 6 of the rules on, it refuses such steps; first add {keeper} to that \
+                "a step links records of type {target}, which its keeper may not have. It \
+                 refuses such steps; first add {keeper} to that \
                  type's readers, and have its holders accept that"
             ));
         }

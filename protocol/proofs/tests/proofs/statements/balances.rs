@@ -29,8 +29,12 @@ fn payment(number: u32, amount: f64, status: &str) -> Edit {
     edit("payment", json!({"id": format!("P{number}"), "amount": amount, "status": status}))
 }
 
-/// Org01 gets 2,000 euros in block 1, and pays Org02 in blocks 2, 4 and 5. Block 6 certifies that.
 fn cash() -> Books {
+    cash_under(RulesVersion::LATEST)
+}
+
+/// Org01 gets 2,000 euros in block 1, and pays Org02 in blocks 2, 4 and 5. Block 6 certifies that.
+fn cash_under(rules: RulesVersion) -> Books {
     let states = json!({
         "field": "status", "first": ["held", "done"], "pending": ["held"], "posted": ["done"],
         "steps": [{"from": "held", "to": "done"}],
@@ -51,8 +55,7 @@ fn cash() -> Books {
         json!({"cash": {"decimals": 2, "issue": {"organisation": "Org01", "role": "submitter"}}});
     let record_types = serde_json::from_value(types).unwrap();
     let books = serde_json::from_value(books).unwrap();
-    let mut cash =
-        Books::of(Genesis { rules: RulesVersion::FOURTH, record_types, books, ..food_genesis() });
+    let mut cash = Books::of(Genesis { rules, record_types, books, ..food_genesis() });
     commit(&mut cash, vec![edit("issue", json!({"id": "I", "amount": 2_000}))]);
     commit(&mut cash, vec![payment(1, 100.5, "done")]);
     cash.commit(vec![]);
@@ -212,7 +215,7 @@ fn tampered_balance_proofs_are_refused() {
 
 #[test]
 fn balance_proofs_equal_the_shared_vectors() {
-    let cash = cash();
+    let cash = cash_under(RulesVersion::FOURTH);
     let encoded = |parts: &[Part]| STANDARD.encode(file(parts));
     let statement = prove(&cash, span("Org01", Some(2), Some(4)));
     let incomplete = with(&statement, |parts| drop(parts.remove(2)));

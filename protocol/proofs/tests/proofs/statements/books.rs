@@ -18,7 +18,7 @@ use minidlt_protocol::{
     },
     tally::Account,
     transaction::{Content, Operation, TransactionBytes},
-    types::{Hash, Height, Timestamp},
+    types::{Hash, Height, RulesVersion, Timestamp},
 };
 use serde_json::{Value, json};
 
@@ -77,10 +77,14 @@ impl Books {
         }
     }
 
+    pub fn new() -> Self {
+        Self::under(RulesVersion::LATEST)
+    }
+
     /// Trades name their buyer, and are public or private. Lots and assets have a key. Notes get
     /// their tally in block 6.
-    pub fn new() -> Self {
-        let mut genesis = food_genesis();
+    pub fn under(rules: RulesVersion) -> Self {
+        let mut genesis = Genesis { rules, ..food_genesis() };
         let trade =
             json!({"schema": true, "policy": {"organisation_in": "/buyer", "role": "peer"}});
         genesis.record_types.insert(name("trade"), serde_json::from_value(trade).unwrap());

@@ -4,10 +4,12 @@ use minidlt_protocol::{
     block::Head,
     calendar::parse_time,
     day::Day,
+    genesis::Genesis,
     governance::{Change, CloseBook},
     keyed::Edit,
     state::ExecutionResult,
     transaction::{Body, Operation, SignedTransaction},
+    types::RulesVersion,
 };
 use serde_json::json;
 
@@ -77,15 +79,15 @@ pub fn hold(amount: u32) -> Edit {
 }
 
 /// Org01 has a credit limit of 5,000 euros, and nothing has moved.
-pub fn with_credit() -> Books {
-    let mut books = Books::of(with_clearing(food_genesis()));
+pub fn with_credit(rules: RulesVersion) -> Books {
+    let mut books = Books::of(Genesis { rules, ..with_clearing(food_genesis()) });
     revise(&mut books, "2023-11-15", vec![limit("Org01", "EUR", 5_000)]);
     books
 }
 
 /// The last block is 8, which closes November. No header certifies that yet.
-pub fn closing_november() -> Books {
-    let mut books = with_credit();
+pub fn closing_november(rules: RulesVersion) -> Books {
+    let mut books = with_credit(rules);
     let receipt = |number: usize| charge(RECEIPTS[number].0 as u32, RECEIPTS[number].1);
     let levy = record("levy", json!({"from": "Org02", "to": "Org01", "amount": 4}));
     revise(&mut books, "2023-11-20", vec![receipt(0)]);
@@ -106,9 +108,13 @@ pub fn closing_november() -> Books {
     books
 }
 
-/// With all [`RECEIPTS`]. Block 9 has the same time as the closing.
 pub fn december() -> Books {
-    let mut books = closing_november();
+    december_under(RulesVersion::LATEST)
+}
+
+/// With all [`RECEIPTS`]. Block 9 has the same time as the closing.
+pub fn december_under(rules: RulesVersion) -> Books {
+    let mut books = closing_november(rules);
     revise(&mut books, "2023-12-03", vec![charge(128, "2023-12-01")]);
     revise(&mut books, "2023-12-04", vec![charge(256, "2023-12-04"), freeze("Org02")]);
     commit(&mut books, "2023-12-04", vec![]);

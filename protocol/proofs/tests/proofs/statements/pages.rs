@@ -5,6 +5,7 @@ use minidlt_protocol::{
     books::BalanceId,
     codec,
     keyed::Moment,
+    types::RulesVersion,
     value_dates::{DatedPeriod, DayEnd},
 };
 
@@ -89,7 +90,7 @@ pub fn statement(books: &Books, account: &str, since: &str, through: &str) -> Ve
 
 #[test]
 fn limits_and_freezes_are_listed_once_and_without_memo_assets() {
-    let mut books = with_credit();
+    let mut books = with_credit(RulesVersion::LATEST);
     let at_first = books.food.now();
     let controls = vec![
         limit("Org03/desk", "CHF", 7),

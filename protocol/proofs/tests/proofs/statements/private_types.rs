@@ -10,7 +10,7 @@ use minidlt_protocol::{
     statement::{Part, RecordName, Source},
     tagged::{Contents, HeldRecord, HoldingsError, Location, Scope, TagEntry, TagTable},
     transaction::{Content, Operation},
-    types::{Hash, Name, RulesVersion},
+    types::{Hash, Name},
 };
 use serde_json::json;
 
@@ -57,7 +57,6 @@ fn ordered() -> (Books, Hash) {
     });
     let definition =
         serde_json::from_value(json!({"schema": true, "keyed": keyed, "tally": true})).unwrap();
-    genesis.rules = RulesVersion::FOURTH;
     genesis.record_types.insert(name("order"), definition);
     genesis.record_types.get_mut(&name("lot")).unwrap().tally = true;
     let mut books = Books::of(genesis);

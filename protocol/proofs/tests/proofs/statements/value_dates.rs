@@ -7,13 +7,13 @@ use minidlt_protocol::{
     keyed::Moment,
     statement::{BalanceProof, BalanceSpan, DatedProof, Line, Neighbour, Part, Verifier, Writer},
     tally::PostingLog as _,
-    types::Height,
+    types::{Height, RulesVersion},
 };
 use serde_json::json;
 
 use super::{
     books::{Books, file},
-    november::{RECEIPTS, closing, closing_november, commit, day, december},
+    november::{RECEIPTS, closing, closing_november, commit, day, december, december_under},
     pages::{end_of, listed, statement},
     vectors::{assert_approved, with},
 };
@@ -118,7 +118,7 @@ fn lists_statements_and_proofs_agree_with_the_records_for_every_period() {
 
 #[test]
 fn day_is_final_once_its_closing_is_certified_and_its_proof_ends_there() {
-    let mut books = closing_november();
+    let mut books = closing_november(RulesVersion::LATEST);
     let november = |books: &Books| prove(books, "Org01", None, "2023-11-30");
     let open = says(&books, &november(&books));
     assert!(
@@ -247,7 +247,7 @@ fn proof_of_a_control_cannot_be_taken_for_that_of_a_balance() {
 
 #[test]
 fn proofs_by_value_date_equal_the_shared_vectors() {
-    let books = december();
+    let books = december_under(RulesVersion::FIFTH);
     let encoded = |parts: &[Part]| STANDARD.encode(file(parts));
     let closed = prove(&books, "Org02", Some("2023-11-30"), "2023-11-30");
     let files = json!({

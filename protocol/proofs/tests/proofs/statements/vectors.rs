@@ -11,7 +11,7 @@ use minidlt_protocol::{
     statement::{MAGIC, Part, Period, RecordName},
     tally::Excerpt,
     transaction::{Content, Operation},
-    types::Height,
+    types::{Height, RulesVersion},
 };
 use serde_json::json;
 
@@ -159,8 +159,17 @@ fn of_period(parts: &[Part], others: &[&Period]) -> Vec<Forgery> {
 }
 
 #[test]
-fn false_statements_are_refused_and_equal_the_shared_vectors() {
-    let books = Books::new();
+fn false_statements_are_refused() {
+    checked_vectors(&Books::new());
+}
+
+#[test]
+fn statements_equal_the_shared_vectors() {
+    assert_approved("statements.json", &checked_vectors(&Books::under(RulesVersion::THIRD)));
+}
+
+/// Checks that sound statements verify and false ones do not. Returns them all as JSON.
+fn checked_vectors(books: &Books) -> String {
     let sound = [
         books.period("trade", "Org03", 2, 6, &["deal.pdf", "price"]),
         books.period("lot", "Org01", 0, 13, &["kg"]),
@@ -230,11 +239,10 @@ fn false_statements_are_refused_and_equal_the_shared_vectors() {
     let genesis = json!(genesis);
     let parts = json!(parts);
     let bad = json!(bad);
-    let made = format!(
+    format!(
         "{{\"genesis\": {genesis},\n\"sound\": [\n  {good}\n],\n\"false\": {bad:#},\n\
          \"parts\": {parts:#}}}\n"
-    );
-    assert_approved("statements.json", &made);
+    )
 }
 
 pub fn assert_approved(file: &str, made: &str) {

@@ -168,7 +168,7 @@ fn check_invariants(registry: &Registry) {
         "each member has a key of its own"
     );
     let everybody: Vec<_> = registry.users.keys().chain(registry.nodes.keys()).cloned().collect();
-    let unused = registry.rules.is_first().then_some(UNUSED_POLICY);
+    let unused = (registry.rules == RulesVersion::FIRST).then_some(UNUSED_POLICY);
     let named = policies::ALL.into_iter().chain([policies::PURGE]).chain(unused);
     let named = named.filter_map(|name| registry.policy(name));
     let types = registry.record_types.values().filter(|one| one.standing.is_active());

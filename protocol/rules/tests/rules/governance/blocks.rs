@@ -5,18 +5,17 @@ use std::{collections::BTreeMap, sync::Arc};
 use minidlt_protocol::{
     block::{self, Block, CertifiedBlock},
     crypto::SecretKey,
+    genesis::Genesis,
     governance::{Change, ChangeNode, ChangeUser},
     registry::{MemberStatus, Role},
-    state::{self, ExecutionResult},
+    state::ExecutionResult,
     transaction::{Body, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
     types::{Identity, Round, RulesVersion},
     vote::{Certificate, CommitSignature, ConsensusMode, Phase, Vote},
 };
 
-use super::{change_node, change_user, enrol, public};
-use crate::common::{
-    ADMIN, ADMINS, Ledger, Network, TRADER, identity, key, network, node, node_key,
-};
+use super::{change_node, change_user, enrol, governed_genesis, public};
+use crate::common::{ADMIN, ADMINS, Ledger, Network, TRADER, identity, key, node, node_key};
 
 /// A chain of blocks with changes of the registry.
 pub struct Run {
@@ -29,19 +28,19 @@ pub struct Run {
 }
 
 impl Run {
-    pub fn new(mode: ConsensusMode) -> Self {
-        let mut network = network(mode);
-        for user in &mut network.genesis.users {
-            if user.roles.contains(&Role::Admin) {
-                user.roles.extend([Role::NodeInvoker, Role::PolicyInvoker, Role::UserInvoker]);
-            }
-        }
-        network.genesis.policies = BTreeMap::new();
-        network.id = network.genesis.id();
-        network.registry = Arc::new(network.genesis.registry());
-        (network.head, _) = state::genesis_head(&network.genesis).unwrap();
+    pub fn new(consensus: ConsensusMode) -> Self {
+        Self::of(Genesis { consensus, ..governed_genesis() })
+    }
+
+    pub fn under(rules: RulesVersion) -> Self {
+        Self::of(Genesis { rules, ..governed_genesis() })
+    }
+
+    fn of(genesis: Genesis) -> Self {
+        let rules = genesis.rules;
+        let network = Network::of(genesis);
         let ledger = network.ledger();
-        Self { network, ledger, chain: Vec::new(), rules: RulesVersion::FIRST, nonce: 0 }
+        Self { network, ledger, chain: Vec::new(), rules, nonce: 0 }
     }
 
     pub fn sign(&mut self, change: Change, signers: &[(&str, u8)]) -> SignedTransaction {
@@ -98,8 +97,9 @@ pub fn voters_keys() -> BTreeMap<Identity, SecretKey> {
     (0..4).map(|at| (node(at), node_key(at))).chain([(identity("node4@Org05"), key(90))]).collect()
 }
 
-pub fn failed(outcome: &ExecutionResult) -> &str {
-    match outcome {
+/// Why a transaction failed, in English.
+pub fn failed(outcome: &ExecutionResult) -> String {
+    match outcome.clone().readable() {
         ExecutionResult::Failed { reason } => reason,
         other => panic!("it took effect: {other:?}"),
     }

@@ -9,14 +9,14 @@ use minidlt_protocol::{
     types::RulesVersion,
 };
 
-use super::{add_organisation, admins, attempt, registry};
+use super::{add_organisation, admins, attempt, registry_under};
 use crate::common::name;
 
 /// Certificates with a title each, made with `openssl req -x509` and `openssl x509 -req`. They are
 /// valid for 100 years.
 const CERTIFICATES: &str = include_str!("cas.pem");
 
-const GOOD: &str = "A CA with a P-256 key";
+pub(super) const GOOD: &str = "A CA with a P-256 key";
 
 /// The certificate with this title, in PEM.
 pub fn certificate(title: &str) -> &'static str {
@@ -25,7 +25,7 @@ pub fn certificate(title: &str) -> &'static str {
 }
 
 fn check(pem: &str) -> Result<(), CaRefused> {
-    check_by(pem, RulesVersion::THIRD)
+    check_by(pem, RulesVersion::LATEST)
 }
 
 fn der(title: &str) -> Vec<u8> {
@@ -38,7 +38,7 @@ fn pem(der: &[u8]) -> String {
 }
 
 #[test]
-fn ca_is_marked_as_one_names_itself_as_issuer_and_may_issue_certificates() {
+fn ca_is_marked_as_one_and_may_issue_certificates() {
     let cases = [
         (GOOD, Ok(())),
         ("A CA with an RSA key", Ok(())),
@@ -48,11 +48,20 @@ fn ca_is_marked_as_one_names_itself_as_issuer_and_may_issue_certificates() {
         ("A certificate that is no CA", Err(CaRefused::NotMarked)),
         ("A certificate with cA false, which others leave out", Err(CaRefused::NotMarked)),
         ("A certificate of version 1, without extensions", Err(CaRefused::NotMarked)),
-        ("A CA issued by another CA", Err(CaRefused::NotSelfSigned)),
+        ("A CA issued by another CA", Ok(())),
     ];
     for (title, expected) in cases {
         assert_eq!(check(certificate(title)), expected, "{title}");
     }
+}
+
+#[test]
+fn ca_must_be_its_own_issuer_before_version_4() {
+    let issued = certificate("A CA issued by another CA");
+    for rules in [RulesVersion::SECOND, RulesVersion::THIRD] {
+        assert_eq!(check_by(issued, rules), Err(CaRefused::NotSelfSigned));
+    }
+    assert_eq!(check_by(issued, RulesVersion::FOURTH), Ok(()));
 }
 
 #[test]
@@ -112,18 +121,20 @@ fn damaged_certificates_are_judged_without_a_panic() {
 
 #[test]
 fn organisations_get_only_good_cas_from_the_second_version_of_the_rules_on() {
-    let first = registry();
-    let mut second = registry();
+    let first = registry_under(RulesVersion::FIRST);
     let by = admins(3);
-    second.rules = RulesVersion::SECOND;
     let refused = |of: &str, reason| Err(ChangeRefused::BadCa { organisation: name(of), reason });
     let change = |ca: &str| {
         let organisation = name("Org01");
         let ca = Some(ca.to_owned());
         Change::ChangeOrganisation(ChangeOrganisation { organisation, revision: 0, ca })
     };
+    let Change::AddOrganisation(mut addition) = add_organisation("Org05", 80) else {
+        unreachable!()
+    };
+    addition.ca = "its certificate\n".into();
     let cases = [
-        (add_organisation("Org05", 80), refused("Org05", CaRefused::None)),
+        (Change::AddOrganisation(addition), refused("Org05", CaRefused::None)),
         (change("junk"), refused("Org01", CaRefused::None)),
         (
             change(certificate("A certificate that is no CA")),
@@ -133,6 +144,9 @@ fn organisations_get_only_good_cas_from_the_second_version_of_the_rules_on() {
     ];
     for (change, expected) in cases {
         assert_eq!(attempt(&mut first.clone(), &change, &by).map(drop), Ok(()), "{change:?}");
-        assert_eq!(attempt(&mut second.clone(), &change, &by).map(drop), expected, "{change:?}");
+        for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
+            let result = attempt(&mut registry_under(rules), &change, &by);
+            assert_eq!(result.map(drop), expected, "{change:?}");
+        }
     }
 }

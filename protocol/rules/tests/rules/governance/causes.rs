@@ -23,7 +23,7 @@ fn read<T: DeserializeOwned>(json: Value) -> T {
 
 /// The codes and values that a result holds for one of its texts.
 fn stored(error: &ErrorDetail, text: &str) -> String {
-    let ExecutionResult::Failed { reason } = ExecutionResult::failed(error, RulesVersion::FOURTH)
+    let ExecutionResult::Failed { reason } = ExecutionResult::failed(error, RulesVersion::LATEST)
     else {
         panic!()
     };
@@ -42,7 +42,7 @@ fn admins(organisation: &str, count: usize) -> Value {
 
 #[test]
 fn causes_of_policies_keep_their_codes() {
-    let registry = with_organisations(512, RulesVersion::FOURTH);
+    let registry = with_organisations(512, RulesVersion::LATEST);
     let case = PolicyContext { registry: &registry, signers: &[], contents: &[] };
     for (policy, expected) in [
         (admins("Org02", 2), "members 2 Org02 admin 0"),

@@ -37,7 +37,6 @@ fn change(value: Value) -> Change {
 
 fn with_farm() -> Registry {
     let mut registry = super::registry();
-    registry.rules = RulesVersion::FOURTH;
     attempt(&mut registry, &signed(hosted("Farm", 80), 80), &admins(3)).unwrap();
     registry
 }
@@ -251,7 +250,11 @@ fn request_keeps_its_signed_form() {
 
 #[test]
 fn replaced_admins_lose_their_certificates_from_version_5() {
-    for (rules, revoked) in [(RulesVersion::FOURTH, None), (RulesVersion::FIFTH, Some(NOW))] {
+    for (rules, revoked) in [
+        (RulesVersion::FOURTH, None),
+        (RulesVersion::FIFTH, Some(NOW)),
+        (RulesVersion::LATEST, Some(NOW)),
+    ] {
         for admin in ["admin", "successor"] {
             let mut registry = with_farm();
             registry.rules = rules;
@@ -272,33 +275,41 @@ fn replaced_admins_lose_their_certificates_from_version_5() {
 
 #[test]
 fn lost_recovery_key_is_replaced_by_the_member_together_with_the_others() {
-    let mut registry = with_farm();
-    let moving = |key, admin: u8| JoinRequest {
-        moves: true,
-        created: NOW.plus_millis(admin.into()),
-        recovery_key: Some(public(key)),
-        ..hosted("Farm", admin)
-    };
-    let request = JoinRequest { next_recovery_key: Some(public(98)), ..moving(98, 80) };
-    let replacement = signed(request.clone(), 98);
-    let all = [vec![identity("admin@Farm")], admins(3)].concat();
-    refuses(&registry, &replacement, &all, "only members of Org01");
-    refuses(&registry, &replacement, &admins(4), "not the recovery key");
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
+        let mut registry = with_farm();
+        registry.rules = RulesVersion::FOURTH;
+        let moving = |key, admin: u8| JoinRequest {
+            moves: true,
+            created: NOW.plus_millis(admin.into()),
+            recovery_key: Some(public(key)),
+            ..hosted("Farm", admin)
+        };
+        let request = JoinRequest { next_recovery_key: Some(public(98)), ..moving(98, 80) };
+        let replacement = signed(request.clone(), 98);
+        let all = [vec![identity("admin@Farm")], admins(3)].concat();
+        refuses(&registry, &replacement, &all, "only members of Org01");
+        refuses(&registry, &replacement, &admins(4), "not the recovery key");
 
-    registry.rules = RulesVersion::FIFTH;
-    refuses(&registry, &replacement, &admins(4), "only members of Farm");
-    // A host that has stolen the admin's key.
-    refuses(&registry, &replacement, &all[..2], "'organisations' is not met");
-    refuses(
-        &registry,
-        &signed(JoinRequest { host: Some(name("Org02")), ..request }, 98),
-        &all,
-        "ask for a new one",
-    );
-    let users = registry.users.clone();
-    attempt(&mut registry, &replacement, &all).unwrap();
-    assert_eq!(registry.users, users);
-    refuses(&registry, &replacement, &all, "was approved before");
-    refuses(&registry, &signed(moving(RECOVERY, 81), RECOVERY), &admins(1), "not the recovery key");
-    attempt(&mut registry, &signed(moving(98, 81), 98), &admins(1)).unwrap();
+        registry.rules = rules;
+        refuses(&registry, &replacement, &admins(4), "only members of Farm");
+        // A host that has stolen the admin's key.
+        refuses(&registry, &replacement, &all[..2], "'organisations' is not met");
+        refuses(
+            &registry,
+            &signed(JoinRequest { host: Some(name("Org02")), ..request }, 98),
+            &all,
+            "ask for a new one",
+        );
+        let users = registry.users.clone();
+        attempt(&mut registry, &replacement, &all).unwrap();
+        assert_eq!(registry.users, users);
+        refuses(&registry, &replacement, &all, "was approved before");
+        refuses(
+            &registry,
+            &signed(moving(RECOVERY, 81), RECOVERY),
+            &admins(1),
+            "not the recovery key",
+        );
+        attempt(&mut registry, &signed(moving(98, 81), 98), &admins(1)).unwrap();
+    }
 }

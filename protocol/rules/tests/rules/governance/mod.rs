@@ -17,6 +17,7 @@ use std::{
 
 use minidlt_protocol::{
     crypto::PublicKey,
+    genesis::Genesis,
     governance::{
         AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser,
         EnrolNode, EnrolUser, FirstAdmin, FormerKeyFor, RemoveOrganisation, SetPolicy, apply,
@@ -93,13 +94,13 @@ fn add_organisation(organisation: &str, seed: u8) -> Change {
     };
     Change::AddOrganisation(AddOrganisation {
         organisation: name(organisation),
-        ca: "its certificate\n".into(),
+        ca: cas::certificate(cas::GOOD).into(),
         admin,
     })
 }
 
-/// A registry in which the admin of each organisation has all roles for changes.
-pub fn registry() -> Registry {
+/// A genesis in which the admin of each organisation has all roles for changes.
+fn governed_genesis() -> Genesis {
     let mut genesis = NETWORK.genesis.clone();
     for user in &mut genesis.users {
         if user.roles.contains(&Role::Admin) {
@@ -107,7 +108,15 @@ pub fn registry() -> Registry {
         }
     }
     genesis.policies = BTreeMap::new();
-    genesis.registry()
+    genesis
+}
+
+pub fn registry() -> Registry {
+    governed_genesis().registry()
+}
+
+fn registry_under(rules: RulesVersion) -> Registry {
+    Genesis { rules, ..governed_genesis() }.registry()
 }
 
 /// Makes a change by these signers, if they may. The first one is the author.
@@ -304,7 +313,7 @@ fn changes_of_nodes_have_named_refusals() {
         let change = ChangeNode { address: Some(address.into()), ..change_node(node(0), 0) };
         refused(&Change::ChangeNode(change), &by)
     };
-    for address in ["", "host", ":1", "host:", "host:0", "host:70000"] {
+    for address in ["host", ":1", "host:", "host:0", "host:70000"] {
         assert_eq!(bad_address(address), ChangeRefused::Address(address.into()));
     }
     let taken = ChangeRefused::AddressTaken { address: "127.0.0.1:3412".into(), owner: node(1) };
@@ -332,6 +341,18 @@ fn changes_of_nodes_have_named_refusals() {
         attempt(&mut registry, &revoke(at), &by).unwrap();
     }
     assert_eq!(attempt(&mut registry, &revoke(0), &admins(4)), Err(ChangeRefused::NoOrderer));
+}
+
+#[test]
+fn node_may_have_no_address_from_the_fourth_version_on() {
+    let change = ChangeNode { address: Some(String::new()), ..change_node(node(0), 0) };
+    let change = Change::ChangeNode(change);
+    let result = |rules| attempt(&mut registry_under(rules), &change, &admins(1)).map(drop);
+
+    assert_eq!(result(RulesVersion::THIRD), Err(ChangeRefused::Address(String::new())));
+    for rules in [RulesVersion::FOURTH, RulesVersion::LATEST] {
+        assert_eq!(result(rules), Ok(()));
+    }
 }
 
 #[test]
@@ -367,11 +388,12 @@ fn organisations_are_added_changed_and_removed() {
             ca: ca.map(str::to_owned),
         })
     };
-    attempt(&mut registry, &change(0, Some("another\n")), &admins(3)).unwrap();
+    let another = cas::certificate("A CA with an RSA key");
+    attempt(&mut registry, &change(0, Some(another)), &admins(3)).unwrap();
     let organisation = registry.organisations[&name("Org01")].clone();
     assert_eq!(
         (organisation.ca.as_str(), organisation.former_ca.as_deref()),
-        ("another\n", Some("certificate of Org01\n"))
+        (another, Some("certificate of Org01\n"))
     );
     attempt(&mut registry, &change(1, None), &admins(3)).unwrap();
     assert_eq!(registry.organisations[&name("Org01")].former_ca, None);
@@ -421,7 +443,7 @@ fn policy_that_nobody_can_meet_is_refused() {
         let refused = refused(&set(bad), &admins(3));
         assert!(matches!(refused, ChangeRefused::BadPolicy { .. }), "{refused}");
     }
-    let mut registry = registry();
+    let mut registry = registry_under(RulesVersion::FIRST);
     let needed = set(leaf("Org03", Role::Auditor.into()));
     let unendorsed = attempt(&mut registry, &needed, &admins(1));
     assert!(matches!(unendorsed, Err(ChangeRefused::Policy { name: "policies", .. })));
@@ -432,9 +454,11 @@ fn policy_that_nobody_can_meet_is_refused() {
     let expected = "policy 'p': it could never be met: nobody of Org03 is auditor";
     assert_eq!(refused.to_string(), expected);
     // Nothing uses this policy, so in newer versions it holds nobody.
-    let mut newer = registry.clone();
-    newer.rules = RulesVersion::SECOND;
-    attempt(&mut newer, &Change::ChangeUser(gone.clone()), &by).unwrap();
+    for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
+        let mut newer = registry.clone();
+        newer.rules = rules;
+        attempt(&mut newer, &Change::ChangeUser(gone.clone()), &by).unwrap();
+    }
     let removed =
         Change::RemoveOrganisation(RemoveOrganisation { organisation: name("Org03"), revision: 0 });
     let refused = attempt(&mut registry, &removed, &admins(4)).unwrap_err();
@@ -450,8 +474,7 @@ fn policy_that_nobody_can_meet_is_refused() {
 
 /// A registry with this many organisations, each with an admin.
 fn with_organisations(count: usize, rules: RulesVersion) -> Registry {
-    let mut registry = registry();
-    registry.rules = rules;
+    let mut registry = registry_under(rules);
     let organisation = registry.organisations[&name("Org01")].clone();
     let admin = registry.users[&identity(ADMIN.0)].clone();
     for at in registry.organisations.len()..count {
@@ -467,24 +490,26 @@ fn with_organisations(count: usize, rules: RulesVersion) -> Registry {
 fn network_stops_growing_before_no_majority_fits_a_transaction() {
     let most = 2 * MAX_ENDORSEMENTS - 1;
     let refusal = |count, rules| default_policy().check_meetable(&with_organisations(count, rules));
-    assert_eq!(refusal(most, RulesVersion::SECOND), Ok(()));
-    let refused = refusal(most + 1, RulesVersion::SECOND).unwrap_err().to_string();
-    assert!(
-        refused.ends_with(
-            "a majority of 512 organisations is 257, and a transaction can have 256 endorsements"
-        ),
-        "{refused}"
-    );
     assert_eq!(
         refusal(most + 1, RulesVersion::FIRST),
         Ok(()),
         "blocks by the first rules stay valid"
     );
+    for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
+        assert_eq!(refusal(most, rules), Ok(()));
+        let refused = refusal(most + 1, rules).unwrap_err().to_string();
+        assert!(
+            refused.ends_with(
+                "a majority of 512 organisations is 257, and a transaction can have 256 endorsements"
+            ),
+            "{refused}"
+        );
+    }
 }
 
 #[test]
 fn members_of_an_organisation_with_too_many_can_still_be_revoked() {
-    let mut registry = registry();
+    let mut registry = registry_under(RulesVersion::FIRST);
     let first = registry.users[&identity(BROKER.0)].clone();
     for at in 0..=MAX_USERS_PER_ORGANISATION {
         registry.put(Entry::User(User { name: name(&format!("user{at}")), ..first.clone() }));
@@ -499,22 +524,24 @@ fn members_of_an_organisation_with_too_many_can_still_be_revoked() {
         matches!(revoke(&mut registry), Err(ChangeRefused::TooMany { .. })),
         "blocks by the first rules stay valid"
     );
-    registry.rules = RulesVersion::SECOND;
-    assert!(revoke(&mut registry).is_ok());
-    let one_more = attempt(
-        &mut registry,
-        &enrol("new@Org02", 50, &[Role::Submitter]),
-        &[identity(ADMINS[1].0)],
-    );
-    assert!(matches!(one_more, Err(ChangeRefused::TooMany { .. })), "{one_more:?}");
+    for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
+        let mut registry = registry.clone();
+        registry.rules = rules;
+        assert!(revoke(&mut registry).is_ok());
+        let one_more = attempt(
+            &mut registry,
+            &enrol("new@Org02", 50, &[Role::Submitter]),
+            &[identity(ADMINS[1].0)],
+        );
+        assert!(matches!(one_more, Err(ChangeRefused::TooMany { .. })), "{one_more:?}");
+    }
 }
 
 /// Each change makes all later proofs longer.
 #[test]
 fn keys_of_validators_cannot_be_replaced_without_end_by_one_organisation() {
     let replacing = |rules| {
-        let mut registry = registry();
-        registry.rules = rules;
+        let mut registry = registry_under(rules);
         let mut replace = |revision: u64, signers| {
             let public_key = Some(public(if revision.is_multiple_of(2) { 71 } else { 72 }));
             let change = ChangeNode { public_key, ..change_node(node(0), revision) };
@@ -527,21 +554,21 @@ fn keys_of_validators_cannot_be_replaced_without_end_by_one_organisation() {
         let alone = (0..40).take_while(|revision| replace(*revision, 1).is_ok()).count();
         (alone, replace(alone as u64, 3))
     };
-    assert_eq!(replacing(RulesVersion::SECOND), (32, Ok(())), "three organisations agree");
+    for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
+        assert_eq!(replacing(rules), (32, Ok(())), "three organisations agree");
+    }
     assert_eq!(replacing(RulesVersion::FIRST).0, 40, "blocks by the first rules stay valid");
 }
 
 #[test]
 fn members_who_left_leave_room_for_others() {
-    let mut registry = registry();
+    let mut registry = registry_under(RulesVersion::FIRST);
     let former =
         User { standing: MemberStatus::Revoked, ..registry.users[&identity(BROKER.0)].clone() };
     for at in registry.users.len()..MAX_MEMBERS {
         registry.put(Entry::User(User { name: name(&format!("former{at}")), ..former.clone() }));
     }
     let new = enrol("new@Org01", 50, &[Role::Submitter]);
-    let mut newer = registry.clone();
-    newer.rules = RulesVersion::SECOND;
     let what = "users";
     let count = MAX_MEMBERS + 1;
     let limit = MAX_MEMBERS;
@@ -549,5 +576,9 @@ fn members_who_left_leave_room_for_others() {
         attempt(&mut registry, &new, &admins(1)),
         Err(ChangeRefused::TooMany { what, count, limit })
     );
-    assert!(attempt(&mut newer, &new, &admins(1)).is_ok());
+    for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
+        let mut newer = registry.clone();
+        newer.rules = rules;
+        assert!(attempt(&mut newer, &new, &admins(1)).is_ok());
+    }
 }

@@ -7,12 +7,11 @@ use minidlt_protocol::{
 };
 use serde_json::{Value, json};
 
-use super::{admins, attempt, enrol, public, registry};
+use super::{admins, attempt, enrol, public, registry_under};
 use crate::common::{NOW, identity, node};
 
 fn by_rules(rules: RulesVersion) -> Registry {
-    let mut registry = registry();
-    registry.rules = rules;
+    let mut registry = registry_under(rules);
     attempt(
         &mut registry,
         &enrol("clerk@Org01", 50, &[Role::UserInvoker, "treasurer".parse().unwrap()]),
@@ -32,7 +31,7 @@ fn neither_a_policy_nor_the_thief_prevents_a_suspension() {
     let set = |revision: u64, standing: &str| {
         change(json!({"change_user": {"user": clerk, "revision": revision, "standing": standing}}))
     };
-    for rules in [RulesVersion::THIRD, RulesVersion::FOURTH] {
+    for rules in [RulesVersion::THIRD, RulesVersion::FOURTH, RulesVersion::LATEST] {
         let mut registry = by_rules(rules);
         let policy = json!({
             "set_policy": {
@@ -65,7 +64,7 @@ fn neither_a_policy_nor_the_thief_prevents_a_suspension() {
 
 #[test]
 fn revocations_only_grow_and_need_the_role_for_changing_the_member() {
-    let mut registry = by_rules(RulesVersion::FOURTH);
+    let mut registry = by_rules(RulesVersion::LATEST);
     let clerk = [identity("clerk@Org01")];
     let revoke = |member, time, count: u8| {
         let serials: Vec<_> = (0..count).map(|n| format!("{n:x}")).collect();
@@ -113,7 +112,7 @@ fn serial_is_typed_in_any_usual_form_and_signed_in_one() {
 
 #[test]
 fn ca_stands_in_for_users_whom_a_thief_has_suspended() {
-    let mut registry = by_rules(RulesVersion::FOURTH);
+    let mut registry = by_rules(RulesVersion::LATEST);
     let policy = json!({
         "set_policy": {
             "name": "organisations",

@@ -28,7 +28,6 @@ fn set(order: Value, accepts: Value) -> Change {
 /// The type `order` has gained the holder `/agent`, which nobody has accepted.
 fn with_agent() -> Registry {
     let mut registry = super::registry();
-    registry.rules = RulesVersion::SIXTH;
     for order in [order(None, &["/buyer"], &[]), order(Some(0), &["/buyer", "/agent"], &[])] {
         attempt(&mut registry, &set(order, json!([])), &admins(3)).unwrap();
     }
@@ -86,8 +85,11 @@ fn revoked_nodes_leave_room_if_the_members_agree() {
     let refusal = attempt(&mut registry, &enrolment, &admins(3)).unwrap_err();
     assert!(refusal.to_string().contains("nodes of this organisation"), "{refusal}");
 
-    registry.rules = RulesVersion::SIXTH;
-    let refusal = attempt(&mut registry, &enrolment, &admins(1)).unwrap_err();
-    assert!(refusal.to_string().contains("organisations"), "{refusal}");
-    attempt(&mut registry, &enrolment, &admins(3)).unwrap();
+    for rules in [RulesVersion::SIXTH, RulesVersion::LATEST] {
+        let mut registry = registry.clone();
+        registry.rules = rules;
+        let refusal = attempt(&mut registry, &enrolment, &admins(1)).unwrap_err();
+        assert!(refusal.to_string().contains("organisations"), "{refusal}");
+        attempt(&mut registry, &enrolment, &admins(3)).unwrap();
+    }
 }

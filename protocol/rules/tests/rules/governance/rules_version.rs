@@ -26,7 +26,9 @@ use super::{
 };
 use crate::common::{ADMINS, AUDITOR, NOW, Network, TRADER, identity, key, name, node};
 
+const FIRST: RulesVersion = RulesVersion::FIRST;
 const SECOND: RulesVersion = RulesVersion::SECOND;
+const LATEST: RulesVersion = RulesVersion::LATEST;
 const UNKNOWN: RulesVersion = RulesVersion::new(RulesVersion::LATEST.get() + 1);
 
 /// Sets a policy by the admins of most organisations.
@@ -54,7 +56,7 @@ fn next_by(run: &Run, rules: RulesVersion) -> Result<(), UnfitRules> {
 
 #[test]
 fn rules_come_in_force_by_consent_and_stay() {
-    let mut run = Run::new(ConsensusMode::Bft);
+    let mut run = Run::under(FIRST);
     assert_eq!(next_by(&run, SECOND), Err(UnfitRules::NotAgreed(SECOND)));
     set(&mut run, "rules.2.from.4");
     assert_eq!(
@@ -65,19 +67,19 @@ fn rules_come_in_force_by_consent_and_stay() {
     assert_eq!(next_by(&run, SECOND), Err(UnfitRules::NotAgreed(SECOND)), "height 3 is too early");
     run.commit(&[], &voters_keys());
     assert_eq!(
-        (next_by(&run, SECOND), next_by(&run, RulesVersion::FIRST)),
+        (next_by(&run, SECOND), next_by(&run, FIRST)),
         (Ok(()), Ok(())),
         "nobody has to hurry"
     );
-    assert_eq!(run.ledger.registry.rules, RulesVersion::FIRST);
+    assert_eq!(run.ledger.registry.rules, FIRST);
 
     run.rules = SECOND;
     let before = run.ledger.head.state_version;
     run.commit(&[], &voters_keys());
     assert_eq!(run.ledger.registry.rules, SECOND);
     assert_eq!(run.ledger.head.state_version, before + 1, "the state tells it");
-    let back = UnfitRules::Former { found: RulesVersion::FIRST, in_force: SECOND };
-    assert_eq!(next_by(&run, RulesVersion::FIRST), Err(back));
+    let back = UnfitRules::Former { found: FIRST, in_force: SECOND };
+    assert_eq!(next_by(&run, FIRST), Err(back));
     run.commit(&[], &voters_keys());
     assert_eq!(run.ledger.head.state_version, before + 1, "it is written once");
     assert_eq!(run.ledger.registry.agreed_rules().next(), None);
@@ -94,8 +96,27 @@ fn rules_come_in_force_by_consent_and_stay() {
 }
 
 #[test]
+fn newest_rules_can_be_adopted_from_each_earlier_version() {
+    for earlier in (1..LATEST.get()).map(RulesVersion::new) {
+        let mut run = Run::under(earlier);
+        assert_eq!(next_by(&run, LATEST), Err(UnfitRules::NotAgreed(LATEST)));
+        set(&mut run, &format!("rules.{LATEST}"));
+        assert_eq!(next_by(&run, LATEST), Ok(()));
+
+        run.rules = LATEST;
+        run.commit(&[], &voters_keys());
+        let back = UnfitRules::Former { found: earlier, in_force: LATEST };
+        assert_eq!(next_by(&run, earlier), Err(back));
+
+        let ledger = &run.ledger;
+        let stored = state::registry(&ledger.state, ledger.head.state_version, ConsensusMode::Bft);
+        assert_eq!(stored.unwrap(), *ledger.registry);
+    }
+}
+
+#[test]
 fn consent_to_rules_can_be_withdrawn_until_they_are_in_force() {
-    let mut run = Run::new(ConsensusMode::Bft);
+    let mut run = Run::under(FIRST);
     let agreed = Agreement { version: SECOND, from: Height::GENESIS };
     let say = |run: &mut Run, revision, policy| {
         let set = SetPolicy { name: name("rules.2"), revision, policy };
@@ -111,18 +132,24 @@ fn consent_to_rules_can_be_withdrawn_until_they_are_in_force() {
 
 #[test]
 fn changes_of_members_count_towards_the_cost_of_a_block() {
-    let mut run = Run::new(ConsensusMode::Bft);
+    let mut run = Run::under(FIRST);
     let signed = run.sign(enrol("new@Org01", 50, &[Role::Submitter]), &ADMINS[..1]);
     let change = Transaction::parse(TransactionBytes::from(&signed), &run.network.id).unwrap();
     assert_eq!(change.validation_cost(&run.ledger.registry), 0);
     let mut newer = Registry::clone(&run.ledger.registry);
-    newer.rules = SECOND;
-    assert_eq!(MAX_BLOCK_CHECK_COST / change.validation_cost(&newer), 128, "so many fit a block");
+    for rules in [SECOND, LATEST] {
+        newer.rules = rules;
+        assert_eq!(
+            MAX_BLOCK_CHECK_COST / change.validation_cost(&newer),
+            128,
+            "so many fit a block"
+        );
+    }
 }
 
 #[test]
 fn rules_that_this_program_does_not_know_are_refused_by_name() {
-    let mut run = Run::new(ConsensusMode::Bft);
+    let mut run = Run::under(FIRST);
     set(&mut run, &format!("rules.{UNKNOWN}"));
     let refused = next_by(&run, UNKNOWN).unwrap_err();
     assert_eq!(refused, UnfitRules::Unknown(UNKNOWN));
@@ -137,7 +164,7 @@ fn rules_that_this_program_does_not_know_are_refused_by_name() {
 
 #[test]
 fn agreement_on_rules_has_one_name() {
-    let mut run = Run::new(ConsensusMode::Bft);
+    let mut run = Run::under(FIRST);
     for other in [
         "rules.02",
         "rules.2.from.0",
@@ -170,7 +197,7 @@ fn entry_of_rules_has_one_key() {
 
 #[test]
 fn first_block_of_a_version_is_empty() {
-    let mut run = Run::new(ConsensusMode::Bft);
+    let mut run = Run::under(FIRST);
     set(&mut run, "rules.2");
     let record = run.network.transaction(TRADER, 1);
     let header = |rules| {
@@ -181,12 +208,12 @@ fn first_block_of_a_version_is_empty() {
     let check =
         |rules| header(rules).check_transactions([&**record].into_iter(), &run.ledger.registry);
     assert_eq!(check(SECOND), Err(UnfitRules::NotEmpty(SECOND).into()));
-    assert_eq!(check(RulesVersion::FIRST), Ok(()));
+    assert_eq!(check(FIRST), Ok(()));
 }
 
 #[test]
 fn waiting_records_are_judged_anew_when_other_rules_come_in_force() {
-    let network = Network::bft();
+    let network = Network::under(FIRST);
     let bound = 1_u64 << 53;
     let mut first = Registry::clone(&network.registry);
     let schema = Content::from_json(&json!({"properties": {"amount": {"maximum": bound}}}));
@@ -228,7 +255,7 @@ fn waiting_records_are_judged_anew_when_other_rules_come_in_force() {
 
 #[test]
 fn keys_of_other_kinds_need_the_second_version() {
-    let mut run = Run::new(ConsensusMode::Bft);
+    let mut run = Run::under(FIRST);
     for kind in [KeyKind::Ed25519, KeyKind::P256] {
         let Change::EnrolUser(mut enrol) = enrol("new@Org01", 50, &[Role::Submitter]) else {
             unreachable!()
@@ -237,61 +264,66 @@ fn keys_of_other_kinds_need_the_second_version() {
         let signed = run.sign(Change::EnrolUser(enrol), &ADMINS[..1]);
         let parsed = Transaction::parse(TransactionBytes::from(&signed), &run.network.id).unwrap();
         let mut registry = Registry::clone(&run.ledger.registry);
-        let refused = ChangeRefused::KeyKind { kind, in_force: RulesVersion::FIRST };
+        let refused = ChangeRefused::KeyKind { kind, in_force: FIRST };
         assert_eq!(
             parsed.check_rules(&registry),
             Err(refused.into()),
             "the first release cannot read it"
         );
-        registry.rules = SECOND;
-        assert_eq!(parsed.authorise(&registry, None), Ok(()));
+        for rules in [SECOND, LATEST] {
+            registry.rules = rules;
+            assert_eq!(parsed.authorise(&registry, None), Ok(()));
+        }
     }
 }
 
 #[test]
 fn users_replace_their_own_key_from_the_second_version_on() {
-    let mut run = Run::new(ConsensusMode::Bft);
-    let own = ChangeUser { public_key: Some(public(50)), ..change_user(TRADER.0, 0) };
-    let promoted = ChangeUser { roles: Some([Role::Admin].into()), ..own.clone() };
-    let [own, promoted, of_other] = [
-        (own.clone(), TRADER),
-        (promoted, TRADER),
-        // Whoever has no role for it replaces no key but the own one.
-        (own, AUDITOR),
-    ]
-    .map(|(change, author)| {
-        let signed = run.sign(Change::ChangeUser(change), &[author]);
-        Transaction::parse(TransactionBytes::from(&signed), &run.network.id).unwrap()
-    });
-    let mut registry = Registry::clone(&run.ledger.registry);
-    let refused =
-        |who: &str| Err(Refusal::NotPermitted { author: identity(who), role: Role::UserInvoker });
-    assert_eq!(
-        own.authorise(&registry, None),
-        refused(TRADER.0),
-        "the first release would refuse the block"
-    );
-    registry.rules = SECOND;
-    assert_eq!(promoted.authorise(&registry, None), refused(TRADER.0));
-    assert_eq!(of_other.authorise(&registry, None), refused(AUDITOR.0));
+    for rules in [SECOND, LATEST] {
+        let mut run = Run::under(FIRST);
+        let own = ChangeUser { public_key: Some(public(50)), ..change_user(TRADER.0, 0) };
+        let promoted = ChangeUser { roles: Some([Role::Admin].into()), ..own.clone() };
+        let [own, promoted, of_other] = [
+            (own.clone(), TRADER),
+            (promoted, TRADER),
+            // Whoever has no role for it replaces no key but the own one.
+            (own, AUDITOR),
+        ]
+        .map(|(change, author)| {
+            let signed = run.sign(Change::ChangeUser(change), &[author]);
+            Transaction::parse(TransactionBytes::from(&signed), &run.network.id).unwrap()
+        });
+        let mut registry = Registry::clone(&run.ledger.registry);
+        let refused = |who: &str| {
+            Err(Refusal::NotPermitted { author: identity(who), role: Role::UserInvoker })
+        };
+        assert_eq!(
+            own.authorise(&registry, None),
+            refused(TRADER.0),
+            "the first release would refuse the block"
+        );
+        registry.rules = rules;
+        assert_eq!(promoted.authorise(&registry, None), refused(TRADER.0));
+        assert_eq!(of_other.authorise(&registry, None), refused(AUDITOR.0));
 
-    set(&mut run, "rules.2");
-    run.rules = SECOND;
-    run.commit(&[], &voters_keys());
-    let signed = |run: &mut Run, revision, seed, by| {
-        let change =
-            ChangeUser { public_key: Some(public(seed)), ..change_user(TRADER.0, revision) };
-        run.sign(Change::ChangeUser(change), &[(TRADER.0, by)])
-    };
-    let first = signed(&mut run, 0, 50, TRADER.1);
-    assert_eq!(run.commit(&[first], &voters_keys()), [ExecutionResult::Ok]);
-    assert_eq!(run.ledger.registry.key_of(&identity(TRADER.0)), Some(public(50)));
-    let next = signed(&mut run, 1, 51, 50);
-    assert_eq!(
-        run.commit(&[next], &voters_keys()),
-        [ExecutionResult::Ok],
-        "the new key signs the next change"
-    );
+        set(&mut run, &format!("rules.{rules}"));
+        run.rules = rules;
+        run.commit(&[], &voters_keys());
+        let signed = |run: &mut Run, revision, seed, by| {
+            let change =
+                ChangeUser { public_key: Some(public(seed)), ..change_user(TRADER.0, revision) };
+            run.sign(Change::ChangeUser(change), &[(TRADER.0, by)])
+        };
+        let first = signed(&mut run, 0, 50, TRADER.1);
+        assert_eq!(run.commit(&[first], &voters_keys()), [ExecutionResult::Ok]);
+        assert_eq!(run.ledger.registry.key_of(&identity(TRADER.0)), Some(public(50)));
+        let next = signed(&mut run, 1, 51, 50);
+        assert_eq!(
+            run.commit(&[next], &voters_keys()),
+            [ExecutionResult::Ok],
+            "the new key signs the next change"
+        );
+    }
 }
 
 #[test]

@@ -9,11 +9,14 @@ use minidlt_protocol::{
     record_type::{MAX_CHECKS, SCHEMA_CHECK_COST},
     registry::{Policy, Role},
     transaction::{Body, SignedTransaction, Transaction},
+    types::RulesVersion,
     vote::ConsensusMode,
 };
 use serde_json::{Value, json};
 
-use super::{TRADE, admit, both_sides, change, check_block, parsed, record, run_with, set};
+use super::{
+    TRADE, admit, both_sides, change, check_block, parsed, record, run_under, run_with, set,
+};
 use crate::{
     common::{ADMINS, BROKER, TRADER, identity, key, name},
     governance::blocks::Run,
@@ -32,49 +35,55 @@ fn slow(run: &Run, author: (&str, u8), nonce: u64) -> SignedTransaction {
 
 #[test]
 fn cost_of_records_is_computed_from_schema_and_policy() {
-    let validation_cost = |schema: &Value, policy: Option<Policy>, contents: &[Value]| {
-        let run = run_with(schema, policy);
-        parsed(&run, &record(&run, TRADER, 1, contents)).validation_cost(&run.ledger.registry)
-    };
-    // For the list and each of its two items: the schema, the schema of items, and the four values
-    // of an enum with three.
-    let schema = json!({"items": {"enum": [1, 2, 3]}});
-    assert_eq!(validation_cost(&schema, None, &[json!([1, 1])]), 3 * (1 + 1 + 4));
-    assert_eq!(validation_cost(&schema, None, &[json!([1, 1]), json!([])]), 4 * (1 + 1 + 4));
-    assert_eq!(
-        validation_cost(&json!({}), None, &[json!({"a": {"b": 1}})]),
-        3,
-        "its keys are no values"
-    );
-    let text = json!("x".repeat(797));
-    assert_eq!(
-        validation_cost(&json!({"pattern": "^x"}), None, std::slice::from_ref(&text)),
-        1 + 800 / 8
-    );
-    let patterns = json!({"allOf": [{"pattern": "^x"}, {"pattern": "x$"}]});
-    assert_eq!(validation_cost(&patterns, None, &[text]), 3 + 2 * 800 / 8);
-    // The record is parsed once more. Each organisation is looked up, and one of the pointers has
-    // two steps.
-    let named = |at: &str| Policy::Named { organisation_in: at.into(), role: Role::Admin.into() };
-    let policy = Policy::Any {
-        any: vec![named("/a"), named("/b/c"), both_sides(Role::Admin).parts()[0].clone()],
-    };
-    assert_eq!(
-        validation_cost(&json!({}), Some(policy), &[json!(1), json!(2)]),
-        2 + 2 + 2 * ((3 + 1) + (3 + 2) + (3 + 1))
-    );
-    let deep = named(&"/a".repeat(1_000));
-    assert_eq!(
-        validation_cost(&json!({}), Some(deep), &[json!(1)]),
-        1 + 1 + 3 + 32,
-        "no record is as deep"
-    );
+    // From rules 4 on, each part of the schema costs a look for 256 bytes of the record.
+    for (rules, reread) in
+        [(RulesVersion::THIRD, 0), (RulesVersion::FOURTH, 800), (RulesVersion::LATEST, 800)]
+    {
+        let validation_cost = |schema: &Value, policy: Option<Policy>, contents: &[Value]| {
+            let run = run_under(rules, schema, policy);
+            parsed(&run, &record(&run, TRADER, 1, contents)).validation_cost(&run.ledger.registry)
+        };
+        // For the list and each of its two items: the schema, the schema of items, and the four values
+        // of an enum with three.
+        let schema = json!({"items": {"enum": [1, 2, 3]}});
+        assert_eq!(validation_cost(&schema, None, &[json!([1, 1])]), 3 * (1 + 1 + 4));
+        assert_eq!(validation_cost(&schema, None, &[json!([1, 1]), json!([])]), 4 * (1 + 1 + 4));
+        assert_eq!(
+            validation_cost(&json!({}), None, &[json!({"a": {"b": 1}})]),
+            3,
+            "its keys are no values"
+        );
+        let text = json!("x".repeat(797));
+        assert_eq!(
+            validation_cost(&json!({"pattern": "^x"}), None, std::slice::from_ref(&text)),
+            1 + 800 / 8 + reread / 256
+        );
+        let patterns = json!({"allOf": [{"pattern": "^x"}, {"pattern": "x$"}]});
+        assert_eq!(validation_cost(&patterns, None, &[text]), 3 + 2 * 800 / 8 + 3 * reread / 256);
+        // The record is parsed once more. Each organisation is looked up, and one of the pointers has
+        // two steps.
+        let named =
+            |at: &str| Policy::Named { organisation_in: at.into(), role: Role::Admin.into() };
+        let policy = Policy::Any {
+            any: vec![named("/a"), named("/b/c"), both_sides(Role::Admin).parts()[0].clone()],
+        };
+        assert_eq!(
+            validation_cost(&json!({}), Some(policy), &[json!(1), json!(2)]),
+            2 + 2 + 2 * ((3 + 1) + (3 + 2) + (3 + 1))
+        );
+        let deep = named(&"/a".repeat(1_000));
+        assert_eq!(
+            validation_cost(&json!({}), Some(deep), &[json!(1)]),
+            1 + 1 + 3 + 32,
+            "no record is as deep"
+        );
 
-    let run = Run::new(ConsensusMode::Bft);
-    let untyped = parsed(&run, &run.network.signed(TRADER, 1));
-    assert_eq!(untyped.validation_cost(&run.ledger.registry), 0, "it is not looked into");
-    let unknown = parsed(&run, &record(&run, TRADER, 1, &[json!(1)]));
-    assert_eq!(unknown.validation_cost(&run.ledger.registry), 0, "no block holds it");
+        let run = Run::under(rules);
+        let untyped = parsed(&run, &run.network.signed(TRADER, 1));
+        assert_eq!(untyped.validation_cost(&run.ledger.registry), 0, "it is not looked into");
+        let unknown = parsed(&run, &record(&run, TRADER, 1, &[json!(1)]));
+        assert_eq!(unknown.validation_cost(&run.ledger.registry), 0, "no block holds it");
+    }
 }
 
 #[test]

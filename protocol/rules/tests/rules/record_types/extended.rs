@@ -10,7 +10,6 @@ use minidlt_protocol::{
     registry::Registry,
     transaction::Content,
     types::RulesVersion,
-    vote::ConsensusMode,
 };
 use proptest::prelude::*;
 use serde_json::{Map, Value, json};
@@ -28,7 +27,7 @@ use crate::{
 const DRAFT_7: &str = "http://json-schema.org/draft-07/schema#";
 
 fn compile(json: &Value) -> Result<Schema, String> {
-    Schema::compile_by(&Content::from_json(json), RulesVersion::THIRD)
+    Schema::compile_by(&Content::from_json(json), RulesVersion::LATEST)
         .map_err(|error| error.to_string())
 }
 
@@ -54,38 +53,44 @@ fn nested(depth: usize, leaf: Value) -> Value {
 
 #[test]
 fn extended_schemas_need_the_third_version() {
-    let large = json!({"description": "x".repeat(MAX_BASIC_SCHEMA_BYTES)});
-    for (schema, before) in [
-        (large, "at most 16384 are possible"),
-        (json!({"format": "date"}), "\"format\" at its top"),
-    ] {
-        let mut run = Run::new(ConsensusMode::Bft);
-        let change = change(set(None, &schema, None));
-        let signed = run.sign(change.clone(), &ADMINS[..3]);
-        for rules in [RulesVersion::FIRST, RulesVersion::SECOND] {
-            Arc::make_mut(&mut run.ledger.registry).rules = rules;
-            let said = admit(&run, &signed).unwrap_err().to_string();
-            assert!(said.contains("`minidlt rules adopt 3`") && said.contains(before), "{said}");
-            assert!(
-                parsed(&run, &signed).check_rules(&run.ledger.registry).is_err(),
-                "a rule of blocks"
-            );
-            let result = apply(&change, &mut Registry::clone(&run.ledger.registry), NOW)
-                .unwrap_err()
-                .to_string();
-            assert!(
-                result.contains(before) && !result.contains("adopt"),
-                "results keep their words: {result}"
-            );
+    for newer in [RulesVersion::THIRD, RulesVersion::LATEST] {
+        let large = json!({"description": "x".repeat(MAX_BASIC_SCHEMA_BYTES)});
+        for (schema, before) in [
+            (large, "at most 16384 are possible"),
+            (json!({"format": "date"}), "\"format\" at its top"),
+        ] {
+            let mut run = Run::under(RulesVersion::FIRST);
+            let change = change(set(None, &schema, None));
+            let signed = run.sign(change.clone(), &ADMINS[..3]);
+            for rules in [RulesVersion::FIRST, RulesVersion::SECOND] {
+                Arc::make_mut(&mut run.ledger.registry).rules = rules;
+                let said = admit(&run, &signed).unwrap_err().to_string();
+                assert!(
+                    said.contains("`minidlt rules adopt 3`") && said.contains(before),
+                    "{said}"
+                );
+                assert!(
+                    parsed(&run, &signed).check_rules(&run.ledger.registry).is_err(),
+                    "a rule of blocks"
+                );
+                let result = apply(&change, &mut Registry::clone(&run.ledger.registry), NOW)
+                    .unwrap_err()
+                    .to_string();
+                assert!(
+                    result.contains(before) && !result.contains("adopt"),
+                    "results keep their words: {result}"
+                );
+            }
+            Arc::make_mut(&mut run.ledger.registry).rules = newer;
+            admit(&run, &signed).unwrap();
+            apply(&change, Arc::make_mut(&mut run.ledger.registry), NOW).unwrap();
+            let fits = |day: &str| {
+                parsed(&run, &record(&run, TRADER, 1, &[json!(day)]))
+                    .check_rules(&run.ledger.registry)
+            };
+            assert_eq!(fits("2026-12-31"), Ok(()));
+            assert_eq!(fits("2026-13-45").is_err(), schema.get("format").is_some());
         }
-        Arc::make_mut(&mut run.ledger.registry).rules = RulesVersion::THIRD;
-        admit(&run, &signed).unwrap();
-        apply(&change, Arc::make_mut(&mut run.ledger.registry), NOW).unwrap();
-        let fits = |day: &str| {
-            parsed(&run, &record(&run, TRADER, 1, &[json!(day)])).check_rules(&run.ledger.registry)
-        };
-        assert_eq!(fits("2026-12-31"), Ok(()));
-        assert_eq!(fits("2026-13-45").is_err(), schema.get("format").is_some());
     }
 }
 
@@ -229,21 +234,22 @@ fn all_flaws_of_a_schema_are_named_at_once() {
         },
         "requierd": [],
     });
-    assert_eq!(
-        compile(&schema).unwrap_err().split("; ").collect::<Vec<_>>(),
-        [
-            "at /$defs/a/anyOf/0: it refers to itself without end: a $ref may lead back only from \
+    let flaws = [
+        "at /$defs/a/anyOf/0: it refers to itself without end: a $ref may lead back only from \
              a member or an item",
-            "at /properties/a/$ref: nothing is fetched, so copy into $defs what \
+        "at /properties/a/$ref: nothing is fetched, so copy into $defs what \
              \"https://example.org/a.json\" holds",
-            "at /properties/b/$ref: there is no schema at \"#/$defs/b\"",
-            "at /properties/b/nullable, /requierd: not a known keyword: correct it, or begin it \
+        "at /properties/b/$ref: there is no schema at \"#/$defs/b\"",
+        "at /properties/b/nullable, /requierd: not a known keyword: correct it, or begin it \
              with x- if it checks nothing",
-            "at /properties/c/multipleOf: must be more than 0",
-            "at /properties/c/pattern: before version 4 of the rules, a look-ahead is taken only \
+        "at /properties/c/multipleOf: must be more than 0",
+        "at /properties/c/pattern: before version 4 of the rules, a look-ahead is taken only \
              right after a leading ^, as in ^(?!a)(?:b|c)",
-        ]
-    );
+    ];
+    for (rules, flaws) in [(RulesVersion::THIRD, &flaws[..]), (RulesVersion::LATEST, &flaws[..5])] {
+        let said = Schema::compile_by(&Content::from_json(&schema), rules).unwrap_err().to_string();
+        assert_eq!(said.split("; ").collect::<Vec<_>>(), flaws);
+    }
     let patterns: Vec<_> =
         (0..=MAX_PATTERNS).map(|n| json!({"pattern": format!("^{n}")})).collect();
     for (schema, says) in [

@@ -128,7 +128,11 @@ fn type_refused(refusal: &Refusal) -> &TypeRefused {
 
 /// A ledger with this schema and policy for trades.
 fn run_with(schema: &Value, policy: Option<Policy>) -> Run {
-    let mut run = Run::new(ConsensusMode::Bft);
+    run_under(RulesVersion::LATEST, schema, policy)
+}
+
+fn run_under(rules: RulesVersion, schema: &Value, policy: Option<Policy>) -> Run {
+    let mut run = Run::under(rules);
     let set = run.sign(change(set(None, schema, policy)), &ADMINS[..3]);
     assert_eq!(run.commit(&[set], &voters_keys()), [ExecutionResult::Ok]);
     run
@@ -293,7 +297,7 @@ fn invalid_schema_is_refused_on_arrival_and_in_blocks() {
 }
 
 #[test]
-fn schema_with_an_inexact_bound_is_refused_only_on_arrival() {
+fn schema_with_an_inexact_bound_is_refused_only_on_arrival_under_rules_1() {
     const FIRST: u64 = 1 << 53;
     let bounded = |bound: u64| json!({"properties": {"account": {"maximum": bound}}});
     let account = |number: u64| json!({ "account": number });
@@ -304,7 +308,7 @@ fn schema_with_an_inexact_bound_is_refused_only_on_arrival() {
         "it is larger, and fits all the same"
     );
 
-    let mut run = Run::new(ConsensusMode::Bft);
+    let mut run = Run::under(RulesVersion::FIRST);
     let signed = |run: &mut Run, set| run.sign(change(set), &ADMINS[..3]);
     let near = signed(&mut run, set(None, &bounded(FIRST - 1), None));
     assert!(admit(&run, &near).is_ok());
@@ -389,11 +393,8 @@ fn changes_of_record_types_have_named_refusals() {
     assert!(matches!(trader, ChangeRefused::Role { roles: [Role::PolicyInvoker], .. }), "{trader}");
     let missing = refused(&change(set(Some(0), &TRADE, None)), &admins(3));
     assert_eq!(missing, ChangeRefused::Missing(EntryKey::RecordType(name("trade"))));
-    let schema = refused(&change(set(None, &json!({"format": "date"}), None)), &admins(3));
-    assert!(
-        schema.to_string().contains("the keyword \"format\" at its top is not known"),
-        "{schema}"
-    );
+    let schema = refused(&change(set(None, &json!({"requierd": []}), None)), &admins(3));
+    assert!(schema.to_string().contains("at /requierd: not a known keyword"), "{schema}");
     let named = |count| Policy::All {
         all: vec![Policy::Named { organisation_in: "/x".into(), role: Role::Admin.into() }; count],
     };

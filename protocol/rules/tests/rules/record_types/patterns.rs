@@ -8,12 +8,11 @@ use minidlt_protocol::{
     registry::Role,
     transaction::{Content, MAX_OBJECTS, Refusal},
     types::RulesVersion,
-    vote::ConsensusMode,
 };
 use proptest::{prelude::*, sample::select};
 use serde_json::{Value, json};
 
-use super::{admit, both_sides, change, parsed, record, run_with, set};
+use super::{admit, both_sides, change, parsed, record, run_under, run_with, set};
 use crate::{
     common::{ADMINS, TRADER},
     governance::blocks::Run,
@@ -51,49 +50,54 @@ fn look_aheads_stand_anywhere_from_the_fourth_version_on() {
                 .to_string()
                 .contains("before version 4")
         );
-        let stored =
-            Schema::compile(compile(pattern, RulesVersion::FOURTH).unwrap().content()).unwrap();
-        fit.iter().for_each(|text| assert!(matches(&stored, text), "{pattern}: {text}"));
-        unfit.iter().for_each(|text| assert!(!matches(&stored, text), "{pattern}: {text}"));
+        for rules in [RulesVersion::FOURTH, RulesVersion::LATEST] {
+            let stored = Schema::compile(compile(pattern, rules).unwrap().content()).unwrap();
+            fit.iter().for_each(|text| assert!(matches(&stored, text), "{pattern}: {text}"));
+            unfit.iter().for_each(|text| assert!(!matches(&stored, text), "{pattern}: {text}"));
+        }
     }
 }
 
 /// These prices decide which blocks are valid, so no new version of a library may change them.
 #[test]
 fn price_of_patterns_is_pinned() {
-    let usual = [r"^[A-Z]{2}[A-Z0-9]{9}\d$", r"^[^@\s]+@[^@\s]+$", "^.{1,255}$", "é+", DECIMAL];
-    let prices =
-        usual.map(|pattern| compile(pattern, RulesVersion::FOURTH).unwrap().compile_cost());
-    assert_eq!(prices, [27_384, 48_676, 533_765, 25_751, 32_919]);
-    let slow: String = (0..40).map(|n| format!("(?!(?:.?){{60}}{n})")).collect();
-    assert_eq!(compile(&format!("^{slow}"), RulesVersion::FOURTH), Err(SchemaError::TooCostly));
-    for large in ["a{9}{999999999}", "a[ab]{100}[cd]", "(?:(?!a.{30}b).)*c"] {
-        assert!(compile(large, RulesVersion::FOURTH).is_err(), "{large}");
+    for rules in [RulesVersion::FOURTH, RulesVersion::LATEST] {
+        let usual = [r"^[A-Z]{2}[A-Z0-9]{9}\d$", r"^[^@\s]+@[^@\s]+$", "^.{1,255}$", "é+", DECIMAL];
+        let prices = usual.map(|pattern| compile(pattern, rules).unwrap().compile_cost());
+        assert_eq!(prices, [27_384, 48_676, 533_765, 25_751, 32_919]);
+        let slow: String = (0..40).map(|n| format!("(?!(?:.?){{60}}{n})")).collect();
+        assert_eq!(compile(&format!("^{slow}"), rules), Err(SchemaError::TooCostly));
+        for large in ["a{9}{999999999}", "a[ab]{100}[cd]", "(?:(?!a.{30}b).)*c"] {
+            assert!(compile(large, rules).is_err(), "{large}");
+        }
     }
 }
 
 #[test]
 fn costly_schema_is_refused_on_arrival_and_then_in_blocks_whoever_signs() {
-    let mut run = Run::new(ConsensusMode::Bft);
+    let mut run = Run::under(RulesVersion::THIRD);
     let signed = run.sign(change(set(None, &costly(), None)), &ADMINS[..3]);
     let refused = Err(Refusal::from(ChangeRefused::from(SchemaError::TooCostly)));
-    Arc::make_mut(&mut run.ledger.registry).rules = RulesVersion::THIRD;
     let waiting = admit(&run, &signed).unwrap();
     assert_eq!(waiting.check_rules(&run.ledger.registry), Ok(()));
     assert_eq!(waiting.check_cost(&run.ledger.registry), refused);
-    Arc::make_mut(&mut run.ledger.registry).rules = RulesVersion::FOURTH;
-    assert_eq!(waiting.check_rules(&run.ledger.registry), refused);
+    for rules in [RulesVersion::FOURTH, RulesVersion::LATEST] {
+        Arc::make_mut(&mut run.ledger.registry).rules = rules;
+        assert_eq!(waiting.check_rules(&run.ledger.registry), refused);
+    }
 }
 
 #[test]
-fn type_keeps_its_costly_schema_under_the_fourth_version() {
-    let mut run = run_with(&costly(), None);
-    Arc::make_mut(&mut run.ledger.registry).rules = RulesVersion::FOURTH;
-    serde_json::from_value::<Schema>(costly()).expect("the registry is read");
-    admit(&run, &record(&run, TRADER, 1, &[json!({})])).unwrap();
-    let signed =
-        run.sign(change(set(Some(0), &costly(), Some(both_sides(Role::Admin)))), &ADMINS[..3]);
-    assert_eq!(admit(&run, &signed).unwrap().check_rules(&run.ledger.registry), Ok(()));
+fn type_keeps_its_costly_schema_from_the_fourth_version_on() {
+    for rules in [RulesVersion::FOURTH, RulesVersion::LATEST] {
+        let mut run = run_under(RulesVersion::THIRD, &costly(), None);
+        Arc::make_mut(&mut run.ledger.registry).rules = rules;
+        serde_json::from_value::<Schema>(costly()).expect("the registry is read");
+        admit(&run, &record(&run, TRADER, 1, &[json!({})])).unwrap();
+        let signed =
+            run.sign(change(set(Some(0), &costly(), Some(both_sides(Role::Admin)))), &ADMINS[..3]);
+        assert_eq!(admit(&run, &signed).unwrap().check_rules(&run.ledger.registry), Ok(()));
+    }
 }
 
 #[test]
@@ -130,7 +134,7 @@ proptest! {
     ) {
         // In a group, a look-ahead does not become a pattern of its own.
         for pair in [[format!("{one}(?={other})"), format!("{one}{other}")], [format!("^((?!{one}){other})"), format!("^(?!{one}){other}")]] {
-            let [Ok(own), Ok(library)] = pair.map(|pattern| compile(&pattern, RulesVersion::FOURTH)) else {
+            let [Ok(own), Ok(library)] = pair.map(|pattern| compile(&pattern, RulesVersion::LATEST)) else {
                 return Err(TestCaseError::reject("too large"));
             };
             for text in &texts {

@@ -56,7 +56,7 @@ fn assert_priced(what: &str, looks: u64, work: impl Fn()) {
 }
 
 fn compile(schema: &Value) -> Option<Schema> {
-    Schema::compile_by(&Content::from_json(schema), RulesVersion::FOURTH).ok()
+    Schema::compile_by(&Content::from_json(schema), RulesVersion::LATEST).ok()
 }
 
 fn size(record: &Content) -> Records {

@@ -1,8 +1,10 @@
-//! Delivery versus payment: the cash and the securities of a trade are exchanged together or not at all.
+//! Delivery versus payment: the cash and the securities of a trade are exchanged together or not at
+//! all.
 //!
-//! A custodian keeps accounts for parties. An organisation acts for each party. A trade is settled only if both
-//! parties' organisations sign, as the author or as endorsers of the invocation. These organisations differ from trade
-//! to trade. So the contract checks the signatures, and the invocation names the required endorsers in its `needs`.
+//! A custodian keeps accounts for parties. An organisation acts for each party. A trade is settled
+//! only if both parties' organisations sign, as the author or as endorsers of the invocation. These
+//! organisations differ from trade to trade. So the contract checks the signatures, and the
+//! invocation names the required endorsers in its `needs`.
 //!
 //! | key | value |
 //! |---|---|
@@ -16,8 +18,8 @@ use minidlt_contract::prelude::*;
 
 type Money = Amount<2>;
 
-/// Longest party name, as [`key`] encodes it, and longest reference in the arguments. The reference of a trade from a
-/// record is always longer, so the two kinds cannot collide.
+/// Longest party name, as [`key`] encodes it, and longest reference in the arguments. The reference
+/// of a trade from a record is always longer, so the two kinds cannot collide.
 const MAX_PARTY: usize = 40;
 const MAX_REFERENCE: usize = 64;
 /// Length of an ISIN (ISO 6166).
@@ -53,7 +55,10 @@ export!(open, enrol, deposit, settle, settle_record, balance, settled);
 /// Makes an organisation the custodian. This is possible only once.
 fn open(custodian: String) -> Result<()> {
     ensure!(state::get("custodian").is_none(), "there is a custodian already");
-    ensure!(caller()?.signed_for(&custodian), "{custodian} itself has to sign that it is the custodian");
+    ensure!(
+        caller()?.signed_for(&custodian),
+        "{custodian} itself has to sign that it is the custodian"
+    );
     state::store("custodian", &custodian);
     Ok(())
 }
@@ -62,15 +67,21 @@ fn open(custodian: String) -> Result<()> {
 fn enrol(account: Enrol) -> Result<()> {
     by_custodian()?;
     let Enrol { party, organisation } = account;
-    ensure!((1..=MAX_PARTY).contains(&key(&[&party]).len()), "a party's name has 1 to {MAX_PARTY} characters in a key");
-    ensure!(caller()?.signed_for(&organisation), "{organisation} has to sign that it acts for {party}");
+    ensure!(
+        (1..=MAX_PARTY).contains(&key(&[&party]).len()),
+        "a party's name has 1 to {MAX_PARTY} characters in a key"
+    );
+    ensure!(
+        caller()?.signed_for(&organisation),
+        "{organisation} has to sign that it acts for {party}"
+    );
     ensure!(state::get(&key(&["party", &party])).is_none(), "{party} has an account already");
     state::store(&key(&["party", &party]), &organisation);
     Ok(())
 }
 
-/// Adds cash, a number of securities, or both to a party's account. The custodian has received them. Returns the party's cash,
-/// and how many it has of these securities.
+/// Adds cash, a number of securities, or both to a party's account. The custodian has received
+/// them. Returns the party's cash, and how many it has of these securities.
 fn deposit(received: Deposit) -> Result<Balance> {
     by_custodian()?;
     let party = received.party;
@@ -99,16 +110,22 @@ fn deposit(received: Deposit) -> Result<Balance> {
 /// Settles a trade that is given in the arguments.
 fn settle(given: Settle) -> Result<Money> {
     let Settle { reference, trade } = given;
-    ensure!((1..=MAX_REFERENCE).contains(&reference.len()), "a reference has 1 to {MAX_REFERENCE} characters");
+    ensure!(
+        (1..=MAX_REFERENCE).contains(&reference.len()),
+        "a reference has 1 to {MAX_REFERENCE} characters"
+    );
     exchange(reference, trade)
 }
 
-/// Settles a trade that is a record on the ledger. `content` is the index of the record in its transaction.
+/// Settles a trade that is a record on the ledger. `content` is the index of the record in its
+/// transaction.
 fn settle_record(which: SettleRecord) -> Result<Money> {
     let SettleRecord { transaction, content } = which;
-    let record = record(&transaction)?.ok_or_else(|| format!("there are no records of transaction {transaction}"))?;
+    let record = record(&transaction)?
+        .ok_or_else(|| format!("there are no records of transaction {transaction}"))?;
     let trade = usize::try_from(content).ok().and_then(|at| record.contents.into_iter().nth(at));
-    let trade = trade.ok_or_else(|| format!("transaction {transaction} has no content {content}"))?;
+    let trade =
+        trade.ok_or_else(|| format!("transaction {transaction} has no content {content}"))?;
     exchange(format!("{transaction}.{content}"), trade.to()?)
 }
 
@@ -136,22 +153,31 @@ fn exchange(reference: String, trade: Trade) -> Result<Money> {
     let signed = caller()?;
     for party in [&trade.seller, &trade.buyer] {
         let organisation = organisation_of(party)?;
-        ensure!(signed.signed_for(&organisation), "{organisation}, which acts for {party}, did not sign");
+        ensure!(
+            signed.signed_for(&organisation),
+            "{organisation}, which acts for {party}, did not sign"
+        );
     }
     let cash = trade.price.times(trade.volume)?;
     let Trade { ISIN: isin, volume, seller, buyer, .. } = &trade;
     let [payer, payee] = [buyer, seller].map(|party| purse(party));
     let [from, to] = [seller, buyer].map(|party| depot(party, isin));
-    let (volume, paid, delivered): (_, Money, u64) = (*volume, load(&payer)?, load(&from)?);
+    let volume = *volume;
+    let paid: Money = load(&payer)?;
+    let delivered: u64 = load(&from)?;
     ensure!(paid >= cash, "{buyer} has {paid}, {cash} is to be paid");
-    ensure!(delivered >= volume, "{seller} has {delivered} of {isin}, {volume} are to be delivered");
+    ensure!(
+        delivered >= volume,
+        "{seller} has {delivered} of {isin}, {volume} are to be delivered"
+    );
     let received = load::<u64>(&to)?.checked_add(volume).ok_or(TOO_MANY)?;
 
     keep(&payer, paid.minus(cash)?);
     keep(&payee, load::<Money>(&payee)?.plus(cash)?);
     keep(&from, delivered - volume);
     keep(&to, received);
-    let (seller, buyer) = (seller.clone(), buyer.clone());
+    let seller = seller.clone();
+    let buyer = buyer.clone();
     emit("settled", &Event { reference, ISIN: isin.clone(), volume, cash, seller, buyer });
     state::store(&done, &Settled { trade, cash, time: time() });
     Ok(cash)
@@ -159,7 +185,10 @@ fn exchange(reference: String, trade: Trade) -> Result<Money> {
 
 fn by_custodian() -> Result<()> {
     let custodian: String = state::load("custodian")?.ok_or("there is no custodian yet")?;
-    ensure!(caller()?.author.organisation == custodian, "only {custodian}, the custodian, may do this");
+    ensure!(
+        caller()?.author.organisation == custodian,
+        "only {custodian}, the custodian, may do this"
+    );
     Ok(())
 }
 

@@ -1,5 +1,5 @@
-//! A register of documents. It records the owner of each document under the hash of its content. The document itself is
-//! not stored.
+//! A register of documents. It records the owner of each document under the hash of its content.
+//! The document itself is not stored.
 //!
 //! | key | value |
 //! |---|---|
@@ -14,8 +14,8 @@ const HASH_CHARS: usize = 64;
 const MAX_OWNER: usize = 57;
 /// Longest title or reason, in characters.
 const MAX_TEXT: usize = 100;
-/// Most documents in one answer of `list`. Even with the longest titles and reasons, in characters of four bytes, they
-/// fit into a result.
+/// Most documents in one answer of `list`. Even with the longest titles and reasons, in characters
+/// of four bytes, they fit into a result.
 const MAX_PAGE: u32 = 25;
 
 object! {
@@ -58,7 +58,8 @@ fn register(new: Register) -> Result<()> {
     Ok(())
 }
 
-/// Transfers a document of the caller to another owner, who must sign, too. Otherwise a wrong name would lose it.
+/// Transfers a document of the caller to another owner, who must sign, too. Otherwise a wrong name
+/// would lose it.
 fn transfer(given: Transfer) -> Result<()> {
     let Transfer { hash, to } = given;
     let mut document = valid(hash)?;
@@ -74,8 +75,8 @@ fn transfer(given: Transfer) -> Result<()> {
     Ok(())
 }
 
-/// Marks a document as no longer valid. Its owner may do this, or an admin of the owner's organisation. The entry
-/// remains.
+/// Marks a document as no longer valid. Its owner may do this, or an admin of the owner's
+/// organisation. The entry remains.
 fn revoke(given: Revoke) -> Result<()> {
     let Revoke { hash, reason } = given;
     check_text(&reason)?;
@@ -95,11 +96,13 @@ fn find(hash: String) -> Result<Option<Document>> {
     state::load(&key(&["document", &hash]))
 }
 
-/// Returns a page of an owner's documents, sorted by hash. With `after`, the page starts after that hash.
+/// Returns a page of an owner's documents, sorted by hash. With `after`, the page starts after that
+/// hash.
 fn list(of: List) -> Result<Page> {
     let prefix = prefix(&["owner", &of.owner]);
     let after = of.after.map_or(String::new(), |hash| owned(&of.owner, &hash));
-    let mut keys: Vec<String> = state::under(&prefix).after(&after).limit(MAX_PAGE + 1).map(|(key, _)| key).collect();
+    let mut keys: Vec<String> =
+        state::under(&prefix).after(&after).limit(MAX_PAGE + 1).map(|(key, _)| key).collect();
     let more = keys.len() > MAX_PAGE as usize;
     keys.truncate(MAX_PAGE as usize);
     let document = |key: &String| find(key[prefix.len()..].to_owned());
@@ -108,12 +111,16 @@ fn list(of: List) -> Result<Page> {
 }
 
 fn check_owner(owner: &str) -> Result<()> {
-    ensure!(key(&[owner]).len() <= MAX_OWNER, "an owner has at most {MAX_OWNER} characters, with the organisation");
+    ensure!(
+        key(&[owner]).len() <= MAX_OWNER,
+        "an owner has at most {MAX_OWNER} characters, with the organisation"
+    );
     Ok(())
 }
 
 fn check_text(text: &str) -> Result<()> {
-    let fits = (1..=MAX_TEXT).contains(&text.chars().count()) && !text.chars().any(char::is_control);
+    let fits =
+        (1..=MAX_TEXT).contains(&text.chars().count()) && !text.chars().any(char::is_control);
     ensure!(fits, "a title or reason has 1 to {MAX_TEXT} characters, none of them for control");
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! Pledges of records with a key, such as invoices: the owner pledges each to one lender, and only once.
+//! Pledges of records with a key, such as invoices: the owner pledges each to one lender, and only
+//! once.
 //!
 //! | key | value |
 //! |---|---|

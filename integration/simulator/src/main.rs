@@ -13,7 +13,11 @@ use std::{
 use clap::{Parser, value_parser};
 use minidlt_protocol::types::RulesVersion;
 use minidlt_simulator::{
-    feature::Feature, generator::OLDEST_RULES, search::Search, shrink::shrink,
+    feature::Feature,
+    generator::OLDEST_RULES,
+    saved_chain::{self, SavedChain},
+    search::Search,
+    shrink::shrink,
     simulation::Simulation,
 };
 
@@ -59,6 +63,9 @@ struct Options {
     /// Write the shortened history to this file.
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
+    /// Write the chains of all seeds to this file, for later releases to replay.
+    #[arg(long, value_name = "FILE")]
+    save_chains: Option<PathBuf>,
     /// Run a saved history instead of seeds. Takes no other option.
     #[arg(long, value_name = "FILE", exclusive = true)]
     replay: Option<PathBuf>,
@@ -109,6 +116,7 @@ fn search(options: &Options, out: &mut impl Write) -> Verdict {
     let began = Instant::now();
     let mut reported = began;
     let mut failures = 0;
+    let mut chains = Vec::new();
     for done in 0..options.seeds {
         if reported.elapsed() > REPORT_EVERY {
             eprintln!("{done} of {} seeds", options.seeds);
@@ -119,6 +127,9 @@ fn search(options: &Options, out: &mut impl Write) -> Verdict {
         if options.story {
             writeln!(out, "Seed {seed}:\n{simulation}")?;
             writeln!(out, "The last block is {}.\n", simulation.world.network.chain.head.hash)?;
+        }
+        if options.save_chains.is_some() {
+            chains.extend(SavedChain::of(format!("seed {seed}"), &simulation.world.network)?);
         }
         let Some(violation) = simulation.failure().cloned() else { continue };
         failures += 1;
@@ -133,6 +144,11 @@ fn search(options: &Options, out: &mut impl Write) -> Verdict {
             return Ok(false);
         }
     }
+    if let Some(file) = &options.save_chains {
+        saved_chain::write(file, &chains)
+            .map_err(|error| format!("{}: {error}", file.display()))?;
+    }
+
     let is_covered = summarise(&search, options, out)?;
     let rate = search.operations as f64 / began.elapsed().as_secs_f64();
     writeln!(

@@ -1,6 +1,7 @@
 //! The simulator with fixed seeds, and tests of the simulator itself.
 
 mod findings;
+mod replay;
 
 use std::{
     fs,

@@ -42,7 +42,7 @@ use crate::{
 };
 
 /// The oldest version of the rules that a node runs.
-pub const OLDEST_RULES: u32 = 6;
+pub const OLDEST_RULES: u32 = RulesVersion::PREVIOUS.get();
 
 /// Makes one kind of action, if it is possible now.
 type Source = fn(&mut Generator, &World, &Model) -> Option<Action>;

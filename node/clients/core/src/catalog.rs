@@ -14,7 +14,7 @@ use minidlt_rules::{
     registry::{KeyRules, Move},
     transaction::Operation,
 };
-use serde::Deserialize;
+use serde::{Deserialize, de::IgnoredAny};
 
 use crate::{
     authority::BookSigners,
@@ -57,6 +57,8 @@ struct ListedType {
     checked: BTreeSet<String>,
     #[serde(default)]
     may_have_private: bool,
+    /// A node of 0.6.0 lists moves with options here, and not in `keyed`.
+    moves: Option<IgnoredAny>,
 }
 
 impl TypeCatalog {
@@ -68,8 +70,14 @@ impl TypeCatalog {
         let answer = host.get("/v1/record-types").await?;
         let listed = Vec::deserialize(&answer["record_types"])
             .map_err(|_| Error::Node("no list of record types"))?;
+        // Such a type would seem to pay nothing.
+        if listed.iter().any(|listed: &ListedType| listed.moves.is_some()) {
+            return Err(Error::Node("record types in the form of 0.6.0; use an upgraded node"));
+        }
+
         let mut catalog = Self::default();
-        for ListedType { name, keyed, versions, computed, checked, may_have_private } in listed {
+        for ListedType { name, keyed, versions, computed, checked, may_have_private, .. } in listed
+        {
             if may_have_private {
                 catalog.with_private_records.insert(name.clone());
             }

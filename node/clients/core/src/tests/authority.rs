@@ -217,3 +217,28 @@ fn error_points_past_returns_and_service_lines() {
         assert_eq!(refusal.errors[0].field, Some(pointer));
     }
 }
+
+/// A node of the previous release, which lists moves with options apart from their type's rules.
+struct OlderListing;
+
+impl Host for OlderListing {
+    type Error = ();
+    const PRIVATE_AT_ONCE: usize = 1;
+
+    async fn get(&self, _: &str) -> Result<Value, ()> {
+        let moves = json!([{"book": "cash", "forced": true, "from": "Firm", "amount": "/sum"}]);
+        Ok(json!({"record_types": [{"name": "act", "keyed": {"key": ["kind"]}, "moves": moves}]}))
+    }
+
+    async fn compare(&self, _: &Name, _: &Rows) -> Result<ComparedRows, ()> {
+        Err(Error::Node("only lists"))
+    }
+
+    async fn pause(&self) {}
+}
+
+#[test]
+fn older_node_is_refused_if_a_type_would_seem_to_pay_nothing() {
+    let fetched = TypeCatalog::fetch(&OlderListing).now_or_never().unwrap();
+    assert!(matches!(fetched, Err(Error::Node(what)) if what.contains("upgraded node")));
+}

@@ -25,6 +25,7 @@ use crate::{
     transaction::{Endorsement, Refusal, Transaction, TransactionBytes, open},
     types::{Hash, Height, Identity, Name, Timestamp},
     withdrawal::Mark,
+    withdrawal::WithdrawalRefused,
 };
 
 /// Signatures of people: of which organisation, and in which role.
@@ -260,6 +261,10 @@ impl Proposal {
             }
             (NoteKind::Decline, None) if !self.asks(&note.by, registry) => {
                 Err(NoteRefused::NotAsked(note.by.clone()).into())
+            }
+            // The note would end the proposal, and the withdrawal that follows would be refused.
+            (NoteKind::Replace, None) if !registry.rules.has_withdrawals() => {
+                Err(NotKept::Refused(WithdrawalRefused::Rules(registry.rules).into()))
             }
             (NoteKind::Replace, None) if self.is_complete() => Err(NotKept::Complete),
             _ => Ok(()),

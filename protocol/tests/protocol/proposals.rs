@@ -21,7 +21,7 @@ use minidlt_protocol::{
         Body, Endorsement, Operation, SignedTransaction, Transaction, TransactionBytes, open,
         statement_of,
     },
-    types::Hash,
+    types::{Hash, RulesVersion},
 };
 use serde_json::json;
 
@@ -219,6 +219,17 @@ fn bad_notes_are_refused_by_name() {
         say(&full, TRADER, NoteKind::Remark, "yes").is_ok()
             && say(&full, BROKER, NoteKind::Decline, "no").is_ok()
     );
+}
+
+#[test]
+fn proposal_is_not_replaced_under_rules_that_could_not_withdraw_it() {
+    let old = order(1, "a mistake");
+    let replacement = note(&old, TRADER, NoteKind::Replace, &order(2, "right").id().to_string());
+    assert_eq!(old.check_new_note(&replacement, &REGISTRY), Ok(()));
+
+    let third = changed(|registry| registry.rules = RulesVersion::THIRD);
+    let refusal = old.check_new_note(&replacement, &third).unwrap_err();
+    assert!(refusal.to_string().contains("minidlt rules adopt"), "{refusal}");
 }
 
 #[test]

@@ -11,7 +11,6 @@ pub use self::{
 
 /// When a page ends. Each is at least 1.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct PageLimits {
     pub rows: usize,
     pub scanned_balances: usize,

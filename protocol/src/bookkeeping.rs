@@ -122,7 +122,6 @@ pub use self::{
     visit::{BookUpdate, CommittedDecision, Erased, Visit},
     worksheet::{StatedExtract, StatedRecord, Worksheet},
 };
-#[doc(hidden)]
 pub use self::{
     finding_prover::{FindingSource, Unprovable},
     following::{Advance, Course},

@@ -9,14 +9,11 @@
 
 #![forbid(unsafe_code)]
 
-#[doc(hidden)]
 pub mod arrival;
 pub mod book_pages;
 pub mod bookkeeping;
-#[doc(hidden)]
 pub mod comparison;
 pub mod contract;
-#[doc(hidden)]
 pub mod custody;
 pub mod display_names;
 pub mod endorsement;
@@ -24,7 +21,6 @@ pub mod genesis;
 pub mod mempool;
 pub mod message;
 pub mod proposals;
-#[doc(hidden)]
 pub mod proving;
 pub mod state;
 pub mod view;
@@ -36,7 +32,6 @@ pub use minidlt_core::{
 pub use minidlt_proofs::{
     membership, receipt, record_proof, state_proof, statement, validator_history, value_dates,
 };
-#[doc(hidden)]
 pub use minidlt_rules::{advice, private_keyed};
 pub use minidlt_rules::{
     advice::values,
@@ -49,7 +44,7 @@ pub use minidlt_rules::{
 pub mod keyed {
     pub use minidlt_rules::{
         advice::{
-            Calculator, Comparison, ComparisonContext as Sheet, Compute, ComputedValue, Formula,
+            Calculator, Comparison, ComparisonContext, Compute, ComputedValue, Formula,
             MAX_COMPARED_BYTES, Matching, Preview, PrivateBalances, Revisions, RowOutcome,
             RowToCompare, Verdict, matching_of, matching_row, merged, with_first_state,
         },

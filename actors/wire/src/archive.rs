@@ -46,7 +46,6 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct ArchivedContentsQuery {
     /// The archive's certificate, in PEM.
     pub certificate: String,
@@ -56,7 +55,6 @@ pub struct ArchivedContentsQuery {
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct ArchivedAttachmentQuery {
     /// The archive's certificate, in PEM.
     pub certificate: String,
@@ -68,7 +66,6 @@ pub struct ArchivedAttachmentQuery {
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct ArchivedLoginsQuery {
     /// The archive's certificate, in PEM.
     pub certificate: String,
@@ -77,7 +74,6 @@ pub struct ArchivedLoginsQuery {
 }
 
 #[derive(Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ArchivedContents {
     /// In the order of the ids.
     pub contents: Vec<ArchivedContent>,
@@ -88,7 +84,6 @@ pub struct ArchivedContents {
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ArchivedContent {
     /// The caller may read it, and so can check its root.
     Plain(Box<PrivateContent>),
@@ -106,7 +101,6 @@ pub enum ArchivedContent {
 
 /// CMS messages, each with a name that changes with its content. Empty at a node without sign-in.
 #[derive(Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ArchivedLogins {
     pub buckets: Vec<(Hash, ByteBuf)>,
     /// The hashes of the buckets, signed by the node.

@@ -113,7 +113,6 @@ pub struct BalancesQuery {
 
 /// What a page of a dated book says about its days.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct PageDates {
     /// The last day that the book's authority has closed by now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -243,16 +242,8 @@ pub struct Movements {
     pub next: Option<String>,
 }
 
-impl Movements {
-    #[deprecated = "GETTER.summing"]
-    pub fn is_summing(&self) -> bool {
-        self.summing
-    }
-}
-
 /// What a node has found in repeating the holders' checks of a private book.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct BookFindings {
     /// The first 100.
     pub findings: Vec<Finding>,
@@ -261,7 +252,6 @@ pub struct BookFindings {
 
 /// What a node lacks of a private book, and what was restated.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct BookGaps {
     pub blocked: Vec<BlockedAccounts>,
     /// The first 100.
@@ -283,7 +273,6 @@ pub struct BookGaps {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct WorksheetQuery {
     /// Whose accounts are restated.
     pub organisation: Name,

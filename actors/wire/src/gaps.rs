@@ -30,7 +30,6 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct WriteOff {
     /// Private ids.
     #[schemars(length(max = NAMED_GAPS))]
@@ -46,7 +45,6 @@ impl WriteOff {
 // An answer, and what it lacks.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "{T}")]
-#[non_exhaustive]
 pub struct WithGaps<T> {
     #[serde(flatten)]
     pub answer: T,

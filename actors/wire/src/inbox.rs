@@ -36,7 +36,6 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct InboxQuery {
     /// Most entries of each list. The counts do not depend on it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -45,7 +44,6 @@ pub struct InboxQuery {
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Inbox {
     /// Proposals, breaks and records together.
     pub count: usize,
@@ -65,7 +63,6 @@ pub struct Inbox {
 /// A record for which the user can take or propose a step that no check forbids at present.
 /// Balances are judged only when it is taken.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct WaitingStep {
     /// The same for as long as the record has this revision. It tells nothing of a private record.
     pub id: Hash,
@@ -82,7 +79,6 @@ impl WaitingStep {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct MailRequest {
     /// Such as `anna@example.com`. Empty to unsubscribe.
     pub address: String,
@@ -92,7 +88,6 @@ pub struct MailRequest {
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct MailStatus {
     /// Whether this node can send mail to the caller.
     pub available: bool,

@@ -45,7 +45,6 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct InventoryQuery {
     /// `next` of the previous page.
     pub after: Option<String>,
@@ -53,7 +52,6 @@ pub struct InventoryQuery {
 
 /// A page of a node's private contents.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct InventoryPage {
     /// The last block that the node has searched for private records.
     pub height: Height,
@@ -66,7 +64,6 @@ pub struct InventoryPage {
 
 /// A private content, or one of its attachments.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct InventoryItem {
     /// Its private id.
     pub id: Hash,

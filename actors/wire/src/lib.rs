@@ -44,7 +44,6 @@ mod records;
 mod registry;
 mod sign_in;
 mod statements;
-#[doc(hidden)]
 pub mod step_verbs;
 mod submission;
 mod transactions;

@@ -200,7 +200,7 @@ kinds! {
     RecordCancelled("record-cancelled", 409, REFUSED) => "Make a new one with another key.",
     /// A row would restore an earlier revision of its record.
     EarlierRevision("earlier-revision", 409, REFUSED)
-        => "Use a newer sheet, or force the load (`--force`; `insist` in the clients).",
+        => "Use a newer sheet, or force the load (`--force`; `force` in the clients).",
     /// A row would be public, and its organisation holds a private record or proposal with its key.
     HeldPrivately("held-privately", 409, REFUSED) =>
         "Name the holders. To publish it permanently, force the load as public only.",

@@ -137,7 +137,6 @@ pub struct RecordProofQuery {
 
 // Unknown parameters are ignored, because libraries of 0.6.0 send `knows_versions`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct CompareQuery {
     /// Whether to refuse suspicious keys that the body does not allow. Default: true.
     pub check_keys: Option<bool>,

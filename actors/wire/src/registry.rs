@@ -185,7 +185,6 @@ impl ListedRecordType {
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "RecordTypes")]
-#[non_exhaustive]
 pub struct VersionedTypes {
     pub record_types: Vec<VersionedType>,
 }
@@ -193,7 +192,6 @@ pub struct VersionedTypes {
 /// A record type without its schema, which may be large.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "ListedRecordType")]
-#[non_exhaustive]
 pub struct VersionedType {
     #[serde(flatten)]
     pub listed: ListedRecordType,

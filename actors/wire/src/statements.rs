@@ -93,7 +93,6 @@ impl BalanceProofQuery {
     }
 
     /// Returns the question that a proof must answer.
-    #[doc(hidden)]
     pub fn question(&self) -> BalanceQuestion {
         BalanceQuestion {
             account: self.account.clone().unwrap_or_default(),
@@ -109,16 +108,6 @@ impl BalanceProofQuery {
     /// The names in `disclose`.
     pub fn disclosed(&self) -> Vec<String> {
         minidlt_parse::names::of_parameter(self.disclose.as_deref())
-    }
-
-    #[deprecated = "GETTER.value_date"]
-    fn value_date(&self) -> Option<Day> {
-        self.value_date
-    }
-
-    #[deprecated = "GETTER.control"]
-    fn control(&self) -> Option<Control> {
-        self.control
     }
 }
 

@@ -53,7 +53,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .variable::<Hash>("The transaction's id.")
         .query::<ContentsQuery>()
-        .answers::<WithGaps<ContentsPage>>(200, "A page of contents.")
+        .answers::<WithGaps<HeldContents>>(200, "A page of contents.")
         .problems([ProblemKind::Forbidden]),
         Endpoint::new(
             "getKeptRevisions",
@@ -259,11 +259,14 @@ pub struct HeldContents {
     pub lacking: usize,
     /// Where the next page begins.
     pub next: Option<usize>,
+    /// With `before`: the former version of each record that is upgraded, by its private id.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "BTreeMap<String, u64>")]
+    pub upgraded_from: BTreeMap<Hash, u64>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct KeptQuery {
     /// The first revision to look at: `next` of the previous page.
     pub from: Option<u64>,
@@ -271,7 +274,6 @@ pub struct KeptQuery {
 
 /// What your organisation need not erase of a record, as of the block of a purge.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct KeptRevisions {
     /// The private ids of those revisions, whether or not you have received them.
     pub keep: Vec<Hash>,
@@ -279,19 +281,6 @@ pub struct KeptRevisions {
     pub erase: Vec<Hash>,
     /// Where the next page begins.
     pub next: Option<u64>,
-}
-
-/// The private records of a transaction, except purged ones and those of other organisations.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "HeldContents")]
-#[non_exhaustive]
-pub struct ContentsPage {
-    #[serde(flatten)]
-    pub contents: HeldContents,
-    /// With `before`: the former version of each record that is upgraded, by its private id.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(with = "BTreeMap<String, u64>")]
-    pub upgraded_from: BTreeMap<Hash, u64>,
 }
 
 /// One private record of a transaction.

@@ -174,14 +174,14 @@ fn type_file(set: &SetRecordType) -> Result<Mapping> {
         .keyed
         .as_ref()
         .map(|rules| &rules.moves)
-        .filter(|moves| moves.is_sorted_by_key(Move::control));
+        .filter(|moves| moves.is_sorted_by_key(|it| it.control));
     let Some(moves) = moves else { return Ok(file) };
 
     file.shift_remove("moves");
     for (list, control) in
         [("moves", None), ("limits", Some(Control::Limit)), ("freezes", Some(Control::Freeze))]
     {
-        let own = moves.iter().filter(|stated| stated.control() == control);
+        let own = moves.iter().filter(|stated| stated.control == control);
         let items = own.map(written_move).collect::<Result<Vec<_>>>()?;
         if !items.is_empty() {
             file.insert(list.into(), items.into());
@@ -191,7 +191,7 @@ fn type_file(set: &SetRecordType) -> Result<Mapping> {
 }
 
 fn written_move(stated: &Move) -> Result<Mapping> {
-    let rename = |(key, value): (Value, Value)| match (key.as_str(), stated.control()) {
+    let rename = |(key, value): (Value, Value)| match (key.as_str(), stated.control) {
         (Some("control"), _) | (Some("amount"), Some(Control::Freeze)) => None,
         (Some("to"), Some(_)) => Some(("account".into(), value)),
         _ => Some((key, value)),

@@ -80,7 +80,7 @@ fn rules_of(record_type: &RecordType) -> Vec<RuleWithMonths> {
     }
 
     for stated in record_type.moves() {
-        let Some(condition) = stated.when() else { continue };
+        let Some(condition) = stated.when.as_ref() else { continue };
         rules.push(RuleWithMonths {
             place: "moves".into(),
             field: None,

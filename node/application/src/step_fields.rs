@@ -24,7 +24,7 @@ pub fn warnings(record_type: &RecordType) -> Vec<Warning> {
 
 /// Whether the field decides if a move applies, and no check of a new record looks at it.
 fn is_unguarded(field: &str, record_type: &RecordType) -> bool {
-    let mut conditions = record_type.moves().iter().filter_map(|stated| stated.when());
+    let mut conditions = record_type.moves().iter().filter_map(|stated| stated.when.as_ref());
     if !conditions.any(|condition| condition.fields().any(|read| read == field)) {
         return false;
     }

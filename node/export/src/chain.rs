@@ -262,13 +262,8 @@ impl Export<'_> {
                 .private_contents_with_gaps(&id, false, |id| omitted.get(id).map(|(_, root)| *root))
                 .await?;
             let gives_up = gives_up || are_written_off(&all.gaps);
-            let mut all: BTreeMap<_, _> = all
-                .answer
-                .contents
-                .records
-                .into_iter()
-                .map(|held| (held.private_id, held))
-                .collect();
+            let mut all: BTreeMap<_, _> =
+                all.answer.records.into_iter().map(|held| (held.private_id, held)).collect();
 
             for (id, (at, _)) in omitted {
                 // A request for the record alone tells why it is missing.

@@ -9,8 +9,7 @@ use crate::{
     error::MirrorError,
     gaps,
     holding::PrivateStorage,
-    layout::{self, GAPS, POSTINGS, PRIVATE_POSTINGS},
-    posting_columns,
+    layout::{self, GAPS, POSTINGS, PRIVATE_POSTINGS, posting_columns},
 };
 
 const PRIVATE_TABLES: &str = include_str!("layout/private-books.sql");

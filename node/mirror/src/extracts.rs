@@ -328,8 +328,8 @@ pub async fn rows(
             id,
             counterparty: movement.counterparty.as_ref(),
             change: movement.change(),
-            date: movement.date(),
-            is_forced: movement.is_forced(),
+            date: movement.date,
+            is_forced: movement.forced,
         };
         let after = balances.post(&posting)?;
         let cells = Cells::default()

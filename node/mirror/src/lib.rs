@@ -12,7 +12,7 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | `table`, `layout`, `book_layout`, `posting_columns` | the tables, their versions, and the position |
+//! | `table`, `layout`, `book_layout` | the tables, their versions, and the position |
 //! | `row`, `batch`, `registry`, `links`, `postings` | blocks as rows |
 //! | `feed` | the task that reads blocks while rows are written |
 //! | `database` | PostgreSQL and SQLite behind one set of calls |
@@ -37,7 +37,6 @@ mod holding;
 mod layout;
 mod links;
 mod mirror;
-mod posting_columns;
 mod postings;
 mod private;
 mod private_keys;

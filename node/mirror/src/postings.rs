@@ -10,7 +10,6 @@ use minidlt_protocol::{
     books::{Balance, BalanceId, Control, OUTSTANDING},
     day::Day,
     decimal::Decimal,
-    registry::Book,
 };
 use serde_json::json;
 
@@ -62,10 +61,11 @@ pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<Sql
             id: &side.id,
             counterparty: side.counterparty,
             change: side.change,
-            date: side.transfer.date(),
-            is_forced: side.transfer.is_forced(),
+            date: side.transfer.date,
+            is_forced: side.transfer.forced,
         };
-        let allows_debts = of.registry.books.get(&side.id.book).and_then(Book::authority).is_some();
+        let allows_debts =
+            of.registry.books.get(&side.id.book).and_then(|it| it.authority.as_ref()).is_some();
         let is_possible =
             |after: &Totals| allows_debts || after.balance.available() >= Decimal::ZERO;
         let edited = || {

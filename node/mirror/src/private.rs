@@ -15,7 +15,6 @@ use minidlt_client_base::{ClientError, Progress, Session, counted, time::now};
 use minidlt_protocol::{
     genesis::Lineage,
     private::PrivateContent,
-    restatement::Restatement,
     types::{Hash, Height, Name},
 };
 use serde_json::json;

@@ -11,7 +11,7 @@ use minidlt_protocol::{
     transaction::Body,
     types::{Hash, Timestamp},
 };
-use minidlt_wire::{ContentsPage, WithGaps};
+use minidlt_wire::{HeldContents, WithGaps};
 
 use super::{
     event::{Revisions, stored},
@@ -112,12 +112,12 @@ impl<'a> PrivateSource<'a> {
     }
 }
 
-fn add(revisions: &mut Revisions, found: WithGaps<ContentsPage>, wanted: &WantedRecords<'_>) {
+fn add(revisions: &mut Revisions, found: WithGaps<HeldContents>, wanted: &WantedRecords<'_>) {
     // What a node neither has nor lacks is purged.
-    if found.gaps.records.len() >= found.answer.contents.lacking {
+    if found.gaps.records.len() >= found.answer.lacking {
         revisions.missing.retain(|id| found.gaps.records.iter().any(|gap| gap.private_id == *id));
     }
-    for held in found.answer.contents.records {
+    for held in found.answer.records {
         let id = held.private_id;
         revisions.missing.remove(&id);
         let Some(record) = wanted.get(&id) else { continue };

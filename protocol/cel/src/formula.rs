@@ -23,7 +23,6 @@ use crate::{
 const MAX_PADDED_PLACES: i128 = 18;
 
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct FormulaInputs {
     /// Top-level fields of `self`, also those that hold its references.
     pub fields: BTreeSet<String>,
@@ -44,7 +43,6 @@ pub struct TargetField {
 
 /// It holds content, so it must not be logged.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum FormulaError {
     #[error("{0}")]
     Failure(Box<Failure>),

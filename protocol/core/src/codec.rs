@@ -6,7 +6,6 @@
 //! keys (RFC 8949, sections 4.2.1 and 5.6).
 
 mod cursor;
-#[doc(hidden)]
 pub mod decodings;
 mod json;
 mod reader;

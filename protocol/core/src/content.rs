@@ -40,7 +40,6 @@ impl Content {
 
     /// Equals [`Self::from_json`] for a value that writes the members of objects in order, and no
     /// byte strings.
-    #[doc(hidden)]
     pub fn from_sorted(value: &impl Serialize) -> Self {
         Self::new(codec::encode(value))
     }
@@ -60,7 +59,6 @@ impl Content {
     }
 
     /// Only for another copy of bytes that have passed the scan for JSON.
-    #[doc(hidden)]
     pub fn assume_scanned(&mut self) {
         self.is_scanned = true.into();
     }

@@ -233,10 +233,6 @@ differences! { since FIFTH:
     keeper_rechecks,
     /// Behind a long history, a private record's references are looked for in its first revision.
     finds_references_in_first_revision,
-    /// A purged key stays taken with other holders, too.
-    keeps_purged_keys,
-    /// A keeper may net transactions that are covered only together.
-    has_netting,
     /// A decision cannot issue an asset that an earlier transaction of it has used up.
     refuses_circular_assets,
     /// A keeper may mark accounts that it lacks, and restate them.
@@ -250,8 +246,6 @@ differences! { since FIFTH:
     /// A purge binds only those who signed it, and its policy replaces only admins who have
     /// accepted that.
     purge_binds_only_signers,
-    /// A holder that has lost a record with moves endorses its purge.
-    purges_lost_records,
     /// A new admin, and a move to a host, revoke the admins' earlier certificates.
     revokes_replaced_admins,
     /// A request whose two recovery keys are equal replaces a lost one.

@@ -36,8 +36,7 @@ use minidlt_rules::{
 };
 
 /// Limit: most bytes of a receipt file. Most of this is room for changes of validators, since each
-/// receipt holds all since the genesis: 1,000 if there are 100 validators. Programs before version
-/// 0.2.0 read only 4 MiB.
+/// receipt holds all since the genesis: 1,000 if there are 100 validators.
 pub const MAX_RECEIPT_BYTES: usize = 64 << 20;
 
 /// The proof that a leaf is in a Merkle tree.

@@ -27,7 +27,6 @@ use minidlt_state::{StateError, StateReader};
 
 /// The end of a value date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DayEnd {
     pub day: Day,
     /// `None` while the day is open.
@@ -45,7 +44,6 @@ pub struct DaySum {
 
 /// The value dates of a statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DatedPeriod {
     /// The day's end at which the opening balance is taken. `None` if the period begins with the
     /// first of all days.

@@ -17,7 +17,6 @@ pub struct Day(u32);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 #[error("expected a date from 1970 on, such as 2026-11-30")]
-#[non_exhaustive]
 pub struct InvalidDay;
 
 impl Day {

@@ -23,7 +23,6 @@ pub type GroupId = [u8; 6];
 
 /// The place of a transaction in its group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct GroupLabel {
     pub group: GroupId,
     /// From 0.

@@ -27,7 +27,6 @@ use minidlt_core::{
 use minidlt_state::{StateError, StateReader, Writes};
 
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct Restatement<'a> {
     pub decision: &'a Decision,
     pub book: &'a Name,
@@ -150,7 +149,6 @@ impl Restatement<'_> {
 /// What the state has of the latest restatement of an extract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Replacement {
     /// Of the restatement, among its keeper's decisions.
     pub number: u64,
@@ -181,7 +179,6 @@ impl Replacement {
 /// What the state has of a record whose reservation is released.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Release {
     record_type: Name,
     holders: Vec<Name>,

@@ -56,7 +56,7 @@ pub enum Mark {
 pub enum WithdrawalRefused {
     #[error(
         "withdrawals are on the ledger from version 4 of the rules on, and version {0} is in \
-         force; the members can agree on newer ones (minidlt rules adopt 4)"
+         force; the members can agree on newer ones (see minidlt rules adopt)"
     )]
     Rules(RulesVersion),
     #[error(

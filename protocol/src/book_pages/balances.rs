@@ -21,7 +21,6 @@ const ROWS_AT_ONCE: usize = 100;
 const ROWS_AFTER_FREEZE: usize = 4;
 
 /// Which balances to list.
-#[non_exhaustive]
 pub struct BalanceList<'a> {
     books: &'a dyn StateReader,
     table: BookTable<'a, dyn StateReader + 'a>,
@@ -35,7 +34,6 @@ pub struct BalanceList<'a> {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ListedBalance {
     /// The asset is empty for a frozen account that has none.
     pub id: BalanceId,
@@ -44,7 +42,6 @@ pub struct ListedBalance {
 }
 
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct BalancePage {
     pub rows: Vec<ListedBalance>,
     pub next: Option<BalancePlace>,

@@ -16,7 +16,6 @@ use crate::{
 };
 
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct DatedPage {
     /// If so, it has nothing but `next`.
     pub is_summing: bool,

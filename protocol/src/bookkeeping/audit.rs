@@ -43,7 +43,6 @@ use crate::{
 impl<'a> Bookkeeping<'a> {
     /// Audits and posts as much as possible of a decision: the next of its keeper, or an
     /// [open](Self::next_open) one. `number` counts that keeper's decisions from 1.
-    #[doc(hidden)]
     pub fn inspect(
         &self,
         committed: &CommittedDecision<'a>,
@@ -117,7 +116,6 @@ impl<'a> Bookkeeping<'a> {
     }
 
     /// Lists the contents of the decision's records that this node posts, in their order.
-    #[doc(hidden)]
     pub fn needed_contents(
         &self,
         committed: &CommittedDecision<'a>,

@@ -19,7 +19,6 @@ use crate::{
 
 /// The reason why a keeper should have refused a record. Its text may quote the record.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Breach {
     /// Signatures are missing. Each text says who has not signed, and which rule asks for that.
     Signatures(BTreeSet<String>),

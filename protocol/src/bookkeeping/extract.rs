@@ -67,7 +67,6 @@ impl Extract {
     }
 
     /// Its JSON. It has thousands of lines, so no tree of values is built for that.
-    #[doc(hidden)]
     pub fn to_content(&self) -> Content {
         let lines = self.lines.iter().map(SortedLine::of).collect();
         Content::from_sorted(&SortedExtract { assets: &self.assets, lines })

@@ -34,7 +34,6 @@ pub(super) const FINDING_VERSION: u32 = 1;
 /// Proves that a keeper has accepted a record which it should have refused.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct FindingProof {
     /// The version of the format.
     #[schemars(extend("const" = 1))]
@@ -53,7 +52,6 @@ pub struct FindingProof {
 
 /// What a [`FindingProof`] shows.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct ProvenFinding {
     pub keeper: Name,
     pub transaction: Transaction,
@@ -65,7 +63,6 @@ pub struct ProvenFinding {
 
 /// Why a [`FindingProof`] proves nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub enum FindingError {
     #[error(transparent)]
     Text(#[from] CanonicalTextError),

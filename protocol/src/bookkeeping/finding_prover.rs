@@ -39,7 +39,6 @@ pub trait FindingSource {
 
 /// Why a finding has no proof.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum Unprovable {
     #[error(transparent)]
     State(#[from] StateError),
@@ -65,7 +64,6 @@ pub enum Unprovable {
 
 impl FindingProof {
     /// Returns only a proof that verifies.
-    #[doc(hidden)]
     pub fn make(
         finding: &Finding,
         ledger: &dyn StateReader,

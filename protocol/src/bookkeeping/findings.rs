@@ -19,7 +19,6 @@ use crate::{
 /// A transaction that a keeper has accepted without a signature that it needs, or against a rule of
 /// its type.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Finding {
     pub transaction: Hash,
     /// The private id of its first record that is at fault.
@@ -51,7 +50,6 @@ impl fmt::Display for Finding {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(inline)]
-#[non_exhaustive]
 pub enum SkipReason {
     ChangedDefinitions,
     References,
@@ -81,7 +79,6 @@ impl fmt::Display for SkipReason {
 
 /// The decisions in which a node could not repeat all checks of a transaction, for one reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct SkippedChecks {
     pub reason: SkipReason,
     pub decisions: u64,

@@ -28,7 +28,6 @@ pub enum Advance {
 
 impl<'a> Bookkeeping<'a> {
     /// `is_followed` says whether the node has followed this keeper since it started.
-    #[doc(hidden)]
     pub fn course(&self, keeper: &Name, is_followed: bool) -> Result<Course, StateError> {
         let position = self.position(keeper)?;
         if self.is_outdated(&position) {
@@ -52,7 +51,6 @@ impl<'a> Bookkeeping<'a> {
         Ok(if is_followed || self.follows(keeper)? { Course::Follow } else { Course::Ignore })
     }
 
-    #[doc(hidden)]
     pub fn visit_next(
         &self,
         committed: &CommittedDecision<'a>,

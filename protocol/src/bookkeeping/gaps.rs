@@ -25,7 +25,6 @@ pub const MAX_LISTED_GAPS: usize = 100;
 
 /// An organisation's accounts in a book, which a node knows only up to an extract that it lacks.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct BlockedAccounts {
     pub organisation: Name,
     /// The private id of the first missing extract.
@@ -58,7 +57,6 @@ impl fmt::Display for BlockedAccounts {
 
 /// A decision that a node could not check in full.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct UncheckedDecision {
     pub decision: Hash,
     pub height: Height,

@@ -49,9 +49,6 @@ impl WaitingGroups {
         books: &Bookkeeping<'_>,
         now: Timestamp,
     ) -> Result<(), StateError> {
-        if !books.registry.rules.has_netting() {
-            return Ok(());
-        }
         let known = std::mem::take(self).arrivals;
         let mut groups = BTreeMap::<_, Vec<Member>>::new();
         for transaction in waiting {

@@ -23,7 +23,6 @@ use crate::{
 
 /// The result of repeating the holders' check.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum CheckOutcome {
     Passed(CheckReport),
     /// A content that the organisation should have, or its index, is not here.

@@ -283,9 +283,7 @@ impl<'b, 'a> Selection<'b, 'a> {
             Verdict::Refuse => self.refused.push(transaction.id),
             Verdict::Uncovered(candidate) => {
                 self.refused.push(transaction.id);
-                if self.progress.books.registry.rules.has_netting() {
-                    self.uncovered.add(candidate);
-                }
+                self.uncovered.add(candidate);
             }
             // A transaction that does not fit an empty decision fits none.
             Verdict::Postpone if is_first => self.refused.push(transaction.id),

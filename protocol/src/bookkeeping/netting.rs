@@ -126,7 +126,8 @@ impl<'a> NettingSet<'a> {
 }
 
 fn movements(candidate: &Candidate<'_>) -> impl Iterator<Item = (BalanceId, Movement)> {
-    let rules = RulesVersion::first_with(RulesVersion::has_netting);
+    // A keeper decides only under rules that order movements alike.
+    let rules = RulesVersion::LATEST;
     ordered_movements(rules, candidate.transaction.id, &candidate.moved)
         .map(|(id, movement, _)| (id, movement))
 }

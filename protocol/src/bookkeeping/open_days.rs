@@ -8,7 +8,7 @@ use crate::{
     books::{Closing, Transfer, first_commit_after},
     day::Day,
     keyed::Moment,
-    registry::{Book, Registry},
+    registry::Registry,
     state::{StateError, StateReader},
     types::Name,
 };

@@ -254,9 +254,7 @@ impl<'b, 'a> Progress<'b, 'a> {
         // from netted ones.
         let mut issued =
             candidate.moved.iter().flat_map(|record| record.issued_records(self.books.registry));
-        if self.books.registry.rules.refuses_circular_assets()
-            && issued.any(|(book, asset)| earlier.inputs.contains(&(book.clone(), asset.clone())))
-        {
+        if issued.any(|(book, asset)| earlier.inputs.contains(&(book.clone(), asset.clone()))) {
             return Ok(Err(Verdict::Postpone));
         }
         if self.releases_too_much(slice::from_ref(candidate))?
@@ -345,13 +343,6 @@ impl<'a> Bookkeeping<'a> {
     fn needs_blocked(&self, entry: &Entry<'_>, blocked: &Blocked<'_>) -> bool {
         blocked.iter().filter(|(book, _)| entry.books.contains(*book)).any(
             |(book, organisations)| {
-                if !self.registry.rules.has_restatements() {
-                    return entry
-                        .private
-                        .holders
-                        .iter()
-                        .any(|holder| organisations.contains(holder));
-                }
                 let moved = entry.moved.transfers.iter().flat_map(Transfer::sides);
                 let read = entry.issued_assets.iter().map(|asset| asset.balance.clone());
                 moved.map(|(id, ..)| id).chain(read).any(|id| {

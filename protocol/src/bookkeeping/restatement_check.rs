@@ -34,7 +34,6 @@ use crate::{
 
 /// Why a keeper's peer does not endorse a restatement. It quotes no content.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum RestatementError {
     #[error(transparent)]
     State(#[from] StateError),

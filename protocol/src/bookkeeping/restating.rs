@@ -35,7 +35,6 @@ pub(super) const BALANCES_AT_ONCE: usize = 256;
 
 /// A restatement of an organisation's accounts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct RestatedAccounts {
     pub organisation: Name,
     pub transaction: Hash,
@@ -45,7 +44,6 @@ pub struct RestatedAccounts {
 /// The decisions whose roots of an organisation's balances cannot be checked: they depend on an
 /// extract that was restated later.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct SkippedRoots {
     pub organisation: Name,
     pub decisions: u64,

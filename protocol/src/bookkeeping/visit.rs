@@ -41,7 +41,6 @@ pub struct BookUpdate {
 }
 
 /// The result of one attempt to audit and post a decision.
-#[non_exhaustive]
 pub struct Visit {
     pub update: BookUpdate,
     /// Whether a record or an extract of this decision is missing.

@@ -25,7 +25,6 @@ use crate::{
 /// What a restatement says about one organisation's accounts in one book.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Worksheet {
     pub book: Name,
     pub organisation: Name,
@@ -34,7 +33,6 @@ pub struct Worksheet {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct StatedExtract {
     /// The private id of the lost extract. Left out if it releases what its record reserves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -46,7 +44,6 @@ pub struct StatedExtract {
 /// What one revision did to the accounts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct StatedRecord {
     /// Its private id.
     pub id: Hash,

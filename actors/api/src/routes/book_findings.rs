@@ -71,10 +71,10 @@ pub async fn proof(
 fn findings(state: &State, own: &Name, book: &Name) -> Result<BookFindings, Problem> {
     read(state, |books| {
         let view = books.view_for(own, book)?;
-        let mut found = BookFindings::default();
-        found.findings = books.findings_in(book, &view)?;
-        found.skipped = books.skipped_checks(book, &view)?;
-        Ok(found)
+        Ok(BookFindings {
+            findings: books.findings_in(book, &view)?,
+            skipped: books.skipped_checks(book, &view)?,
+        })
     })
 }
 

@@ -52,12 +52,14 @@ pub async fn gaps(
     in_turn(&state.pages, &caller.identity, move || {
         encode(&read(&node, |books| {
             let view = books.view_for(&own, &book)?;
-            let mut gaps = BookGaps::default();
-            gaps.blocked = books.blocked(&book, &view)?;
-            gaps.unchecked = books.unchecked(&book, &view)?;
-            gaps.restatements = books.restatements(&book, &view)?;
-            gaps.skipped_roots = books.skipped_roots(&book, &view)?;
-            gaps.refuted = books.false_restatements(&book)?.into_values().collect();
+            let mut gaps = BookGaps {
+                blocked: books.blocked(&book, &view)?,
+                unchecked: books.unchecked(&book, &view)?,
+                restatements: books.restatements(&book, &view)?,
+                skipped_roots: books.skipped_roots(&book, &view)?,
+                refuted: books.false_restatements(&book)?.into_values().collect(),
+                ..BookGaps::default()
+            };
             gaps.refuted.retain(|difference| view.includes(&difference.organisation));
             if own == *books.own {
                 gaps.partial = books.reads_in_part(&book)?;

@@ -16,7 +16,7 @@ use minidlt_protocol::{
 use minidlt_services::private_records::Access;
 use minidlt_storage::{ledger::reader::ReadError, vault::Visibility};
 use minidlt_wire::{
-    ContentsPage, ContentsQuery, Gap, Gaps, HeldContent, WithGaps, limits::PAGE_BYTES,
+    ContentsQuery, Gap, Gaps, HeldContent, HeldContents, WithGaps, limits::PAGE_BYTES,
 };
 
 use super::wait;
@@ -50,19 +50,19 @@ fn page(
     access: &Access,
     id: Hash,
     query: &ContentsQuery,
-) -> Result<WithGaps<ContentsPage>, Problem> {
+) -> Result<WithGaps<HeldContents>, Problem> {
     let (_, bytes) =
         state.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
     let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
 
-    let mut page = ContentsPage::default();
+    let mut page = HeldContents::default();
     let mut bytes = 0;
     let mut gaps = Gaps::default();
     for (at, record) in
         body.operation.private_ids(id).enumerate().skip(query.from.unwrap_or_default())
     {
         if bytes >= PAGE_BYTES {
-            page.contents.next = Some(at);
+            page.next = Some(at);
             break;
         }
 
@@ -74,12 +74,12 @@ fn page(
             {
                 page.upgraded_from.insert(held.private_id, version);
             }
-            page.contents.records.push(held);
+            page.records.push(held);
         }
     }
 
     // Clients assume that a record was purged if it is neither listed nor counted here.
-    page.contents.lacking = gaps.missing + gaps.written_off;
+    page.lacking = gaps.missing + gaps.written_off;
     Ok(WithGaps::new(page, gaps))
 }
 

@@ -121,9 +121,11 @@ fn page(
     is_listed: impl Fn(&mut InventoryItem) -> Result<bool, Problem>,
 ) -> Result<String, Problem> {
     // Read before the ids, so that those are at least as recent.
-    let mut page = InventoryPage::default();
-    page.recovering = (stage != RecoveryStage::Done).then(|| stage.to_string());
-    page.height = *state.api.vault.searched().borrow();
+    let mut page = InventoryPage {
+        recovering: (stage != RecoveryStage::Done).then(|| stage.to_string()),
+        height: *state.api.vault.searched().borrow(),
+        ..InventoryPage::default()
+    };
     let mut sources = Sources::new(&*state.api.ledger, state.api.members.registry());
     let began = Instant::now();
     for (id, count) in ids()?.iter().zip(1..) {

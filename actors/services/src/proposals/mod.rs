@@ -11,7 +11,7 @@ use minidlt_protocol::{
     proposals::{Ending, NotKept, Outcome, Proposal, is_final},
     transaction::Refusal,
     types::{Hash, Identity, Timestamp},
-    withdrawal::{self, mark_of},
+    withdrawal::mark_of,
 };
 use minidlt_storage::{fatal, proposals::ProposalStore, vault::Vault};
 

@@ -47,11 +47,11 @@ impl Sample {
     pub fn all(name: &Name, registry: &Registry) -> Vec<Self> {
         let moves = registry.record_types[name].moves();
         let conditions: BTreeSet<_> =
-            moves.iter().filter_map(|stated| stated.when().map(Condition::as_str)).collect();
+            moves.iter().filter_map(|stated| stated.when.as_ref().map(Condition::as_str)).collect();
 
         let of_records = moves.iter().filter(|stated| stated.each.is_none());
         let condition_fields: BTreeSet<_> = of_records
-            .filter_map(Move::when)
+            .filter_map(|it| it.when.as_ref())
             .flat_map(Condition::fields)
             .map(String::from)
             .collect();
@@ -64,14 +64,13 @@ impl Sample {
         for when in conditions.iter().copied().map(Some).chain(without_condition) {
             let applying = moves
                 .iter()
-                .filter(|stated| stated.when().is_none_or(|own| Some(own.as_str()) == when));
+                .filter(|stated| stated.when.as_ref().is_none_or(|own| Some(own.as_str()) == when));
             let moves: Vec<_> =
                 applying.map(|stated| Move { when: None, ..stated.clone() }).collect();
             let condition =
                 when.or((!conditions.is_empty()).then_some("no condition of a move holds"));
 
-            let signs =
-                [false].into_iter().chain(moves.iter().any(Move::is_signed).then_some(true));
+            let signs = [false].into_iter().chain(moves.iter().any(|it| it.signed).then_some(true));
             for is_negative in signs {
                 let parts =
                     condition.into_iter().chain(is_negative.then_some("the amount is negative"));
@@ -138,7 +137,7 @@ impl Sample {
         let policies = self
             .record_type()
             .policies()
-            .chain(books.flat_map(|book| book.issue.iter().chain(book.authority())));
+            .chain(books.flat_map(|book| book.issue.iter().chain(book.authority.as_ref())));
         let mut named: BTreeSet<_> = policies.flat_map(Policy::organisations).cloned().collect();
         named.extend(accounts.filter_map(|account| organisation_of(account)));
         named.extend(
@@ -212,7 +211,7 @@ impl Sample {
     pub fn authorities(&self) -> BTreeSet<&Name> {
         let books =
             self.rules.moves.iter().filter_map(|stated| self.registry.books.get(&stated.book));
-        books.filter_map(|book| book.authority()).flat_map(Policy::organisations).collect()
+        books.filter_map(|book| book.authority.as_ref()).flat_map(Policy::organisations).collect()
     }
 
     pub fn is_fixed(&self, field: &str) -> bool {
@@ -251,10 +250,10 @@ impl Sample {
             let amount = if is_higher { 2 } else { 1 };
             fill(
                 &stated.amount,
-                json!(if self.is_negative && stated.is_signed() { -amount } else { amount }),
+                json!(if self.is_negative && stated.signed { -amount } else { amount }),
             );
 
-            fill(stated.date().unwrap_or_default(), json!(DAY));
+            fill(stated.date.as_deref().unwrap_or_default(), json!(DAY));
             if let Some(asset) =
                 stated.asset.as_ref().filter(|asset| !self.parties.contains_key(*asset))
             {

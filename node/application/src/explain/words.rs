@@ -96,7 +96,7 @@ pub fn transfer(transfer: &Transfer, sample: &Sample) -> String {
         None if transfer.amount == Decimal::ZERO => {
             format!("releases the reservation of {amounts}{route}")
         }
-        None if transfer.is_forced() => format!("takes {amounts}{route} by force"),
+        None if transfer.forced => format!("takes {amounts}{route} by force"),
         None if transfer.from.is_none() => format!("issues {amounts}{route}"),
         None if transfer.to.is_none() => format!("consumes {amounts}{route}"),
         None => format!("pays {amounts}{route}"),
@@ -144,7 +144,7 @@ pub fn book(name: &Name, book: &Book) -> String {
         book.assets.iter().map(|assets| format!("its assets are records of type {assets}")),
     );
     parts.extend(
-        book.authority().map(|authority| {
+        book.authority.as_ref().map(|authority| {
             format!("{} can freeze accounts and take from them", people(authority))
         }),
     );

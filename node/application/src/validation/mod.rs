@@ -36,15 +36,13 @@ pub fn check(
 /// These rules once for each move, with only that one, and its place in the file.
 fn each_move(rules: &KeyRules) -> impl Iterator<Item = (String, KeyRules)> {
     rules.moves.iter().enumerate().map(|(at, stated)| {
-        let list = match stated.control() {
+        let list = match stated.control {
             None => "moves",
             Some(Control::Freeze) => "freezes",
             Some(_) => "limits",
         };
-        let position = rules.moves[..at]
-            .iter()
-            .filter(|earlier| earlier.control() == stated.control())
-            .count();
+        let position =
+            rules.moves[..at].iter().filter(|earlier| earlier.control == stated.control).count();
         (format!("{list}.{position}"), KeyRules { moves: vec![stated.clone()], ..rules.clone() })
     })
 }

@@ -48,7 +48,8 @@ fn check_named(set: &SetPolicy, registry: &Registry) -> Result<(), String> {
 /// What the rules of blocks let pass.
 fn check_book(file: &Document<Book>, registry: &Registry, mistakes: &mut Mistakes) {
     let book = &file.value;
-    for (place, policy) in [("issue", book.issue.as_ref()), ("authority", book.authority())] {
+    for (place, policy) in [("issue", book.issue.as_ref()), ("authority", book.authority.as_ref())]
+    {
         let meetable = policy.filter(|policy| policy.check_meetable(registry).is_ok());
         if let Some(Err(error)) = meetable.map(|policy| policy.check_roles(registry)) {
             mistakes.add(file.source.mistake(place, format_args!("{place}: {error}")));

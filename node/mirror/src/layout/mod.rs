@@ -2,6 +2,7 @@
 //! changed, only followed by another one.
 
 pub mod fourth;
+pub mod posting_columns;
 
 use minidlt_client_base::follower::Position;
 use minidlt_protocol::{genesis::Lineage, types::Height};
@@ -9,7 +10,6 @@ use minidlt_protocol::{genesis::Lineage, types::Height};
 use crate::{
     database::{Database, Dialect},
     error::{Fault, MirrorError},
-    posting_columns,
     purges::KEPT,
     table::Table,
 };

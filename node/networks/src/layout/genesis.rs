@@ -10,7 +10,7 @@ use minidlt_protocol::{
     crypto::PublicKey,
     genesis::{Genesis, Timeouts},
     registry::{Hosting, Node, Organisation, Policy, User, default_policy, policies},
-    types::{Identity, InvalidName, Name, RulesVersion, Timestamp},
+    types::{Identity, InvalidName, Name, Timestamp},
 };
 use openssl::error::ErrorStack;
 

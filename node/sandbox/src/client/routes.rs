@@ -108,7 +108,7 @@ pub(super) fn answer(
                     "keeper": book.keeper,
                     "assets": book.assets,
                     "issue": book.issue,
-                    "authority": book.authority(),
+                    "authority": book.authority.as_ref(),
                 })
             });
             json!({"books": Value::from_iter(books)})

@@ -184,7 +184,7 @@ fn book(book: &PrivateBook, undecided: Option<usize>) -> impl Iterator<Item = St
 /// Describes which rules version is in force, and what prevents the newest version from taking
 /// effect.
 fn rules_line(
-    RulesStatus { version, known, agreed, waits_for, left_behind }: &RulesStatus,
+    RulesStatus { version, known, agreed, waits_for, left_behind, .. }: &RulesStatus,
 ) -> String {
     if known <= version {
         return format!("rules      version {version}");

@@ -248,8 +248,9 @@ async fn current_types(draft: &Draft, session: Session) -> Result<Keys, ClientEr
 /// genesis. Offline, no later authorities are known.
 fn note_first_authorities(draft: &Draft, user: &UserSettings, keys: &Keys) {
     let books = &user.genesis.at(Height::GENESIS).books;
-    let of_book =
-        |name: &Name| notice(name, books.get(name)?.authority()?, &user.identity.organisation);
+    let of_book = |name: &Name| {
+        notice(name, books.get(name)?.authority.as_ref()?, &user.identity.organisation)
+    };
     keys.catalog().books_of(&draft.body.operation).iter().filter_map(of_book).for_each(say::note);
 }
 

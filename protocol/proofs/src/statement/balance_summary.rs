@@ -46,7 +46,6 @@ pub struct BalanceSummary {
 
 /// What a proof also shows, and a reader needs to understand its figures.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Presentation {
     pub has_value_dates: bool,
     /// That of the book.
@@ -56,7 +55,6 @@ pub struct Presentation {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct DatedSummary {
     pub value_date: Day,
     #[serde(rename = "final")]
@@ -110,16 +108,6 @@ impl BalanceSummary {
     /// The amounts of a period may then be missing, if they were booked after it.
     pub fn ignores_value_dates(&self) -> bool {
         self.presentation().has_value_dates && self.dated.is_none() && self.control.is_none()
-    }
-
-    #[deprecated = "GETTER.dated"]
-    pub fn dated(&self) -> Option<DatedSummary> {
-        self.dated
-    }
-
-    #[deprecated = "GETTER.control"]
-    pub fn control(&self) -> Option<Control> {
-        self.control
     }
 
     /// Whether no block after this one can matter.

@@ -49,11 +49,6 @@ impl AccountMovement {
     pub fn new(movement: Movement, height: Height, created: Timestamp, after: Balance) -> Self {
         Self { movement, height, created, after, fields: None }
     }
-
-    #[deprecated = "GETTER.fields.as_ref()"]
-    pub fn fields(&self) -> Option<&Content> {
-        self.fields.as_ref()
-    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -26,7 +26,6 @@ pub const MAX_LINE_FIELDS_BYTES: usize = 16 << 20;
 /// Fields of some private records of one transaction.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct LineFields {
     /// The encoded body of the transaction.
     pub body: ByteBuf,
@@ -35,7 +34,6 @@ pub struct LineFields {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RecordFields {
     /// The record's private id.
     pub id: Hash,

@@ -41,7 +41,6 @@ use serde_bytes::ByteBuf;
 use thiserror::Error;
 
 pub use self::line_fields::{LineFields, MAX_LINE_FIELDS_BYTES, RecordFields};
-#[doc(hidden)]
 pub use self::question::{
     BalanceQuestion, DisclosedKeys, PeriodQuestion, QuestionSubject, RecordQuestion,
     StatementQuestion,
@@ -224,17 +223,11 @@ impl BalanceProof {
     fn disclosed(&self) -> &[String] {
         &self.disclosed
     }
-
-    #[deprecated = "GETTER.dated.as_ref()"]
-    fn dated(&self) -> Option<&DatedProof> {
-        self.dated.as_ref()
-    }
 }
 
 /// What makes a [`BalanceProof`] one by value date.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct DatedProof {
     pub value_date: Day,
     /// The last posting can still change it. It is stated first, so that each line has its balance

@@ -13,7 +13,6 @@ use minidlt_core::types::{Name, Timestamp};
 use minidlt_rules::{books::Control, day::Day, keyed::key_of, registry::KeyRules};
 
 /// What a client asked a node to prove.
-#[doc(hidden)]
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StatementQuestion {
@@ -22,7 +21,6 @@ pub struct StatementQuestion {
     pub subject: QuestionSubject,
 }
 
-#[doc(hidden)]
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum QuestionSubject {
@@ -53,7 +51,6 @@ impl StatementQuestion {
 }
 
 /// Asks for all records that concern an organisation in a period.
-#[doc(hidden)]
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PeriodQuestion {
@@ -83,7 +80,6 @@ impl PeriodQuestion {
 }
 
 /// Asks for all revisions of one record.
-#[doc(hidden)]
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RecordQuestion {
@@ -148,7 +144,6 @@ fn has_key(name: &str, key: &str) -> bool {
 }
 
 /// Asks for a balance, a credit limit or the number of freezes.
-#[doc(hidden)]
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BalanceQuestion {
@@ -180,7 +175,6 @@ impl BalanceQuestion {
 }
 
 /// Collects the keys that the private revisions in a statement disclose.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct DisclosedKeys {
     rules: KeyRules,

@@ -19,7 +19,6 @@ use minidlt_core::{content::Content, types::Timestamp};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
-#[non_exhaustive]
 pub enum Compute {
     Empty,
     Unchanged,
@@ -36,7 +35,6 @@ impl Compute {
 
 /// What a computed field gets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct ComputedValue {
     pub field: String,
     /// Left out if the record must lack the field.

@@ -129,7 +129,6 @@ impl Comparison {
 }
 
 /// A comparison, with what later stages would have to derive again.
-#[non_exhaustive]
 pub struct RowOutcome {
     pub comparison: Comparison,
     pub matching: Option<Matching>,

@@ -134,7 +134,6 @@ impl From<ViewedRecord> for Record {
 
 /// The versions of a type whose records stay on the version under which they were signed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct TypeVersions {
     /// The number of the oldest version. It also applies to records whose `terms` name a lower
     /// number, which were written under version 4 of the rules.
@@ -145,7 +144,6 @@ pub struct TypeVersions {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct EarlierRules {
     /// The last version with these rules.
     pub until: u64,
@@ -245,18 +243,6 @@ pub struct Rows {
     pub consent: Option<bool>,
 }
 
-impl Rows {
-    #[deprecated = "GETTER.consent"]
-    pub fn consent(&self) -> Option<bool> {
-        self.consent
-    }
-
-    #[deprecated = "GETTER.compute"]
-    pub fn compute(&self) -> Option<Compute> {
-        self.compute
-    }
-}
-
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SheetRow {
@@ -288,11 +274,6 @@ impl ComparedRows {
     /// Rows that lack no secret.
     pub fn new(height: Height, rows: Vec<ComparedRow>) -> Self {
         Self { height, rows, secret_missing: false, secret_needs: None }
-    }
-
-    #[deprecated = "GETTER.secret_needs.as_ref()"]
-    pub fn secret_needs(&self) -> Option<&Policy> {
-        self.secret_needs.as_ref()
     }
 }
 
@@ -365,11 +346,6 @@ pub struct ComparedRow {
 }
 
 impl ComparedRow {
-    #[deprecated = "GETTER.disclosure.as_ref()"]
-    pub fn disclosure(&self) -> Option<&Objection> {
-        self.disclosure.as_ref()
-    }
-
     pub fn with_disclosure(self, disclosure: Option<Objection>) -> Self {
         Self { disclosure, ..self }
     }

@@ -211,7 +211,6 @@ impl Cover<'_> {
 
 /// The credit limit and the freeze that a book's authority has put on one balance.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Controls {
     pub limit: Decimal,
     pub is_frozen: bool,

@@ -23,7 +23,6 @@ use minidlt_state::{self as state, StateError, StateReader};
 /// What the state has of each closing. It holds from the block after its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Closing {
     pub through: Day,
     pub transaction: Hash,

@@ -74,7 +74,6 @@ pub(super) struct BalanceUpdate<'a> {
 
 /// A movement that must not be made.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct CoverFailure {
     /// The position of the movement among those that were judged together.
     pub position: usize,

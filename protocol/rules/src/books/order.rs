@@ -11,7 +11,6 @@ use minidlt_core::{decimal::Decimal, types::RulesVersion};
 
 /// What a transfer does to one balance.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Side<'a> {
     pub id: BalanceId,
     pub change: Balance,
@@ -23,7 +22,6 @@ pub struct Side<'a> {
 
 /// When a side is posted within its transaction. The variants are in the order of posting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Turn {
     /// A side that does not lower what is available.
     Credit,

@@ -106,32 +106,12 @@ pub struct Funds {
 }
 
 impl Funds {
-    #[deprecated = "GETTER.limit"]
-    pub fn limit(&self) -> Option<Decimal> {
-        self.limit
-    }
-
-    #[deprecated = "GETTER.forced"]
-    pub fn is_forced(&self) -> bool {
-        self.forced
-    }
-
     pub fn id(&self) -> BalanceId {
         BalanceId::new(&self.book, &self.account, &self.asset)
     }
 }
 
 impl Movement {
-    #[deprecated = "GETTER.date"]
-    pub fn date(&self) -> Option<Day> {
-        self.date
-    }
-
-    #[deprecated = "GETTER.forced"]
-    pub fn is_forced(&self) -> bool {
-        self.forced
-    }
-
     /// `committed` is the time of its block.
     pub fn value_date(&self, committed: Timestamp) -> Day {
         self.date.unwrap_or_else(|| Day::of(committed))

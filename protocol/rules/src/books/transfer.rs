@@ -54,18 +54,6 @@ impl Transfer {
         }
     }
 
-    /// Returns the value date, if the move states one.
-    #[deprecated = "GETTER.date"]
-    pub fn date(&self) -> Option<Day> {
-        self.date
-    }
-
-    /// Returns whether the book's authority signs instead of the payer.
-    #[deprecated = "GETTER.forced"]
-    pub fn is_forced(&self) -> bool {
-        self.forced
-    }
-
     /// Returns the control that the transfer puts on the receiver, if its asset is a memo asset.
     pub fn control(&self) -> Option<Control> {
         Control::of_asset(&self.asset).map(|(control, _)| control)

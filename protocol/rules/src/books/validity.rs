@@ -161,26 +161,6 @@ pub(crate) fn check_line_overrides(
     Ok(())
 }
 
-impl RecordType {
-    /// Returns the pointers to accounts and assets that its moves read from lines, although the
-    /// schema gives them only to the record.
-    pub fn undeclared_line_fields(&self) -> BTreeSet<&str> {
-        let shape = self.schema.shape();
-
-        let mut pointers = BTreeSet::new();
-        for definition in self.moves() {
-            let Some(each) = &definition.each else { continue };
-            for pointer in name_pointers(definition) {
-                let path = pointer_steps(each).chain(pointer_steps(pointer));
-                if shape.declares(pointer_steps(pointer)) && !shape.declares(path) {
-                    pointers.insert(pointer.as_str());
-                }
-            }
-        }
-        pointers
-    }
-}
-
 /// Returns the pointers by which a move finds its accounts and its asset.
 fn name_pointers(definition: &Move) -> impl Iterator<Item = &String> {
     let sources = [&definition.from, &definition.to, &definition.asset].into_iter().flatten();

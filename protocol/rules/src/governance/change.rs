@@ -500,11 +500,6 @@ impl SetBook {
         }
     }
 
-    #[deprecated = "GETTER.authority.as_ref()"]
-    pub fn authority(&self) -> Option<&Policy> {
-        self.authority.as_ref()
-    }
-
     /// The book that it defines, without what the ledger adds.
     pub fn to_book(&self) -> Book {
         Book {
@@ -526,7 +521,6 @@ impl SetBook {
 /// rules on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CloseBook {
     pub name: Name,
     /// The last closed day, in UTC.
@@ -543,7 +537,6 @@ impl CloseBook {
 /// would need alone, and they may refer to each other. From version 5 of the rules on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct SetDefinitions {
     #[serde(
         default,

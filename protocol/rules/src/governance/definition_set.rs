@@ -16,7 +16,6 @@ use minidlt_core::types::{Name, Timestamp};
 pub const MAX_DEFINITIONS: usize = 64;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DefinitionRefusal {
     pub key: EntryKey,
     pub reason: ChangeRefused,

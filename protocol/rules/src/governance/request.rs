@@ -103,11 +103,6 @@ impl JoinRequest {
         digits.chunks(4).map(String::from_iter).collect::<Vec<_>>().join(" ")
     }
 
-    #[deprecated = "GETTER.accepts.as_slice()"]
-    pub fn accepts(&self) -> &[TypeAcceptance] {
-        self.accepts.as_slice()
-    }
-
     pub fn admin(&self) -> Identity {
         Identity::new(self.admin.clone(), self.organisation.clone())
     }

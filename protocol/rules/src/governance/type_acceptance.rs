@@ -9,7 +9,6 @@ use minidlt_core::types::Name;
 /// Holders and readers of a private type that a signature accepts. From version 6 of the rules on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct TypeAcceptance {
     /// The type.
     pub name: Name,

@@ -15,7 +15,6 @@ const PRINTED_GAPS: usize = 3;
 /// A private content that the ledger gives to the caller's organisation, and that the node does not
 /// have.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Gap {
     pub private_id: Hash,
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
@@ -27,7 +26,6 @@ pub struct Gap {
 /// The private records that could change an answer. It is complete if `missing` is 0 and `hidden`
 /// is false.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Gaps {
     /// The node lacks at least so many, besides those that are written off.
     pub missing: usize,
@@ -47,7 +45,7 @@ impl Gap {
 }
 
 impl Gaps {
-    /// Nodes before 0.5.0 only count them.
+    /// Records that are known to be missing, but not by their ids.
     pub fn unnamed(missing: usize) -> Self {
         Self { missing, ..Self::default() }
     }

@@ -32,7 +32,6 @@ use minidlt_core::types::{Hash, Name};
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ContentKind {
     Record,
     Secret,
@@ -41,7 +40,6 @@ pub enum ContentKind {
 
 /// What the ledger has of a private content.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Commitment<'a> {
     pub id: Hash,
     pub kind: ContentKind,
@@ -50,7 +48,6 @@ pub struct Commitment<'a> {
 
 /// A content that an organisation must have, until it expires or is purged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
 pub struct Holding {
     pub id: ContentId,
     pub kind: ContentKind,
@@ -58,7 +55,6 @@ pub struct Holding {
 
 /// One effect of a committed transaction on private contents.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum InventoryChange<'a> {
     /// Its holders and readers must have it.
     Store(Commitment<'a>),

@@ -20,29 +20,28 @@ use minidlt_core::{
 pub enum EditRefused {
     #[error(
         "records and types with a key, indexes or a tally are possible from version 3 of the rules \
-         on, and version {0} is in force; the members can agree on newer ones (minidlt rules adopt \
-         3)"
+         on, and version {0} is in force; the members can agree on newer ones (see minidlt rules adopt)"
     )]
     Rules(RulesVersion),
     #[error(
         "'documents' in a step is possible from version 4 of the rules on, and version {0} is in \
-         force; leave it out, or have the members agree on newer rules (minidlt rules adopt 4)"
+         force; leave it out, or have the members agree on newer rules (see minidlt rules adopt)"
     )]
     StepDocuments(RulesVersion),
     #[error(
         "private types, their readers and changing holders, and batches are possible from version \
          4 of the rules on, and version {0} is in force; the members can agree on newer ones \
-         (minidlt rules adopt 4)"
+         (see minidlt rules adopt)"
     )]
     PrivateTypes(RulesVersion),
     #[error(
         "checks and their deadlines need version 4 of the rules, and version {0} is in force; \
-         leave them out, or have the members agree on newer rules (minidlt rules adopt 4)"
+         leave them out, or have the members agree on newer rules (see minidlt rules adopt)"
     )]
     Checks(RulesVersion),
     #[error(
-        "books and moves need version 4 of the rules, and version {0} is in force; run `minidlt \
-         rules adopt 4`"
+        "books and moves need version 4 of the rules, and version {0} is in force; see minidlt \
+         rules adopt"
     )]
     Books(RulesVersion),
     #[error(

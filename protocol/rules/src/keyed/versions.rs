@@ -27,7 +27,6 @@ use minidlt_core::types::Name;
 
 /// One version of a type with a key.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct TypeVersion<'a> {
     pub name: &'a Name,
     pub record_type: &'a RecordType,
@@ -101,7 +100,6 @@ impl VersionChange {
 
 /// The type versions of a record before and after an edit. They differ only in an upgrade.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct EditVersions<'a> {
     pub before: TypeVersion<'a>,
     pub after: TypeVersion<'a>,

@@ -28,7 +28,6 @@ use minidlt_state::{StateError, StateRow};
 /// The purges of one record that have taken effect.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Purges {
     #[serde(default, skip_serializing_if = "minidlt_core::private::is_false")]
     binds_all: bool,

@@ -16,9 +16,8 @@ const NOT_ALLOWED: &str = "the rules of its type do not allow this content of th
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PrivateRefused {
     #[error(
-        "private records are possible from version {0} of the rules on, and version {in_force} is \
-         in force; the members can agree on newer ones (minidlt rules adopt {0})",
-        RulesVersion::first_with(RulesVersion::has_private_records)
+        "private records are possible from version 2 of the rules on, and version {in_force} is \
+         in force; the members can agree on newer ones (see minidlt rules adopt)"
     )]
     Rules { in_force: RulesVersion },
     #[error("{0} would hold this private record, and {1}")]
@@ -39,7 +38,7 @@ pub enum PrivateRefused {
     Reader(Identity),
     #[error(
         "the policy of record type '{0}' looks into records; such records can be private from \
-         version 3 of the rules on (minidlt rules adopt 3)"
+         version 3 of the rules on (see minidlt rules adopt)"
     )]
     TypePolicy(Name),
     #[error(

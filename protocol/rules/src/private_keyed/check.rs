@@ -44,7 +44,6 @@ type Row<'a> = (&'a PrivateRecord, &'a PrivateContent);
 
 /// What a check has found, short of a refusal.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct CheckReport {
     /// The signatures that each private record requires, by its position. Only an audit lists them.
     pub demands: Vec<(usize, Demand)>,

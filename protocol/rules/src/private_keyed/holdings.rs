@@ -40,7 +40,6 @@ impl HeldRecord {
 
 /// Why a transaction is checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Occasion {
     Endorsement,
     /// By its keeper.

@@ -149,7 +149,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         id: &RecordId,
         author: &Name,
     ) -> Result<(), HoldingsError> {
-        if !self.registry.rules.keeps_purged_keys() || self.occasion == Occasion::Audit {
+        if self.occasion == Occasion::Audit {
             return Ok(());
         }
 

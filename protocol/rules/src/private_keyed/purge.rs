@@ -42,7 +42,7 @@ pub fn check_purge(
         }
         // Any holder that has the record refuses. If none has, a restatement releases what it
         // reserves.
-        (_, None) if content.is_none() && registry.rules.purges_lost_records() => Ok(()),
+        (_, None) if content.is_none() => Ok(()),
         (_, None) => Err(PrivateRefused::NotHere),
     })
 }

@@ -91,26 +91,6 @@ impl Book {
         }
     }
 
-    #[deprecated = "GETTER.authority.as_ref()"]
-    pub fn authority(&self) -> Option<&Policy> {
-        self.authority.as_ref()
-    }
-
-    #[deprecated = "GETTER.dated"]
-    pub fn is_dated(&self) -> bool {
-        self.dated
-    }
-
-    #[deprecated = "GETTER.closed_through"]
-    pub fn closed_through(&self) -> Option<Day> {
-        self.closed_through
-    }
-
-    #[deprecated = "GETTER.unit.as_deref()"]
-    pub fn unit(&self) -> Option<&str> {
-        self.unit.as_deref()
-    }
-
     pub(crate) fn default_spend() -> Role {
         Role::Submitter
     }

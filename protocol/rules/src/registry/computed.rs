@@ -11,7 +11,6 @@ use super::{
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ComputedField<'a> {
     pub name: &'a str,
     pub formula: &'a str,

@@ -17,7 +17,6 @@ const FREEZE: &str = " freeze";
 )]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
-#[non_exhaustive]
 pub enum Control {
     Limit,
     Freeze,

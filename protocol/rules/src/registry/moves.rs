@@ -114,31 +114,6 @@ impl Move {
         }
     }
 
-    #[deprecated = "GETTER.when.as_ref()"]
-    pub fn when(&self) -> Option<&Condition> {
-        self.when.as_ref()
-    }
-
-    #[deprecated = "GETTER.signed"]
-    pub fn is_signed(&self) -> bool {
-        self.signed
-    }
-
-    #[deprecated = "GETTER.date.as_deref()"]
-    pub fn date(&self) -> Option<&str> {
-        self.date.as_deref()
-    }
-
-    #[deprecated = "GETTER.forced"]
-    pub fn is_forced(&self) -> bool {
-        self.forced
-    }
-
-    #[deprecated = "GETTER.control"]
-    pub fn control(&self) -> Option<Control> {
-        self.control
-    }
-
     pub fn needs_authority(&self) -> bool {
         self.forced || self.control.is_some()
     }
@@ -222,7 +197,6 @@ pub fn organisation_of(account: &str) -> Option<Name> {
 }
 
 /// People write `amount: 1`.
-#[doc(hidden)]
 pub fn text_or_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     if !deserializer.is_human_readable() {
         return String::deserialize(deserializer);

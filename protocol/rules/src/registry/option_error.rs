@@ -7,7 +7,6 @@ use minidlt_core::types::{Name, RulesVersion};
 
 /// The codes and values are in results of blocks.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub enum OptionError {
     Rules(RulesVersion),
     SeveralDefinitions(RulesVersion),

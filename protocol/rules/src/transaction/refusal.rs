@@ -47,7 +47,7 @@ pub enum Refusal {
     #[error(
         "roles of the network's own, and 'count' in a policy, need version 3 of \
          the rules, and version {0} is in force; correct the role, or have the members agree on \
-         newer rules (minidlt rules adopt 3)"
+         newer rules (see minidlt rules adopt)"
     )]
     OwnRoles(RulesVersion),
     /// No rule of blocks: only a node at which the transaction arrives refuses it.
@@ -72,7 +72,7 @@ pub enum Refusal {
     Withdrawal(#[from] WithdrawalRefused),
     #[error(
         "documents for all members are possible from version 3 of the rules on, and version {0} is \
-         in force; the members can agree on newer ones (minidlt rules adopt 3)"
+         in force; the members can agree on newer ones (see minidlt rules adopt)"
     )]
     DocumentsTooEarly(RulesVersion),
     #[error(

@@ -107,11 +107,10 @@ impl Search {
             }
             open.extend(page.next.map(|next| Cursor { query, begin: Some(next) }));
         }
-        let mut inbox = Inbox::default();
-        inbox.more = !open.is_empty() || found.len() > INBOX_RECORDS;
-        inbox.steps = found.into_values().take(INBOX_RECORDS).collect();
-        inbox.step_count = inbox.steps.len();
-        Ok(inbox)
+
+        let more = !open.is_empty() || found.len() > INBOX_RECORDS;
+        let steps: Vec<_> = found.into_values().take(INBOX_RECORDS).collect();
+        Ok(Inbox { more, step_count: steps.len(), steps, ..Inbox::default() })
     }
 
     fn cursor(

@@ -7,7 +7,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     crypto::PublicKey,
     display_names::DisplayName,
-    governance::{self, Change, Join, JoinRefusal, JoinRequest, check_new_name},
+    governance::{self, Change, Join, JoinRefusal, check_new_name},
     registry::{MemberStatus, Registry, Role},
     transaction::Refusal,
     types::{Identity, Name},

@@ -73,7 +73,7 @@ impl<'a> Names<'a> {
     }
 
     pub fn lacks_dates(&self, book: &Name) -> bool {
-        matches!(self.books.get(book), Some(Some(book)) if !book.is_dated())
+        matches!(self.books.get(book), Some(Some(book)) if !book.dated)
     }
 
     pub fn record_type(&self, text: &str) -> Result<Name, String> {

@@ -20,7 +20,7 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity, Name, Round, RulesVersion, Timestamp},
     vote::{Certificate, CommitSignature, ConsensusMode, Phase, Vote},
 };
-use minidlt_wire::{PeerState, Status};
+use minidlt_wire::{PeerState, RulesStatus, Status};
 use serde_json::json;
 
 const COUNT: u8 = 4;
@@ -190,6 +190,12 @@ pub fn status(peers: &[PeerState]) -> Status {
         "certificates": {},
         "mempool": { "transactions": 0, "bytes": 0 },
         "indexes": { "height": 5, "state": "ready", "fields": [] },
+        "rules": RulesStatus {
+            version: RulesVersion::LATEST,
+            known: RulesVersion::LATEST,
+            ..RulesStatus::default()
+        },
+        "private_lacking": 0,
         "evidence": [], "uptime_s": 3661, "version": "0.1.0",
     });
     serde_json::from_value(status).unwrap()

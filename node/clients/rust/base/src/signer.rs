@@ -9,7 +9,6 @@ use minidlt_protocol::{
     bookkeeping::Worksheet,
     codec,
     crypto::{PublicKey, SecretKey, Signature},
-    keyed::Edit,
     limits::MAX_BULK_TRANSACTION_BYTES,
     private::{Attachment, PrivateContent, PrivateContents, PrivateRecord, WithContent},
     private_keyed::needs,

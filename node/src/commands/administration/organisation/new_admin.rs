@@ -16,7 +16,7 @@ use minidlt_config::{
     typed,
 };
 use minidlt_protocol::{
-    governance::{AdminRequest, ApprovalRefusal, Change, JoinRequest, ReplaceAdmin},
+    governance::{AdminRequest, ApprovalRefusal, Change, ReplaceAdmin},
     limits::MAX_TRANSACTION_BYTES,
     types::Identity,
 };

@@ -225,7 +225,7 @@ fn check_moves(
                 name = book
                     .assets
                     .clone()
-                    .filter(|_| one.asset.is_none() && one.control().is_none())
+                    .filter(|_| one.asset.is_none() && one.control.is_none())
                     .unwrap_or(name);
                 registry.books.insert(one.book.clone(), book);
             }

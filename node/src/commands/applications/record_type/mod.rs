@@ -15,7 +15,6 @@ use minidlt_client::{
 use minidlt_config::{SchemaFile, TypeFile};
 use minidlt_protocol::{
     governance::{AcceptRecordType, Change, SetDefinitions, SetRecordType},
-    record_type::Schema,
     registry::{DefinitionError, KeyRules, MemberStatus, Move, Privacy, States, Step},
     types::Name,
 };
@@ -270,9 +269,9 @@ fn kept_rules(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules
 /// separately, so each list is kept unless it is given.
 fn kept_moves(given: Vec<Move>, mut now: Vec<Move>) -> Vec<Move> {
     if !given.is_empty() {
-        now.retain(|old| given.iter().all(|new| new.control() != old.control()));
+        now.retain(|old| given.iter().all(|new| new.control != old.control));
         now.extend(given);
-        now.sort_by_key(Move::control);
+        now.sort_by_key(|it| it.control);
     }
     now
 }

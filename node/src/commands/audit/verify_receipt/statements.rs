@@ -67,10 +67,10 @@ fn movement_line(
     let other = counterparty.as_ref().map(|other| format!(", with {other}")).unwrap_or_default();
 
     let mut change = format!("{amount:+} = {}", after.balance);
-    match summary.and_then(BalanceSummary::control) {
+    match summary.and_then(|it| it.control) {
         Some(Control::Limit) => change.insert_str(0, "credit limit "),
         Some(_) => change.insert_str(0, "freezes "),
-        None if summary.and_then(BalanceSummary::dated).is_some() => {}
+        None if summary.and_then(|it| it.dated).is_some() => {}
         None => change += &format!(", reserved {reserved:+} = {}", after.reserved),
     }
     change.extend(movement.date.map(|date| format!(", value date {date}")));

@@ -51,8 +51,8 @@ fn amount(rules: &KeyRules, content: &Value) -> Option<String> {
 
     let mut moved = Vec::new();
     let mut may_move_more = false;
-    for stated in rules.moves.iter().filter(|stated| stated.control().is_none()) {
-        if stated.each.is_some() || stated.when().is_some() {
+    for stated in rules.moves.iter().filter(|stated| stated.control.is_none()) {
+        if stated.each.is_some() || stated.when.is_some() {
             may_move_more = true;
             continue;
         }

@@ -366,7 +366,7 @@ mod tests {
                 "name": "a",
                 "organisation": "Org01",
             }, "created": 0, "expires": 0,
-            "endorsers": [], "complete": false, "asks_you": true, "policies": [],
+            "endorsers": [], "complete": false, "asks_you": true, "policies": [], "waits_for": "",
         });
         let states = json!({
             "field": "s",
@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn listed_proposal_of_an_earlier_release_says_whom_it_waits_for() {
+    fn listed_proposal_says_whom_it_waits_for() {
         let proposal = |asks_you: bool| {
             let leaf = |met: bool, rule: &str| json!({"met": met, "rule": rule});
             let parts = [
@@ -415,6 +415,7 @@ mod tests {
                 "complete": false,
                 "refusal": null,
                 "asks_you": asks_you,
+                "waits_for": "admin of Org02, admin of Org03",
                 "policies": [
                     {"policy": "policies", "met": false, "rule": "all of these 3", "parts": parts},
                 ],

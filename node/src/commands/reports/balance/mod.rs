@@ -183,7 +183,7 @@ fn list_columns(query: &BalancesQuery, book: Option<&Book>) -> Vec<&'static str>
     let mut columns = vec!["account", "asset", "balance"];
     if query.value_date.is_none() {
         columns.extend(["reserved", "available"]);
-        if book.and_then(Book::authority).is_some() {
+        if book.and_then(|it| it.authority.as_ref()).is_some() {
             columns.extend(["limit", "frozen"]);
         }
     }
@@ -280,8 +280,8 @@ fn history_columns(query: &MovementsQuery, book: Option<&Book>) -> Vec<&'static 
     }
     columns.extend(["counterparty", "amount", "balance"]);
     columns.extend(query.value_date.is_none().then_some("reserved"));
-    columns.extend(book.is_some_and(Book::is_dated).then_some("value_date"));
-    columns.extend(book.and_then(Book::authority).map(|_| "forced"));
+    columns.extend(book.is_some_and(|it| it.dated).then_some("value_date"));
+    columns.extend(book.and_then(|it| it.authority.as_ref()).map(|_| "forced"));
     columns
 }
 

@@ -42,5 +42,5 @@ pub fn warn_of_booking_time(book: Option<&Book>, control: Option<Control>) {
 
 /// Limits and freezes have none.
 fn has_value_dates(book: Option<&Book>, control: Option<Control>) -> bool {
-    book.is_some_and(Book::is_dated) && control.is_none()
+    book.is_some_and(|it| it.dated) && control.is_none()
 }

@@ -106,7 +106,7 @@ impl NodeClient {
         loop {
             let page: Movements =
                 patiently(async || self.get(&with_query(&path, &query)).await).await?;
-            if !page.is_summing() {
+            if !page.summing {
                 return Ok(page);
             }
             if page.next.is_none() || page.next == query.after {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use minidlt_protocol::{limits::MAX_BATCH_RECORDS, private::check_root, types::Hash};
-use minidlt_wire::{ContentsPage, ContentsQuery, Gaps, HeldContents, WithGaps};
+use minidlt_wire::{ContentsQuery, Gaps, HeldContents, WithGaps};
 
 use crate::{
     error::ClientError,
@@ -20,11 +20,7 @@ impl NodeClient {
         with_before: bool,
         root_of: impl Fn(&Hash) -> Option<Hash>,
     ) -> Result<HeldContents, ClientError> {
-        Ok(self
-            .private_contents_with_gaps(transaction, with_before, root_of)
-            .await?
-            .answer
-            .contents)
+        Ok(self.private_contents_with_gaps(transaction, with_before, root_of).await?.answer)
     }
 
     pub async fn private_contents_with_gaps(
@@ -32,18 +28,16 @@ impl NodeClient {
         transaction: &Hash,
         with_before: bool,
         root_of: impl Fn(&Hash) -> Option<Hash>,
-    ) -> Result<WithGaps<ContentsPage>, ClientError> {
+    ) -> Result<WithGaps<HeldContents>, ClientError> {
         let mut gaps = Gaps::default();
-        let mut whole = ContentsPage::default();
-        let all = &mut whole.contents;
-        all.next = Some(0);
+        let mut all = HeldContents { next: Some(0), ..HeldContents::default() };
         while let Some(from) = all.next {
             let query = ContentsQuery { from: Some(from), before: Some(with_before) };
             let path = with_query(&format!("/v1/transactions/{transaction}/contents"), &query);
-            let page: WithGaps<ContentsPage> =
+            let page: WithGaps<HeldContents> =
                 self.within(PAGE_TIME, self.get_with_gaps(&path)).await?;
             gaps.merge(page.gaps);
-            let ContentsPage { contents: page, mut upgraded_from, .. } = page.answer;
+            let mut page = page.answer;
             if page.next.is_some_and(|next| next <= from || next >= MAX_BATCH_RECORDS)
                 || all.records.len() > from
             {
@@ -56,12 +50,12 @@ impl NodeClient {
                 check_root(&root, &held.content).map_err(|_| {
                     self.unexpected(&format!("content that does not match private record {id}"))
                 })?;
-                whole.upgraded_from.extend(upgraded_from.remove_entry(&id));
+                all.upgraded_from.extend(page.upgraded_from.remove_entry(&id));
                 all.records.push(held);
             }
             all.next = page.next;
             all.lacking = all.lacking.saturating_add(page.lacking);
         }
-        Ok(WithGaps::new(whole, gaps))
+        Ok(WithGaps::new(all, gaps))
     }
 }

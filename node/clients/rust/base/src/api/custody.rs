@@ -66,8 +66,7 @@ impl NodeClient {
         path: &str,
         after: Option<String>,
     ) -> Result<InventoryPage, ClientError> {
-        let mut query = InventoryQuery::default();
-        query.after = after;
+        let query = InventoryQuery { after };
         let page: InventoryPage =
             self.within(ANSWER_TIME, self.get(&with_query(path, &query))).await?;
         if page.next.is_some() && page.next <= query.after {

@@ -9,7 +9,7 @@ use minidlt_protocol::{
     receipt::HeaderError,
     registry::{EntryKey, InvalidEntryKey, RecordType, decode_version, version_key},
     state_proof::{MAX_VALUE_BYTES, StateProof, StateProofError},
-    types::{Name, RulesVersion},
+    types::Name,
 };
 use minidlt_wire::EntryQuery;
 use serde::de::DeserializeOwned;

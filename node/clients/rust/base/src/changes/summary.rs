@@ -166,7 +166,7 @@ fn book_terms(set: &SetBook) -> Vec<String> {
         ));
     }
 
-    if let Some(authority) = set.authority() {
+    if let Some(authority) = set.authority.as_ref() {
         terms.push(powers(name, authority));
         terms.extend(
             (set.issue.is_none() && set.assets.is_none())
@@ -373,7 +373,7 @@ fn terms(
     };
 
     let mut accepts = String::new();
-    for acceptance in request.accepts() {
+    for acceptance in request.accepts.as_slice() {
         accepts +=
             &format!(", accepting {} in type {}", added_parties(acceptance), acceptance.name);
     }

@@ -1,16 +1,16 @@
 //! The columns of postings for value dates, forced moves and controls, which the tables of an
 //! earlier release lack.
 
+use super::{POSTINGS, PRIVATE_POSTINGS};
 use crate::{
     database::{Database, Dialect},
     error::MirrorError,
-    layout::{POSTINGS, PRIVATE_POSTINGS},
     table::Table,
 };
 
 /// The script that adds them.
 pub fn add_to(table: Table) -> String {
-    include_str!("layout/3-postings.sql").replace(":postings", table.name)
+    include_str!("3-postings.sql").replace(":postings", table.name)
 }
 
 /// The tables of postings that do not have them.

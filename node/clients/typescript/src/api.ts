@@ -1236,7 +1236,7 @@ export interface paths {
         put?: never;
         /**
          * Decline a proposal, comment on it, or replace it
-         * @description To replace one, sign the corrected transaction, add the note that names it, from version 4 of the rules on commit a `withdraw` with `replaced`, and only then propose it. So both are never open at once.
+         * @description To replace one, sign the corrected transaction, add the note that names it, commit a `withdraw` with `replaced`, and only then propose it. So both are never open at once.
          */
         post: operations["addNote"];
         delete?: never;
@@ -1259,7 +1259,7 @@ export interface paths {
         put?: never;
         /**
          * Withdraw a proposal
-         * @description For its author, and for admins of the author's organisation, at one of its nodes. This does not bind whoever has a copy: from version 4 of the rules on, submit the operation `withdraw` instead.
+         * @description For its author, and for admins of the author's organisation, at one of its nodes. This does not bind whoever has a copy: submit the operation `withdraw` instead.
          */
         post: operations["withdrawProposal"];
         delete?: never;
@@ -2387,7 +2387,7 @@ export interface components {
         };
         ChangeOperation: {
             change: components["schemas"]["Change"];
-            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
+            /** @description One hour if it is left out. */
             lifetime_s?: number;
         };
         /** @description A new CA of an organisation. The former one stays trusted until another change removes it. */
@@ -2599,7 +2599,7 @@ export interface components {
         };
         ContractOperation: {
             contract: components["schemas"]["ContractChange"];
-            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
+            /** @description One hour if it is left out. */
             lifetime_s?: number;
         };
         /** @description A key, and its value after a block: `text` or `base64`. */
@@ -2817,7 +2817,7 @@ export interface components {
         /** @description The two statements may be in either order. Any user may submit evidence. */
         EvidenceOperation: {
             evidence: components["schemas"]["Evidence"];
-            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
+            /** @description One hour if it is left out. */
             lifetime_s?: number;
         };
         /** @description The policies that apply to a transaction. */
@@ -3318,7 +3318,7 @@ export interface components {
         };
         InvokeOperation: {
             invoke: components["schemas"]["Call"];
-            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
+            /** @description One hour if it is left out. */
             lifetime_s?: number;
         };
         /** @description A signed request. From version 4 of the rules on. */
@@ -3349,7 +3349,7 @@ export interface components {
         };
         /** @description What your organisation need not erase of a record, as of the block of a purge. */
         KeptRevisions: {
-            /** @description The private ids of all other revisions. Nodes of release 0.5.0 do not tell them. */
+            /** @description The private ids of all other revisions. */
             erase: components["schemas"]["Hash"][];
             /** @description The private ids of those revisions, whether or not you have received them. */
             keep: components["schemas"]["Hash"][];
@@ -3431,8 +3431,6 @@ export interface components {
             keyed?: components["schemas"]["KeyRules"];
             /** @description Whether the caller's organisation may have private records of this keyed type. If so, only its own nodes can tell whether a row may be published. */
             may_have_private?: boolean;
-            /** @description In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`. Libraries of 0.4.0 would otherwise refuse the whole list. */
-            moves?: components["schemas"]["Move"][];
             name: components["schemas"]["Name"];
             policy: components["schemas"]["Policy"] | null;
             revision: number;
@@ -4107,7 +4105,7 @@ export interface components {
             record: components["schemas"]["KeyedRecord"];
         };
         RecordOperation: {
-            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
+            /** @description One hour if it is left out. */
             lifetime_s?: number;
             record: components["schemas"]["OneRecord"] | components["schemas"]["ManyRecords"];
         };
@@ -4293,7 +4291,7 @@ export interface components {
             status: "ok" | "returned" | "failed";
         };
         ReviseOperation: {
-            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
+            /** @description One hour if it is left out. */
             lifetime_s?: number;
             revise: components["schemas"]["Edit"][];
         };
@@ -4362,6 +4360,8 @@ export interface components {
             known: number;
             /** @description Other nodes whose programs do not know it. */
             left_behind: components["schemas"]["Identity"][];
+            /** @description Whether the node refuses records under it, until the members adopt a newer one. */
+            retired: boolean;
             /** @description The one in force. */
             version: number;
             /** @description Validators that are not connected, or whose programs do not know the newest. */
@@ -5064,7 +5064,7 @@ export interface components {
             proposal: components["schemas"]["Hash"];
         };
         WithdrawOperation: {
-            /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
+            /** @description One hour if it is left out. */
             lifetime_s?: number;
             withdraw: components["schemas"]["Withdrawal"];
         };
@@ -7968,8 +7968,6 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
-                /** @description Whether the client shows payments by each record's own version. Without this, another's proposal is refused if a record pays otherwise than the current version of its type says, or has a move with an option of rules 5. */
-                knows_versions?: boolean;
             };
             header?: never;
             path?: never;
@@ -8018,7 +8016,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `bad-endorsement`, `bad-move`. */
+            /** @description Such as `bad-endorsement`. */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -8216,10 +8214,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
-                /** @description Whether to refuse suspicious keys that the body does not allow. By default from version 4 of the rules on. */
+                /** @description Whether to refuse suspicious keys that the body does not allow. Default: true. */
                 check_keys?: boolean;
-                /** @description Whether the client shows payments by each record's own version. Without this or `version`, a change is refused if its record pays otherwise than the current version of the type says. */
-                knows_versions?: boolean;
                 /** @description The version of the type under which new rows are created, and to which existing records are upgraded. By default new rows get the current one, and records keep theirs. */
                 version?: number;
             };
@@ -10065,15 +10061,6 @@ export interface operations {
             };
             /** @description Such as `not-found`. */
             404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Such as `rules-too-old`. */
-            409: {
                 headers: {
                     [name: string]: unknown;
                 };

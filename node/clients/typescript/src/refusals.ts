@@ -302,7 +302,7 @@ export class RecordCancelled extends Refused {
   static override readonly kind = "record-cancelled";
 }
 
-/** A row would restore an earlier revision of its record. Use a newer sheet, or force the load (`--force`; `insist` in the clients). */
+/** A row would restore an earlier revision of its record. Use a newer sheet, or force the load (`--force`; `force` in the clients). */
 export class EarlierRevision extends Refused {
   static override readonly kind = "earlier-revision";
 }
@@ -492,7 +492,7 @@ export class NoMigration extends Refused {
   static override readonly kind = "no-migration";
 }
 
-/** The rules in force do not support this yet. Have the members agree on newer ones: `minidlt rules`. */
+/** The rules in force do not support this yet. Before version 6, a node accepts only changes of the registry, withdrawals and evidence. Have the members agree on newer ones: `minidlt rules`. */
 export class RulesTooOld extends Refused {
   static override readonly kind = "rules-too-old";
 }

@@ -201,7 +201,7 @@ class KeptRevisions(TypedDict):
     """What your organisation need not erase of a record, as of the block of a purge."""
 
     erase: list[Hash]
-    """The private ids of all other revisions. Nodes of release 0.5.0 do not tell them."""
+    """The private ids of all other revisions."""
     keep: list[Hash]
     """The private ids of those revisions, whether or not you have received them."""
     next: int | None
@@ -1567,7 +1567,7 @@ class RecordLinks(TypedDict):
 
 class RecordOperation(TypedDict):
     lifetime_s: NotRequired[int]
-    """One hour if it is left out. More than a day needs version 3 of the rules."""
+    """One hour if it is left out."""
     record: OneRecord | ManyRecords
 
 
@@ -1696,6 +1696,8 @@ class RulesStatus(TypedDict):
     """The newest that this node knows."""
     left_behind: list[Identity]
     """Other nodes whose programs do not know it."""
+    retired: bool
+    """Whether the node refuses records under it, until the members adopt a newer one."""
     version: int
     """The one in force."""
     waits_for: list[Identity]
@@ -2378,7 +2380,7 @@ class EvidenceOperation(TypedDict):
 
     evidence: Evidence
     lifetime_s: NotRequired[int]
-    """One hour if it is left out. More than a day needs version 3 of the rules."""
+    """One hour if it is left out."""
 
 
 class Explanation(TypedDict):
@@ -2561,7 +2563,7 @@ class Invocation(TypedDict):
 class InvokeOperation(TypedDict):
     invoke: Call
     lifetime_s: NotRequired[int]
-    """One hour if it is left out. More than a day needs version 3 of the rules."""
+    """One hour if it is left out."""
 
 
 class Join(TypedDict):
@@ -2678,7 +2680,7 @@ class ReplaceAdmin(TypedDict):
 
 class ReviseOperation(TypedDict):
     lifetime_s: NotRequired[int]
-    """One hour if it is left out. More than a day needs version 3 of the rules."""
+    """One hour if it is left out."""
     revise: list[Edit]
 
 
@@ -2719,7 +2721,7 @@ class ToldContractChange(TypedDict):
 
 class WithdrawOperation(TypedDict):
     lifetime_s: NotRequired[int]
-    """One hour if it is left out. More than a day needs version 3 of the rules."""
+    """One hour if it is left out."""
     withdraw: Withdrawal
 
 
@@ -2773,7 +2775,7 @@ class ContractChange(TypedDict):
 class ContractOperation(TypedDict):
     contract: ContractChange
     lifetime_s: NotRequired[int]
-    """One hour if it is left out. More than a day needs version 3 of the rules."""
+    """One hour if it is left out."""
 
 
 class Explained(TypedDict):
@@ -3097,7 +3099,7 @@ class Change(TypedDict):
 class ChangeOperation(TypedDict):
     change: Change
     lifetime_s: NotRequired[int]
-    """One hour if it is left out. More than a day needs version 3 of the rules."""
+    """One hour if it is left out."""
 
 
 class FindingProof(TypedDict):
@@ -3137,8 +3139,6 @@ class ListedRecordType(TypedDict):
     """Left out if its records have no key."""
     may_have_private: NotRequired[bool]
     """Whether the caller's organisation may have private records of this keyed type. If so, only its own nodes can tell whether a row may be published."""
-    moves: NotRequired[list[Move]]
-    """In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`. Libraries of 0.4.0 would otherwise refuse the whole list."""
     name: Name
     policy: Policy | None
     revision: int

@@ -430,7 +430,7 @@ class RecordCancelled(Refused, kind="record-cancelled"):
 class EarlierRevision(Refused, kind="earlier-revision"):
     """A row would restore an earlier revision of its record.
 
-    Use a newer sheet, or force the load (`--force`; `insist` in the clients).
+    Use a newer sheet, or force the load (`--force`; `force` in the clients).
     """
 
 
@@ -694,7 +694,8 @@ class NoMigration(Refused, kind="no-migration"):
 
 
 class RulesTooOld(Refused, kind="rules-too-old"):
-    """The rules in force do not support this yet.
+    """The rules in force do not support this yet. Before version 6, a node accepts only changes of the registry,
+    withdrawals and evidence.
 
     Have the members agree on newer ones: `minidlt rules`.
     """

@@ -30,8 +30,6 @@ from .submission import Submission, check
 from .upload import Upload
 
 _LIFETIME = 14 * DAY
-# Earlier rules limit a transaction to a day. A ledger that has them still takes proposals to change its registry.
-_LONG_LIFETIMES_SINCE = 3
 # A node waits for a change for 20 s at most.
 _CHANGE_TIMEOUT = 35.0
 _CONFLICT = 409
@@ -58,7 +56,8 @@ class Proposals:
 
         if not self._has_long_lifetimes:
             status: api.Status = self._connection.json("/v1/status")
-            self._has_long_lifetimes = status["rules"]["version"] >= _LONG_LIFETIMES_SINCE
+            # Some retired rules limit a transaction to a day, and their ledgers still take changes of the registry.
+            self._has_long_lifetimes = not status["rules"].get("retired")
         return _LIFETIME if self._has_long_lifetimes else DAY
 
     def page(self, **query: str | int | None) -> api.WaitingProposals:

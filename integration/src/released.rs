@@ -52,16 +52,27 @@ pub fn chosen() -> Option<String> {
     env::var(CHOSEN).ok()
 }
 
-/// Runs the test with this `name` on the network of each release, two days after that was made. Its
+/// Runs the test with this `name` on the network of each release.
+pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Send) {
+    with_saved(commits, unpack, name, test);
+}
+
+/// Runs the test with this `name` on each saved network, two days after that was made. Its
 /// proposals, terms and certificates all end some day, so the test starts itself again under a
 /// shifted clock, which nodes and commands inherit.
-pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Send) {
+pub fn with_saved(
+    networks: &[String],
+    unpack: fn(&str) -> Cluster,
+    name: &str,
+    test: impl FnOnce(Cluster) + Send,
+) {
     const TWO_DAYS_MILLIS: u64 = 48 * 3_600_000;
-    if let Some(commit) = chosen() {
-        return alone(|| test(unpack(&commit)));
+    if let Some(network) = chosen() {
+        return alone(|| test(unpack(&network)));
     }
-    for commit in commits {
-        let then = unpack(commit).genesis().created.plus_millis(TWO_DAYS_MILLIS);
+
+    for network in networks {
+        let then = unpack(network).genesis().created.plus_millis(TWO_DAYS_MILLIS);
         let seconds = (then.millis().cast_signed() - now().millis().cast_signed()) / 1_000;
         let mut again = Command::new("faketime");
         again.args(["-m", "-f", &format!("{seconds:+}")]).env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
@@ -72,11 +83,11 @@ pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Se
             "--include-ignored",
         ]);
         let said = run(again
-            .env(CHOSEN, commit)
+            .env(CHOSEN, network)
             .env(BUILT_VARIABLE, built())
             .env(PROGRAM_VARIABLE, binary()));
         assert!(said.contains(" 1 passed"), "no test is called {name}: {said}");
-        println!("release {commit}: {said}");
+        println!("network {network}: {said}");
     }
 }
 

@@ -173,26 +173,12 @@ impl Workspace {
     }
 }
 
-/// The README of release 0.5.0 had users put `release/` on their PATH.
 #[test]
-fn launch_script_leaves_a_current_program_in_the_released_place() {
+fn launch_script_runs_a_current_program_of_the_chosen_build() {
     let workspace = Workspace::new();
-    let released = || workspace.shell("target/release/minidlt");
-
     assert_eq!(workspace.shell("node/launch.sh 4"), "first, optimised: false\n");
-    assert_eq!(released(), "first, optimised: false\n");
-
-    // As `node/package.sh` begins.
-    workspace.shell("cargo build --release --locked -p minidlt");
-    assert_eq!(released(), "first, optimised: true\n");
-    assert_eq!(workspace.shell("node/launch.sh 4"), "first, optimised: false\n");
-    assert_eq!(released(), "first, optimised: true\n");
 
     workspace.edit("second");
-    workspace.shell("node/launch.sh 4");
-    assert_eq!(released(), "second, optimised: false\n");
-
     assert_eq!(workspace.shell("node/launch.sh 4 --release"), "second, optimised: true\n");
-    assert_eq!(released(), "second, optimised: true\n");
-    assert_eq!(workspace.shell("target/debug/minidlt"), "second, optimised: false\n");
+    assert_eq!(workspace.shell("node/launch.sh 4"), "second, optimised: false\n");
 }

@@ -92,7 +92,7 @@ impl Drop for Place {
 fn launch_script_commits_trades_and_ctrl_c_stops_all_nodes() {
     let place = Place::new();
     let base_port = place.base_port.to_string();
-    let arguments = ["4", "--base-port", &base_port, "--data", "integration/data/trades.csv"];
+    let arguments = ["4", "--base-port", &base_port, "--data", "node/samples/trades.csv"];
     let mut launched = Foreground::start(launch_sh(&arguments, &place.network));
     launched.wait_for("running; Ctrl-C stops all nodes", LAUNCHED_WITHIN);
     let seen = launched.seen.join("\n");
@@ -144,7 +144,7 @@ fn detached_nodes_run_on_until_they_are_stopped(place: &Place) {
     let _as_an_archive =
         TcpListener::bind(("127.0.0.1", place.base_port + 3)).expect("the port is free");
     let said = run(&mut launch_sh(
-        &["4", "--data", "integration/data/trades.csv", "--detach"],
+        &["4", "--data", "node/samples/trades.csv", "--detach"],
         &place.network,
     ));
     assert!(said.contains(COMMITTED), "{said}");

@@ -6,7 +6,7 @@ use std::{fs, process::Command};
 use minidlt_integration::{Cluster, Mode, binary, run};
 use serde_json::Value;
 
-/// Rows of `data/trades.csv`.
+/// Rows of `node/samples/trades.csv`.
 const TRADES: usize = 560;
 
 pub fn commit_trades(mode: Mode) {

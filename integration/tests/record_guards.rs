@@ -43,10 +43,9 @@ fn job_for_public_records_leaves_a_private_one_alone() {
         run(&format!("submit summary.json --type contract --amend {flags}"), code, part)
     };
     amend("--force --check", 0, "amends");
-    amend("--insist --private-to Org02 --check", 0, "amends");
-    amend("--insist", 2, "held privately");
+    amend("--force --private-to Org02 --check", 0, "amends");
     amend("--public-only", 2, "held privately");
-    amend("--insist --public-only", 0, "1 new");
+    amend("--force --public-only", 0, "1 new");
     run("record show contract C-1 --private-to Org02 --json", 0, r#""price":2718"#);
     run("record show contract C-1 --public-only --json", 0, r#""content":{"number":"C-1"}"#);
 }

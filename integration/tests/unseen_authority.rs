@@ -127,8 +127,7 @@ fn definitions_are_explained(office: &Office) {
     office.define("record-type", "bill", BILL, &["with the value date /day, reversed if"]);
 
     office.run(FIRM, "record-type list", 0, &["moves in cash"]);
-    // Libraries of 0.4.0 decode the `keyed` of all types, and refuse unknown fields.
-    assert!(office.0.get(0, "/v1/record-types")["record_types"][0]["keyed"]["moves"].is_null());
+    assert!(office.0.get(0, "/v1/record-types")["record_types"][0]["keyed"]["moves"].is_array());
 }
 
 fn run_skips_a_planted_limit(office: &Office) {

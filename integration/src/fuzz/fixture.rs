@@ -6,13 +6,13 @@ use std::sync::LazyLock;
 use minidlt_protocol::{
     consensus::{ConsensusMessage, RoundCertificate},
     crypto::{SecretKey, Statement},
-    types::{Hash, Identity},
+    types::{Hash, Identity, RulesVersion},
     vote::Certificate,
 };
 
 use super::network::{ADMINS, AUDITOR, BROKER, Network, TRADER, key, node, node_key};
 
-pub static NETWORK: LazyLock<Network> = LazyLock::new(Network::bft);
+pub static NETWORK: LazyLock<Network> = LazyLock::new(|| Network::under(RulesVersion::FIRST));
 
 /// Returns the key of a node, if the network has such a node.
 pub fn key_of_node(identity: &Identity) -> Option<SecretKey> {

@@ -122,6 +122,21 @@ impl Model {
         assert!(!joins || marks_in(&shown).is_subset(&invoice.marks(party)), "{shown}");
     }
 
+    fn purge_while_a_node_is_down(&mut self, at: usize) {
+        let invoice = &mut self.invoices[at];
+        let (holders, others): (Vec<_>, Vec<_>) =
+            (BUYER..=READER).partition(|who| invoice.parties.contains(who));
+        let victim = *self.random.choose(&others);
+        self.market.0.kill_node(victim);
+        self.market.agree(
+            &format!("private purge {}", self.random.choose(&invoice.revisions).id),
+            &holders,
+        );
+        self.market.start_node(victim);
+        self.market.0.wait_agreed();
+        invoice.revisions.iter_mut().for_each(|one| one.recipients.clear());
+    }
+
     /// The same, where former holders keep their revisions, and so does the reader.
     fn purge_without_former_holders(&mut self, at: usize) {
         let before: Vec<_> = self.invoices[at]

@@ -204,7 +204,7 @@ fn check_records(mut node: Client, model: &Model, named: &BTreeSet<Id>) {
         });
         let (status, body) = answer.expect("it has answered");
         assert!(matches!(status, 200 | 404), "{path}: {body}");
-        Some(body).filter(|_| status == 200)
+        (status == 200).then_some(body)
     };
     let without = |field: &str, mut revision: Value| {
         revision.as_object_mut().expect("a revision").remove(field);

@@ -140,7 +140,7 @@ fn subscriptions_are_kept(cluster: &Cluster) {
     assert_eq!(subscription["address"], "admin@example.com", "{subscription}");
 }
 
-/// The sender repeats none of the release's events, and begins with the step that it missed.
+/// The sender repeats none of the release's events, and begins with the first that it missed.
 fn webhooks_resume_where_they_stopped(cluster: &Cluster) {
     let mut receiver = Command::new("python3");
     receiver.args(["receiver.py", "events.jsonl", "mail.txt"]).current_dir(cluster.network());
@@ -158,5 +158,6 @@ fn webhooks_resume_where_they_stopped(cluster: &Cluster) {
     let released = rows(&expected(cluster, "events.jsonl"));
     let last = released.last().expect("the release sent some");
     assert!(first["sequence"].as_str() > last["sequence"].as_str(), "{first}");
-    assert!(first.to_string().contains("C-12"), "{first}");
+    let missed = if super::sixth::is_in(cluster) { "intake" } else { "C-12" };
+    assert!(first.to_string().contains(missed), "{first}");
 }

@@ -2,6 +2,8 @@
 //! as that release, adopt the newest rules, and continue the network.
 
 mod answers;
+mod clients;
+mod dishonest_keeper;
 mod fifth;
 mod fourth;
 mod sixth;
@@ -104,7 +106,9 @@ fn says_the_same(cluster: &Cluster) {
     // Later releases tell of rules that the members may agree on, of the disk, and of the next
     // expiry.
     let is_new = |line: &str| {
-        ["rules ", "disk ", "DISK ", "expires    next "].iter().any(|word| line.starts_with(word))
+        ["rules ", "RULES ", "disk ", "DISK ", "expires    next "]
+            .iter()
+            .any(|word| line.starts_with(word))
     };
     let lines = |text: &str| -> Vec<String> {
         text.lines().filter(|line| !is_new(line)).map(|line| lasting(line).to_owned()).collect()

@@ -16,13 +16,14 @@ pub fn is_in(cluster: &Cluster) -> bool {
 
 pub fn proves_offline(cluster: &Cluster) {
     let said = verifies(cluster, "grain.html");
-    assert!(said.contains("rye") && said.contains("kg"), "{said}");
+    assert!(said.contains("Org01 had 400 of rye in book grain"), "{said}");
 }
 
 pub fn continues(cluster: &Cluster) {
     escrow_needs_a_survey_of_its_pinned_version(cluster);
 
-    let said = minidlt(cluster, "submit statement.xml --type booking --as users/trader");
+    let load = "submit statement.xml --type booking --parties members.csv";
+    let said = minidlt(cluster, &format!("{load} --as users/trader"));
     assert!(said.contains("0 new, 2 unchanged"), "{said}");
 }
 

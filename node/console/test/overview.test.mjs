@@ -182,7 +182,9 @@ describe("the overview", { skip }, () => {
 
   test("has an admin sign the consent to newer rules", async () => {
     const page = await people.reset("admin", "overview");
-    await showWith(page, ({ node, rules }) => Object.assign(rules, { version: 1, retired: true, known: FUTURE, left_behind: [node] }));
+    await showWith(page, ({ node, rules }) =>
+      Object.assign(rules, { version: 1, retired: true, known: FUTURE, left_behind: [node] }),
+    );
     await page.getByRole("button", { name: `Propose version ${FUTURE}` }).click();
     const dialog = page.getByRole("dialog", { name: `Agree on version ${FUTURE} of the rules` });
     await dialog.getByText("It would leave behind node0@Org01.").waitFor();

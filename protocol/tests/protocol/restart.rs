@@ -71,6 +71,14 @@ fn chain_of(network: &Network) -> Vec<CertifiedBlock> {
     ])
 }
 
+fn ledger_after(network: &Network, chain: &[CertifiedBlock]) -> Ledger {
+    let mut ledger = network.ledger();
+    for certified in chain {
+        ledger.take(network, certified);
+    }
+    ledger
+}
+
 /// Makes a recovery genesis in the form that the release of the network's rules made.
 fn make(
     network: &Network,
@@ -83,11 +91,7 @@ fn make(
         return make_restart_genesis(&network.genesis, snapshot, without, NOW);
     }
 
-    let mut ledger = network.ledger();
-    for certified in chain {
-        ledger.take(network, certified);
-    }
-    let Ledger { head, registry, .. } = ledger;
+    let Ledger { head, registry, .. } = ledger_after(network, chain);
     let end = ChainEnd { head, registry, last: snapshot.last, voter_changes: vec![] };
     make_recovery_genesis(&network.genesis, end, without, NOW)
 }
@@ -165,13 +169,14 @@ fn unused_policies_do_not_prevent_a_recovery_genesis() {
     for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
         assert_eq!(check(rules, "suppliers"), Ok(Ok(())));
     }
-    for (rules, used) in [
-        (RulesVersion::FIRST, "suppliers"),
-        (RulesVersion::SECOND, policies::PURGE),
-        (RulesVersion::LATEST, policies::PURGE),
-    ] {
+    for (rules, used) in
+        [(RulesVersion::FIRST, "suppliers"), (RulesVersion::SECOND, policies::PURGE)]
+    {
         assert!(!matches!(check(rules, used), Ok(Ok(()))), "{used}");
     }
+
+    // From rules 4 on, a suspended node counts as able to meet a policy.
+    assert_eq!(check(RulesVersion::LATEST, policies::PURGE), Ok(Ok(())));
 }
 
 /// A record type whose records only the lost node could endorse.
@@ -209,13 +214,16 @@ fn record_types_do_not_prevent_a_recovery_genesis() {
         ADMINS[1..3].iter().for_each(|(who, seed)| network.endorse(&mut signed_by, who, *seed));
         let chain = network
             .chain(&[vec![network.shared(&signed_by)], vec![network.transaction(TRADER, 2)]]);
-        make(network, &chain, &[GONE]).map(|made| signed(made, 3))
+        make(network, &chain, &[GONE]).map(|made| (signed(made, 3), ledger_after(network, &chain)))
     };
     assert!(matches!(made(RulesVersion::FIRST), Err(RecoveryGenesisError::Without { .. })));
     for rules in [RulesVersion::SECOND, RulesVersion::LATEST] {
-        let successor = made(rules).unwrap();
+        let (successor, ledger) = made(rules).unwrap();
         assert_eq!(genesis::check(&successor), Ok(()));
-        let registry = successor.registry();
+        let registry = match successor.continued() {
+            Some(_) => genesis::succeed(&successor, &ledger.head, &ledger.registry).unwrap(),
+            None => successor.registry(),
+        };
         assert_eq!(registry.nodes[&node(GONE)].standing, MemberStatus::Suspended);
         assert!(registry.record_types.contains_key(&name("trade")));
     }

@@ -1,4 +1,4 @@
-//! Later vectors have files of their own, because released tests read all of `vectors.json`.
+//! Later vectors have files of their own, because the clients' tests read all of `vectors.json`.
 
 use crate::Vectors;
 

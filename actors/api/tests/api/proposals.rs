@@ -41,8 +41,7 @@ async fn propose(node: &Node, who: &str, signed: &SignedTransaction) -> Answer {
     let json =
         json!({ "body": body, "signature": text(&signed.signature), "endorsements": endorsements });
     // Libraries of 0.6.0 send this parameter.
-    let path = format!("{PATH}?knows_versions=true");
-    node.call(who, Method::POST, &path, "application/json", json.to_string()).await
+    node.call(who, Method::POST, PATH, "application/json", json.to_string()).await
 }
 
 #[actix_web::test]
@@ -102,7 +101,11 @@ async fn proposal_that_no_node_may_submit_says_so() {
 #[actix_web::test]
 async fn retired_rules_prepare_and_take_a_change_but_no_record() {
     let node = Node::start();
-    node.registries.send_modify(|registry| Arc::make_mut(registry).rules = RulesVersion::FIRST);
+    node.registries.send_modify(|registry| {
+        let registry = Arc::make_mut(registry);
+        registry.rules = RulesVersion::FIRST;
+        registry.users.get_mut(&identity(ADMIN)).unwrap().roles.insert(Role::PolicyInvoker);
+    });
     let prepare = async |asked: Value| {
         let path = "/v1/transactions/prepare";
         node.call(ADMIN, Method::POST, path, "application/json", asked.to_string()).await

@@ -159,7 +159,7 @@ async fn comparison_tells_whom_a_record_without_a_key_needs() {
         let rows =
             json!({"rows": contents.map(|content| json!({ "content": content })), "insist": false});
         // Libraries of 0.6.0 send these parameters.
-        let path = "/v1/record-types/trade/compare?check_keys=true&knows_versions=true";
+        let path = "/v1/record-types/trade/compare?check_keys=true";
         node.call(user, Method::POST, path, "application/json", rows.to_string()).await.json()["rows"].clone()
     };
     let rows = compare(TRADER).await;

@@ -241,7 +241,7 @@ fn preparations() -> Vec<Case> {
         (
             "too long a lifetime",
             TRADER,
-            r#"{"record":{"content":1},"lifetime_s":86401}"#,
+            r#"{"record":{"content":1},"lifetime_s":7776001}"#,
             (400, "bad-request"),
         ),
         (

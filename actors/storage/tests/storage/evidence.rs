@@ -60,7 +60,7 @@ fn evidence_is_recorded_and_proven_and_fails_the_second_time() {
     writer.commit(&network.decide(&reader.head(), vec![again])).unwrap();
     let outcome = reader.locate(&again_id).unwrap().unwrap().outcome;
     assert_eq!(
-        outcome,
+        outcome.readable(),
         ExecutionResult::Failed { reason: format!("transaction {id} has recorded it") }
     );
     assert_eq!(

@@ -73,7 +73,7 @@ fn registry_and_its_history_are_the_same_after_a_restart() {
     let stale = reader.locate(&ledger.blocks[4].transactions[3].id).unwrap().unwrap().outcome;
     let expected = "node/node3@Org01 has revision 1 by now, this is a change of revision 0; look \
                     at it and sign anew";
-    assert_eq!(stale, ExecutionResult::Failed { reason: expected.into() });
+    assert_eq!(stale.readable(), ExecutionResult::Failed { reason: expected.into() });
     for (from, count) in [(0, 4), (4, 5), (7, 4)] {
         let (height, value) = reader.entry(&voters_from(from).to_string()).unwrap();
         assert_eq!(height, Height::new(LAST - 1));

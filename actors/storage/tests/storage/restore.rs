@@ -12,7 +12,7 @@ use minidlt_protocol::{
     genesis::{self, ChainEnd, ChainSnapshot, Genesis, make_restart_genesis},
     registry::MemberStatus,
     state,
-    types::Height,
+    types::{Height, RulesVersion},
 };
 use minidlt_storage::{
     fork::{self, FORK_FILE, Fork},
@@ -39,8 +39,11 @@ struct LostLedger {
 
 impl LostLedger {
     fn new() -> Self {
+        Self::of(Network::new())
+    }
+
+    fn of(mut network: Network) -> Self {
         let dir = tempdir().unwrap();
-        let mut network = Network::new();
         let copy = dir.path().join("copy");
         let (mut writer, reader) = network.open(&copy).unwrap();
         network.grow(&mut writer, &reader, BLOCKS, 2);
@@ -292,6 +295,11 @@ impl LostLedger {
     }
 }
 
+/// Only up to rules 2 did a recovery begin a new chain.
+fn restarting_network() -> Network {
+    Network::of(Arc::new(Genesis { rules: RulesVersion::SECOND, ..support::genesis("test") }))
+}
+
 fn keep(data: &Path, genesis: &Genesis, from: &Path) -> Result<FormerChain, RestoreError> {
     keep_predecessor(data, genesis, &identity(OTHER), from, &Default::default())
         .map(|kept| kept.expect("it is from before the restart"))
@@ -300,7 +308,7 @@ fn keep(data: &Path, genesis: &Genesis, from: &Path) -> Result<FormerChain, Rest
 #[test]
 fn recovery_genesis_continues_the_state_of_a_ledger() {
     let dir = tempdir().unwrap();
-    let mut network = Network::new();
+    let mut network = restarting_network();
     let copy = dir.path().join("copy");
     let (mut writer, reader) = network.open(&copy).unwrap();
     let enrol = network.enrol(&reader.head(), 4);
@@ -330,7 +338,7 @@ fn recovery_genesis_continues_the_state_of_a_ledger() {
 
 #[test]
 fn recovery_genesis_keeps_the_chain_of_the_former_network() {
-    let lost = LostLedger::new();
+    let lost = LostLedger::of(restarting_network());
     let genesis = lost.successor();
     let kept = |data: &Path| data.join("predecessors").join(&lost.network.id.to_string()[..16]);
     // One node moves its own ledger, the other copies that of another node.
@@ -387,7 +395,7 @@ fn voted(data: &Path, at: u64) {
 
 #[test]
 fn recovery_genesis_never_resets_votes_in_the_new_network() {
-    let lost = LostLedger::new();
+    let lost = LostLedger::of(restarting_network());
     let genesis = lost.successor();
     let data = lost.data();
     let again = |from: &Path| keep(&data, &genesis, from).unwrap();
@@ -428,7 +436,7 @@ const CUTS: [&str; 5] =
 #[test]
 #[ignore = "ci"]
 fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
-    let lost = LostLedger::new();
+    let lost = LostLedger::of(restarting_network());
     let genesis = lost.successor();
     for cut in CUTS {
         let reached = |step: &str| {
@@ -480,7 +488,7 @@ fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
 
 #[test]
 fn recovery_genesis_keeps_the_fork_proof_of_the_new_network() {
-    let lost = LostLedger::new();
+    let lost = LostLedger::of(restarting_network());
     let genesis = lost.successor();
     let data = lost.data();
     fs::create_dir(&data).unwrap();
@@ -497,7 +505,7 @@ fn recovery_genesis_keeps_the_fork_proof_of_the_new_network() {
 
 #[test]
 fn restore_from_a_missing_copy_is_refused() {
-    let lost = LostLedger::new();
+    let lost = LostLedger::of(restarting_network());
     let genesis = lost.successor();
     let data = lost.data();
     keep(&data, &genesis, &lost.copy).unwrap();
@@ -507,7 +515,7 @@ fn restore_from_a_missing_copy_is_refused() {
 
 #[test]
 fn recovery_genesis_refuses_a_copy_with_another_last_block() {
-    let mut lost = LostLedger::new();
+    let mut lost = LostLedger::of(restarting_network());
     let genesis = lost.successor();
     let (mut writer, reader) = lost.network.open(&lost.copy).unwrap();
     lost.network.grow(&mut writer, &reader, 1, 1);

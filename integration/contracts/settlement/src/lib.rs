@@ -33,7 +33,7 @@ object! {
 
     pub struct Deposit { party: String, cash: Option<Money>, ISIN: Option<String>, volume: Option<u64> }
 
-    /// A trade with the columns of integration/data/trades.csv.
+    /// A trade with the columns of node/samples/trades.csv.
     pub struct Trade { date: String, ISIN: String, price: Money, volume: u64, seller: String, buyer: String }
 
     pub struct Settle { reference: String, trade: Trade }

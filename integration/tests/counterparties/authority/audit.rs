@@ -185,7 +185,7 @@ fn honest_keeper_is_judged_by_the_closings_of_its_time() {
             let (_, movements) = market
                 .books_at("Harbour", |books| harbours_euros().movements(books.books, 2))
                 .expect("read");
-            assert_eq!(movements[0].date(), "2020-02-01".parse().ok());
+            assert_eq!(movements[0].date, "2020-02-01".parse().ok());
         }
     }
 }

@@ -64,6 +64,43 @@ fn endorsed_by_most(world: &World, signed: &mut SignedTransaction) {
     ADMINS[1..3].iter().for_each(|(who, seed)| world.network.endorse(signed, who, *seed));
 }
 
+#[test]
+fn contract_is_disabled_if_an_organisation_it_needs_is_removed() {
+    let mut world = World::new();
+    deployed(&mut world, "theirs", &[3]);
+    deployed(&mut world, "shared", &[0, 3]);
+    deployed(&mut world, "ours", &[0]);
+    let mut call = world.invoke(TRADER, "shared", "count", json!("k"));
+    [ADMIN, ADMINS[3]].iter().for_each(|(who, seed)| world.network.endorse(&mut call, who, *seed));
+    world.commit(&[call]);
+    let remove = remove(&mut world, "Org04");
+    assert!(world.admit(&remove).is_ok(), "it holds nobody in place");
+    let record = world.sign(TRADER, world.network.body(TRADER.0, 1).operation);
+    assert_eq!(world.commit(&[record, remove]), [ExecutionResult::Ok, ExecutionResult::Ok]);
+    assert_eq!(
+        ["theirs", "shared", "ours"].map(|called| standing(&world, called)),
+        [MemberStatus::Disabled, MemberStatus::Disabled, MemberStatus::Active]
+    );
+    assert_eq!(world.ledger.registry.contracts[&name("shared")].revision, 1);
+    assert_eq!(
+        world.state("shared"),
+        [("\"k\"".into(), "1".into())].into(),
+        "what it keeps can still be read"
+    );
+    let changed = |called: &str| world.changed.contains(&(EntryKey::Contract(name(called)), 1));
+    assert_eq!(
+        ["theirs", "shared", "ours"].map(changed),
+        [true, true, false],
+        "its history has it, with the removal"
+    );
+    let read = minidlt_protocol::state::registry(
+        &world.ledger.state,
+        world.ledger.head.state_version,
+        minidlt_protocol::vote::ConsensusMode::Bft,
+    );
+    assert_eq!(read.unwrap(), *world.ledger.registry, "a node that starts reads the same");
+}
+
 /// A ledger with a contract whose policy only the broker meets.
 fn with_brokers_contract(rules: RulesVersion) -> World {
     let mut world = World::of(Network::under(rules));

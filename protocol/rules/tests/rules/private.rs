@@ -192,8 +192,8 @@ fn custody_changes_with_the_consent_of_those_whom_it_concerns() {
             "rules-too-old"
         );
 
-        // Nodes sign a purge by themselves. So an admin of each holder must sign, too, unless there is
-        // a policy.
+        // Nodes sign a purge by themselves. So an admin of each holder must sign, too, unless there
+        // is a policy.
         let purge =
             || CustodyChange::Purge(Purge { record: ROOT, holders: names(&["Org01", "Org03"]) });
         assert_eq!(judge(ADMIN, purge(), &[0, 2], &[ADMINS[2]], &registry), "ok");

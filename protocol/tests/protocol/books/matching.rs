@@ -1,7 +1,9 @@
 //! What comparing says about rows with moves.
 
 use minidlt_protocol::{
-    keyed::{Matching, Preview, RecordTable, RowToCompare, Sheet, Verdict, matching_of},
+    keyed::{
+        ComparisonContext, Matching, Preview, RecordTable, RowToCompare, Verdict, matching_of,
+    },
     transaction::Content,
     values::Formats,
 };
@@ -25,7 +27,7 @@ fn load(
     let formats = Formats::of_type(found);
     let record_type = (&of, found, found.keyed.as_ref().unwrap());
     let author = &user.organisation;
-    let sheet = Sheet {
+    let sheet = ComparisonContext {
         table,
         registry,
         record_type,

@@ -9,7 +9,7 @@ use minidlt_protocol::{
     books::{BalanceId, BookTable},
     decision::{Decision, DecisionEntry},
     genesis::Genesis,
-    keyed::{Moment, RowToCompare, Sheet, Verdict, keyed_type},
+    keyed::{ComparisonContext, Moment, RowToCompare, Verdict, keyed_type},
     private::{ContentId, PrivateContent, PrivateEdit, PrivateRecord},
     registry::Role,
     state::{Entry, StateError, StateReader, Table, Writes, encode_row},
@@ -215,8 +215,17 @@ impl Depot {
         let fields = None;
         let insist = true;
         let cancel = false;
-        let sheet =
-            Sheet { table, registry, record_type, formats, author, fields, insist, cancel, now };
+        let sheet = ComparisonContext {
+            table,
+            registry,
+            record_type,
+            formats,
+            author,
+            fields,
+            insist,
+            cancel,
+            now,
+        };
         let row = RowToCompare { content: Content::from_json(record), revision: None, owner: None };
         let mut compared = sheet.compare(&row).unwrap();
         sheet

@@ -140,7 +140,7 @@ fn late_record_shows_what_the_extracts_hid() {
 
 #[test]
 fn lost_extract_of_a_party_blocks_only_that_party_and_is_restated_from_the_others() {
-    for rules in [RulesVersion::FOURTH, RulesVersion::FIFTH, RulesVersion::LATEST] {
+    for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
         let mut depot = Depot::with_rules(rules);
         depot.submit(SELLER, "payment", payment("A", 60, "paid"));
         let ids = [depot.last_record().id, depot.last_extract(BUYER)];
@@ -152,12 +152,7 @@ fn lost_extract_of_a_party_blocks_only_that_party_and_is_restated_from_the_other
         assert_eq!(depot.has(READER, "Org01"), "44/0");
 
         let result = depot.restate(&depot.worksheet("cash", BUYER));
-        if rules == RulesVersion::FOURTH {
-            says(&result, "minidlt rules adopt 5");
-            depot.regain(KEEPER, &lost);
-        } else {
-            assert_eq!(depot.has(BUYER, "Org02/client"), "61/0", "{result}");
-        }
+        assert_eq!(depot.has(BUYER, "Org02/client"), "61/0", "{result}");
         assert_eq!(depot.submit(SELLER, "payment", payment("F", 1, "paid")), "ok");
         ALL.into_iter().for_each(|at| depot.regain(at, &lost));
         assert_eq!([BUYER, READER, KEEPER].map(|at| depot.has(at, "Org02/client")), ["62/0"; 3]);
@@ -167,13 +162,6 @@ fn lost_extract_of_a_party_blocks_only_that_party_and_is_restated_from_the_other
 
 #[test]
 fn keeper_without_its_own_extract_marks_its_accounts_and_decides_for_others() {
-    let (mut fourth, _) = without_own_extract(RulesVersion::FOURTH, &[KEEPER]);
-    assert_eq!(fourth.submit(SELLER, "payment", payment("A", 60, "paid")), "blocked");
-    assert_eq!(
-        fourth.submit(SELLER, "invoice", json!({"id": "I", "from": "Org01", "to": "Org02"})),
-        "ok"
-    );
-
     for rules in [RulesVersion::FIFTH, RulesVersion::LATEST] {
         let (mut depot, lost) = without_own_extract(rules, &[KEEPER]);
         let before = root(&depot, KEEPER);
@@ -356,17 +344,10 @@ fn reservation_of_a_lost_record_is_released_once_and_exactly() {
             depot.last_record()
         });
         depot.lose(&ALL, &[first.id, last.id]);
-        for (rules, is_endorsed) in [
-            (RulesVersion::FOURTH, false),
-            (RulesVersion::FIFTH, true),
-            (RulesVersion::LATEST, true),
-        ] {
-            let mut registry = (*depot.food.ledger.registry).clone();
-            registry.rules = rules;
-            let checked =
-                check_purge(&last.private_records()[0], None, &*depot.food.ledger.state, &registry);
-            assert_eq!(checked.unwrap().is_ok(), is_endorsed);
-        }
+        let ledger = &depot.food.ledger;
+        let checked =
+            check_purge(&last.private_records()[0], None, &*ledger.state, &ledger.registry);
+        assert!(checked.unwrap().is_ok());
         assert_eq!(purge(&mut depot, &last), "ok");
         let mut sheet = Worksheet::new(name("cash"), org(SELLER));
         depot.books(KEEPER, |books| {

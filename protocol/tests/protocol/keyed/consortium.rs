@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
-    keyed::{Edit, Lookup, Moment, RowToCompare, Sheet, Verdict, keyed_type},
+    keyed::{ComparisonContext, Edit, Lookup, Moment, RowToCompare, Verdict, keyed_type},
     private::{
         Attachment, ContentId, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge,
     },
@@ -167,7 +167,7 @@ impl Consortium {
             let (found, rules) = keyed_type(&of, registry).unwrap();
             let record_type = (&of, found, rules);
             let formats = Formats::of_type(found);
-            let sheet = Sheet {
+            let sheet = ComparisonContext {
                 table,
                 registry,
                 record_type,

@@ -1,7 +1,7 @@
 //! The verdicts on the rows of a sheet.
 
 use minidlt_protocol::{
-    keyed::{MAX_COMPARED_BYTES, Moment, RecordTable, RowToCompare, Sheet, Verdict},
+    keyed::{ComparisonContext, MAX_COMPARED_BYTES, Moment, RecordTable, RowToCompare, Verdict},
     transaction::{Content, Operation},
     values::Formats,
 };
@@ -23,7 +23,7 @@ pub fn judge(
     let registry = &*food.ledger.registry;
     let of = name(of);
     let record_type = &registry.record_types[&of];
-    let sheet = Sheet {
+    let sheet = ComparisonContext {
         table: RecordTable::at(&*food.ledger.state, Moment::LATEST),
         registry,
         record_type: (&of, record_type, record_type.keyed.as_ref().unwrap()),

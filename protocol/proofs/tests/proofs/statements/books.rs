@@ -211,7 +211,7 @@ impl Books {
         disclose: &[&str],
     ) -> Result<Writer, WriteError> {
         let account = Account { record_type: name(of), organisation: name(whose) };
-        let period = (Some(time(since)).filter(|_| since > 0), Some(time(until)));
+        let period = ((since > 0).then(|| time(since)), Some(time(until)));
         Writer::period(
             self,
             account,

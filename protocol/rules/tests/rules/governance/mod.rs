@@ -500,7 +500,8 @@ fn network_stops_growing_before_no_majority_fits_a_transaction() {
         let refused = refusal(most + 1, rules).unwrap_err().to_string();
         assert!(
             refused.ends_with(
-                "a majority of 512 organisations is 257, and a transaction can have 256 endorsements"
+                "a majority of 512 organisations is 257, and a transaction can have 256 \
+                 endorsements"
             ),
             "{refused}"
         );

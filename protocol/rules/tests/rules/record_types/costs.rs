@@ -30,7 +30,7 @@ static SLOW: LazyLock<Value> = LazyLock::new(|| {
 
 /// A transaction that needs almost as many looks as one may.
 fn slow(run: &Run, author: (&str, u8), nonce: u64) -> SignedTransaction {
-    record(run, author, nonce, &vec![json!(vec![479; 270]); 4])
+    record(run, author, nonce, &vec![json!(vec![479; 268]); 4])
 }
 
 #[test]
@@ -43,8 +43,8 @@ fn cost_of_records_is_computed_from_schema_and_policy() {
             let run = run_under(rules, schema, policy);
             parsed(&run, &record(&run, TRADER, 1, contents)).validation_cost(&run.ledger.registry)
         };
-        // For the list and each of its two items: the schema, the schema of items, and the four values
-        // of an enum with three.
+        // For the list and each of its two items: the schema, the schema of items, and the four
+        // values of an enum with three.
         let schema = json!({"items": {"enum": [1, 2, 3]}});
         assert_eq!(validation_cost(&schema, None, &[json!([1, 1])]), 3 * (1 + 1 + 4));
         assert_eq!(validation_cost(&schema, None, &[json!([1, 1]), json!([])]), 4 * (1 + 1 + 4));
@@ -60,8 +60,8 @@ fn cost_of_records_is_computed_from_schema_and_policy() {
         );
         let patterns = json!({"allOf": [{"pattern": "^x"}, {"pattern": "x$"}]});
         assert_eq!(validation_cost(&patterns, None, &[text]), 3 + 2 * 800 / 8 + 3 * reread / 256);
-        // The record is parsed once more. Each organisation is looked up, and one of the pointers has
-        // two steps.
+        // The record is parsed once more. Each organisation is looked up, and one of the pointers
+        // has two steps.
         let named =
             |at: &str| Policy::Named { organisation_in: at.into(), role: Role::Admin.into() };
         let policy = Policy::Any {

@@ -169,7 +169,8 @@ END
 
     local with_libraries=(manual_program_ the_python_example) with_commands
     with_commands=(manual:: applications:: archive::procedure:: balances::pilots:: computed_fields:: rust_client::)
-    suite in_rust old "${with_commands[@]}"
+    # The console comes with its node, so the release's tests of it do not apply.
+    suite in_rust old "${with_commands[@]}" --skip console
     suite in_rust new "${with_libraries[@]}"
     suite python_with new -m unittest discover --start-directory new/node/clients/python/tests --pattern test_manual.py
 }

@@ -113,6 +113,7 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
         rules(&cluster, node)
             == json!({
                 "version": 1,
+                "retired": true,
                 "known": LATEST,
                 "agreed": [],
                 "waits_for": [],
@@ -144,16 +145,16 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
     );
     let set = ["record-type", "set", "account", "--schema", &schema];
     let (code, said) = minidlt(&cluster, "admin", &set);
-    assert_eq!((code, said.contains("numbers are not compared exactly")), (2, true), "{said}");
+    assert_eq!((code, said.contains("numbers are not compared exactly")), (1, true), "{said}");
     assert!(
-        said.contains("account.json: /properties/account/maximum is 9007199254740993: from "),
+        said.contains("the schema: /properties/account/maximum is 9007199254740993: from "),
         "{said}"
     );
 
     let record = file("record.json", json!({"account": 1}));
     let (code, said) = minidlt(&cluster, "trader", &["submit", "--wait", &record]);
     let remedy = format!("minidlt rules adopt {LATEST} --propose");
-    assert_eq!((code, said.contains(&remedy)), (2, true), "{said}");
+    assert_eq!((code, said.contains(&remedy)), (1, true), "{said}");
 
     // It need not be the newest version.
     let endorsers = ["admin-Org02", "admin-Org03"];
@@ -205,7 +206,8 @@ fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
     // A later block still follows the old rules.
     let change = ["user", "change", "trader@Org01", "--roles", "submitter,auditor"];
     done(&cluster, "admin", &change);
-    let waiting = json!({"version": 1, "known": LATEST, "agreed": [{"version": LATEST, "from": 0}],
+    let waiting = json!({"version": 1, "retired": true, "known": LATEST,
+        "agreed": [{"version": LATEST, "from": 0}],
         "waits_for": [{"name": "node3", "organisation": "Org04"}], "left_behind": []});
     assert_eq!(rules(&cluster, 0), waiting);
     let said = done(&cluster, "trader", &["status"]);

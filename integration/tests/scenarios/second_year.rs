@@ -87,7 +87,8 @@ fn demo_has_hosted_members_and_signers_of_its_change_see_a_summary_first() {
                    details:\n";
 
     let printed = run("minidlt app apply pool --out change.json --as net/users/centre");
-    assert!(printed.starts_with(summary), "{printed}");
+    let hint = "with --accept, each admin who signs this would accept its new parties\n";
+    assert!(printed.starts_with(&format!("{hint}{summary}")), "{printed}");
     assert!(printed.contains("left alone: record types that are only on the network: notice"));
     assert!(printed.contains("the formula of \"due\" may give addMonths a date-time"), "{printed}");
 

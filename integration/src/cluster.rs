@@ -181,11 +181,16 @@ impl Cluster {
         cluster
     }
 
-    /// Like [`Self::start`], with the rules of the first release. Such a ledger takes only changes
-    /// of the registry.
-    pub fn start_with_first_rules(nodes: usize, mode: Mode) -> Self {
-        let mut cluster = Self::init(nodes, mode);
+    /// Like [`Self::init`], with the rules of the first release. Such a ledger takes only changes of
+    /// the registry.
+    pub fn init_with_first_rules(nodes: usize, mode: Mode) -> Self {
+        let cluster = Self::init(nodes, mode);
         cluster.change_genesis(|genesis| genesis.rules = RulesVersion::FIRST);
+        cluster
+    }
+
+    pub fn start_with_first_rules(nodes: usize, mode: Mode) -> Self {
+        let mut cluster = Self::init_with_first_rules(nodes, mode);
         cluster.start_all();
         cluster
     }

@@ -22,13 +22,6 @@ fn rules(cluster: &Cluster, node: usize) -> Value {
     cluster.get(node, "/v1/status")["rules"].clone()
 }
 
-/// A network that a release before 0.6.0 could have founded. No node runs yet.
-fn founded_with_first_rules() -> Cluster {
-    let cluster = Cluster::init(NODES, Mode::Bft);
-    cluster.change_genesis(|genesis| genesis.rules = RulesVersion::FIRST);
-    cluster
-}
-
 /// Proposes a change as the first admin, and signs the proposal as two others at their own nodes.
 fn agree_by_proposal(cluster: &Cluster, command: &[&str]) {
     done(cluster, "admin", &[command, &["--propose"]].concat());
@@ -107,7 +100,7 @@ fn rules_in_force_can_be_adopted_in_every_way() {
 #[test]
 #[ignore = "full"]
 fn members_agree_on_newer_rules_and_blocks_follow_them() {
-    let mut cluster = founded_with_first_rules();
+    let mut cluster = Cluster::init_with_first_rules(NODES, Mode::Bft);
     cluster.start_all();
     let all_know = |node| {
         rules(&cluster, node)
@@ -197,7 +190,7 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
 #[test]
 #[ignore = "full"]
 fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
-    let mut cluster = founded_with_first_rules();
+    let mut cluster = Cluster::init_with_first_rules(NODES, Mode::Bft);
     (0..3).for_each(|node| cluster.start_node(node));
     (0..3).for_each(|node| cluster.wait_ready(node));
     agree_by_proposal(&cluster, &["rules", "adopt", &LATEST.to_string()]);

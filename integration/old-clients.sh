@@ -159,10 +159,12 @@ manual() {
     built="$(cd "$root" && build_previous --test everyday --message-format json)"
     mkdir debug
     cp "$(jq --raw-output 'select(.target.name == "everyday").executable' <<<"$built")" debug/everyday
-    # These tests read the genesis with the release's Rust library, so their networks begin with its rules.
+    # These tests read the genesis with the release's Rust library, so their networks begin with its rules. Some sign by
+    # ECDSA, so the networks have its kind of keys, unless a test chooses one.
     cat >debug/minidlt <<END
 #!/bin/sh
 [ "\$1" != init ] || set -- "\$@" --rules $previous_rules
+[ "\$1" != init ] || case "\$*" in *--keys*) ;; *) set -- "\$@" --keys secp256k1 ;; esac
 exec "$program" "\$@"
 END
     chmod +x debug/minidlt

@@ -111,9 +111,9 @@ echo "|---|---:|---:|---:|---:|"
 row "P-256" --keys p256
 row "settlement, Ed25519" --keys ed25519 --contract settlement --modules "$work/modules"
 row "Ed25519" --keys ed25519
-row "secp256k1"
-row "100 a second, 50 ms between nodes and back" --rate 100 --delay 50
-row "100 a second" --rate 100
+row "secp256k1" --keys secp256k1
+row "100 a second, 50 ms between nodes and back" --keys secp256k1 --rate 100 --delay 50
+row "100 a second" --keys secp256k1 --rate 100
 
 row "plain, 100 in a transaction" --keys ed25519 --records-per-transaction 100
 row "keyed, one in a transaction" --keys ed25519 --keyed

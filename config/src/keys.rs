@@ -140,9 +140,9 @@ impl KeyFiles {
     }
 }
 
-/// Generates a signing key of secp256k1.
+/// Generates a signing key of secp256k1, which all versions of the rules allow.
 pub fn generate_key() -> Result<NewKey, ErrorStack> {
-    generate_key_of(KeyKind::default())
+    generate_key_of(KeyKind::Secp256k1)
 }
 
 /// Generates a signing key of this kind.

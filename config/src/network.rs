@@ -136,8 +136,8 @@ pub struct Network {
     pub name: Name,
     pub consensus: ConsensusMode,
     pub synchronise: Synchronise,
-    /// The kind of the members' signing keys.
-    pub keys: KeyKind,
+    /// The kind of all signing keys, if one was chosen.
+    pub keys: Option<KeyKind>,
     /// The version of the rules with which it begins.
     pub rules: RulesVersion,
     /// Whose administrators may administer the nodes. On one machine, one person runs them all.
@@ -231,6 +231,15 @@ pub struct Newcomer {
 }
 
 impl Network {
+    /// The kind of the users' keys, and of recovery keys.
+    pub fn user_keys(&self) -> KeyKind {
+        self.keys.unwrap_or_default()
+    }
+
+    pub fn node_keys(&self) -> KeyKind {
+        self.keys.unwrap_or(KeyKind::Secp256k1)
+    }
+
     /// Describes a joining organisation, with one node and one admin.
     pub fn joining(joining: Newcomer) -> Result<Self, ConfigError> {
         let flag = |name: &str, problem| {
@@ -413,7 +422,7 @@ impl NetworkFile {
             name,
             consensus: self.consensus.unwrap_or(ConsensusMode::Bft),
             synchronise: self.synchronise,
-            keys: KeyKind::default(),
+            keys: None,
             rules,
             administrators: Administrators::Own,
             organisations: self.organisations,

@@ -49,7 +49,7 @@ pub enum TokenError {
     NotGenerated(String),
     #[error(
         "the token does not sign long transactions with Ed25519; use a key from minidlt keygen \
-         --kind p256 --token"
+         --token"
     )]
     TooLong,
     #[error(

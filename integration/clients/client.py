@@ -8,8 +8,9 @@ USER is a user's directory. Prints the id of the record that it submitted.
 import ssl
 import subprocess
 import sys
-from base64 import b64encode
+from base64 import b64decode, b64encode
 from pathlib import Path
+from tempfile import NamedTemporaryFile
 
 from minidlt_client import Client
 from minidlt_client.api.node import get_status
@@ -44,8 +45,11 @@ def main(url, ca, user):
     record = {"by": "python", "price": 27.18}
     operation = RecordOperation(record=OneRecord(content=record))
     prepared = expect(Prepared, prepare.sync(client=client, body=operation))
-    sign = ["openssl", "pkeyutl", "-sign", "-inkey", user / "user.key"]
-    signature = subprocess.run(sign, input=bytes.fromhex(prepared.digest), stdout=subprocess.PIPE, check=True).stdout
+    with NamedTemporaryFile() as message:
+        message.write(b64decode(prepared.message))
+        message.flush()
+        sign = ["openssl", "pkeyutl", "-sign", "-inkey", user / "user.key", "-rawin", "-in", message.name]
+        signature = subprocess.run(sign, stdout=subprocess.PIPE, check=True).stdout
     signed = SignedTransaction(body=prepared.body, signature=b64encode(signature).decode())
     submitted = expect(Committed, submit.sync(client=client, body=signed, wait=SubmitWait.COMMITTED, timeout="30s"))
     assert submitted.id == prepared.id, submitted

@@ -3,7 +3,7 @@
 // usage: node client.js URL CA USER, where USER is a user's directory. Prints the id of the submitted record.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { sign } from "node:crypto";
 import { readFileSync } from "node:fs";
 import createClient from "openapi-fetch";
 import { Agent, setGlobalDispatcher } from "undici";
@@ -26,8 +26,7 @@ assert.equal(status.consensus.mode, "bft");
 
 const record = { by: "typescript", price: 27.18 };
 const prepared = taken(await client.POST("/v1/transactions/prepare", { body: { record: { content: record } } }));
-const digest = Buffer.from(prepared.digest, "hex");
-const signature = execFileSync("openssl", ["pkeyutl", "-sign", "-inkey", `${user}/user.key`], { input: digest });
+const signature = sign(null, Buffer.from(prepared.message, "base64"), readFileSync(`${user}/user.key`));
 const submitted = taken(
     await client.POST("/v1/transactions", {
         params: { query: { wait: "committed", timeout: "30s" } },

@@ -182,9 +182,9 @@ impl Cluster {
     }
 
     /// Like [`Self::init`], with the rules of the first release. Such a ledger takes only changes of
-    /// the registry.
+    /// the registry, and only keys of secp256k1.
     pub fn init_with_first_rules(nodes: usize, mode: Mode) -> Self {
-        let cluster = Self::init(nodes, mode);
+        let cluster = Self::init_with(nodes, mode, &["--keys", "secp256k1"]);
         cluster.change_genesis(|genesis| genesis.rules = RulesVersion::FIRST);
         cluster
     }

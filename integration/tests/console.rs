@@ -23,7 +23,13 @@ pub fn tests(cluster: &Cluster, names: &[&str], user: &str) -> Command {
 
 /// A network that has blocks to show.
 fn network() -> Cluster {
-    let cluster = Cluster::start(4, Mode::Bft);
+    network_with(&[])
+}
+
+/// The same, with further arguments for `minidlt init`.
+fn network_with(arguments: &[&str]) -> Cluster {
+    let mut cluster = Cluster::init_with(4, Mode::Bft, arguments);
+    cluster.start_all();
     let record = cluster.directory.path().join("first.json");
     fs::write(&record, r#"{"first": true}"#).expect("written");
     done(&cluster, "trader", &["submit", "--wait", &record.display().to_string()]);
@@ -34,7 +40,9 @@ fn network() -> Cluster {
 #[test]
 #[ignore = "ci"]
 fn console_signs_and_submits_sheets_and_documents() {
-    run(&mut tests(&network(), &["submit", "signing", "documents"], "trader"));
+    // A browser cannot store such a key, so each page asks for it.
+    let cluster = network_with(&["--keys", "secp256k1"]);
+    run(&mut tests(&cluster, &["submit", "signing", "documents"], "trader"));
 }
 
 #[test]

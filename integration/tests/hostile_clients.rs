@@ -213,7 +213,9 @@ fn invalid_transaction_is_refused_by_name_and_not_stored() {
 #[test]
 #[ignore = "full"]
 fn resubmitted_transaction_is_committed_once() {
-    let cluster = Cluster::start(4, Mode::Bft);
+    // With ECDSA, the same bytes have many signatures.
+    let mut cluster = Cluster::init_with(4, Mode::Bft, &["--keys", "secp256k1"]);
+    cluster.start_all();
     let trader = Author::of(&cluster, "trader");
     let body = trader.body(1, &json!({ "only": "once" }));
     let id = trader.id(&body);

@@ -18,6 +18,7 @@ use minidlt_integration::{
 };
 use minidlt_protocol::{
     codec,
+    crypto::KeyKind,
     governance::{Change, ChangeUser},
     registry::Role,
     transaction::{Body, Operation, SignedTransaction},
@@ -134,7 +135,8 @@ fn user_enrolment_and_certificate_take_two_commands() {
     );
 
     let holder = cluster.user("holder");
-    let public = keygen(&cluster, &cluster.directory.path().join("token"));
+    let made = minidlt_config::generate_key_of(KeyKind::Secp256k1).expect("a key");
+    let public = made.public_key.to_string();
     let at = holder.to_str().expect("UTF-8");
     let said = done(
         &cluster,

@@ -54,7 +54,7 @@ train --keys ed25519 --day --trades 10000
 train --keys ed25519 --day --trades 5000 --private
 train --keys ed25519 --duration 3s --moves --records-per-transaction 100
 train --keys ed25519 --duration 3s
-train --duration 2s --rate 100
+train --keys secp256k1 --duration 2s --rate 100
 "$profdata" merge --output "$counts/merged.profdata" "$counts"/*.profraw
 
 build -Cprofile-use="$counts/merged.profdata"

@@ -56,7 +56,8 @@ const cookieOf = async (page) =>
 describe("signing in", { skip }, () => {
   let browser, admin;
   before(async () => {
-    [browser] = await Promise.all([launch(), createNetwork()]);
+    // The users of the genesis get keys that a browser cannot hold.
+    [browser] = await Promise.all([launch(), createNetwork(undefined, ["--keys", "secp256k1"])]);
     admin = await openByLink(browser, ADMIN, "users");
   });
   afterEach(closeDevices);

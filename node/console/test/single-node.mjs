@@ -44,8 +44,8 @@ let node;
 export let log = "";
 
 /** Makes the network, with the record type `delivery`. `provider` are its settings, with the `secret` itself. */
-export async function createNetwork(provider) {
-  await minidlt("init", "--nodes", "1", "--dir", network, "--base-port", TEST_BASE_PORT);
+export async function createNetwork(provider, flags = []) {
+  await minidlt("init", "--nodes", "1", "--dir", network, "--base-port", TEST_BASE_PORT, ...flags);
   const { secret = "", ...settings } = provider ?? {};
   const secret_file = join(place, "secret");
   await writeFile(secret_file, secret, { mode: 0o600 });

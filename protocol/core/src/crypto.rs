@@ -158,8 +158,9 @@ impl<'a> Statement<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum KeyKind {
-    #[default]
     Secp256k1,
+    /// Users get this kind: it is the fastest, and Java and browsers have it.
+    #[default]
     Ed25519,
     P256,
 }

@@ -51,7 +51,8 @@ impl Cluster {
         let &Plan { nodes: count, consensus, keys, .. } = plan;
         let base_port = free_ports(count)?;
         let local = Local { nodes: count, consensus, base_port };
-        let network = Network { keys, ..Network::local(local).map_err(ClientError::from)? };
+        let network =
+            Network { keys: Some(keys), ..Network::local(local).map_err(ClientError::from)? };
         let mut cluster = Self::empty(notices)?;
         let directory = cluster.directory.clone();
         match &plan.program {

@@ -57,7 +57,7 @@ pub fn lay_out_applicant(
     let admin = network.users[0].name.clone();
     let at = format!("users/{admin}");
     let new_key = |path: &str| {
-        let key = generate_key_of(network.keys)?;
+        let key = generate_key_of(network.user_keys())?;
         staging.private(path, &key.pem).map(|()| key.public_key)
     };
     let (host, first_node) = match seat {

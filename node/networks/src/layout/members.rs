@@ -11,7 +11,7 @@ use minidlt_config::{
     user::{USER_FILE, UserFile},
 };
 use minidlt_protocol::{
-    crypto::PublicKey,
+    crypto::{KeyKind, PublicKey},
     genesis::GenesisError,
     types::{Identity, Name},
 };
@@ -124,7 +124,7 @@ impl Members<'_> {
         let text = [head, &yaml_serde::to_string(&config)?, end].concat();
         self.staging.public(&format!("{at}/{}", minidlt_config::NODE_FILE), text.as_bytes())?;
         self.write_certificate(at, &config.identity, &Purpose::Node { host: &node.host })?;
-        self.write_key(at, config.key)
+        self.write_key(at, config.key, self.network.node_keys())
     }
 
     fn write_user(&self, user: &NetworkUser) -> Result<PublicKey, LayoutError> {
@@ -140,7 +140,7 @@ impl Members<'_> {
         if self.authority(&user.organisation).is_some() {
             self.write_certificate(&at, &identity, &Purpose::User)?;
         }
-        self.write_key(&at, "user.key")
+        self.write_key(&at, "user.key", self.network.user_keys())
     }
 
     /// A user without gateways can still read, through any node. A hosted user gets the nodes of
@@ -160,8 +160,8 @@ impl Members<'_> {
         nodes.iter().map(url).collect()
     }
 
-    fn write_key(&self, at: &str, file: &str) -> Result<PublicKey, LayoutError> {
-        let key = generate_key_of(self.network.keys)?;
+    fn write_key(&self, at: &str, file: &str, kind: KeyKind) -> Result<PublicKey, LayoutError> {
+        let key = generate_key_of(kind)?;
         self.staging.private(&format!("{at}/{file}"), &key.pem)?;
         Ok(key.public_key)
     }

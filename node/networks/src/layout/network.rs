@@ -62,7 +62,7 @@ pub fn write_members(
         staging.private_directory(&at)?;
 
         if let Some(member) = network.hosted.get(organisation) {
-            let key = generate_key_of(network.keys)?;
+            let key = generate_key_of(network.user_keys())?;
             staging.private(&format!("{at}/{RECOVERY_KEY_FILE}"), &key.pem)?;
             entries.push(genesis::hosted_organisation(organisation, member, key.public_key, now()));
             continue;

@@ -25,9 +25,9 @@ pub struct Keygen {
     /// Write the key to this file, which must not exist
     #[arg(long, value_name = "FILE", default_value = "user.key")]
     out: PathBuf,
-    /// Key algorithm: secp256k1, ed25519 or p256
-    #[arg(long, value_name = "KIND", default_value_t)]
-    kind: KeyKind,
+    /// Key algorithm: secp256k1, ed25519 or p256 [default: ed25519, or p256 with --token]
+    #[arg(long, value_name = "KIND")]
+    kind: Option<KeyKind>,
     /// Encrypt the key with a passphrase, from the terminal or the file in MINIDLT_PASSPHRASE_FILE
     #[arg(long)]
     encrypt: bool,
@@ -72,7 +72,9 @@ impl Keygen {
 
     fn generate(&self) -> Result<(Vec<u8>, PublicKey), Failure> {
         if let Some(uri) = &self.token {
-            let key = token::generate(uri, self.out.parent().unwrap_or(Path::new("")), self.kind)
+            // With Ed25519, a token gets the whole transaction, and many take only short ones.
+            let kind = self.kind.unwrap_or(KeyKind::P256);
+            let key = token::generate(uri, self.out.parent().unwrap_or(Path::new("")), kind)
                 .map_err(Failure::usage)?;
             return Ok((format!("{uri}\n").into(), key));
         }
@@ -81,7 +83,7 @@ impl Keygen {
             .then(|| pkcs8::new_passphrase(None))
             .transpose()
             .map_err(Failure::usage)?;
-        let key = generate_key_of(self.kind).map_err(Failure::failed)?;
+        let key = generate_key_of(self.kind.unwrap_or_default()).map_err(Failure::failed)?;
         let pem = PKey::private_key_from_pem(&key.pem)
             .and_then(|key| pkcs8::encode(&key, passphrase.as_ref()));
         Ok((pem.map_err(Failure::failed)?, key.public_key))
@@ -110,8 +112,7 @@ mod tests {
         let parent = tempfile::tempdir().unwrap();
         let made = parent.path().join("users/clerk");
         let keygen = |out: &Path| {
-            Keygen { out: out.to_owned(), kind: KeyKind::default(), encrypt: false, token: None }
-                .run()
+            Keygen { out: out.to_owned(), kind: None, encrypt: false, token: None }.run()
         };
         keygen(&made.join("user.key")).unwrap_or_else(|failure| panic!("{failure}"));
         assert_eq!(fs::metadata(&made).unwrap().permissions().mode() & 0o777, PRIVATE_DIRECTORY);

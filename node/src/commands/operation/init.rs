@@ -73,9 +73,10 @@ pub struct Init {
     /// node starts 10 higher
     #[arg(long, value_name = "PORT", default_value_t = DEFAULT_BASE_PORT)]
     base_port: u16,
-    /// Signing key algorithm: secp256k1, ed25519 or p256
-    #[arg(long, value_name = "KIND", default_value_t)]
-    keys: KeyKind,
+    /// Signing key algorithm: secp256k1, ed25519 or p256 [default: ed25519 for users, secp256k1
+    /// for nodes]
+    #[arg(long, value_name = "KIND")]
+    keys: Option<KeyKind>,
     /// Initial rules version, 6 or later [default: from the network file, or the newest]
     #[arg(long, value_name = "VERSION", value_parser = known_rules)]
     rules: Option<RulesVersion>,

@@ -64,9 +64,10 @@ pub struct Join {
     /// Accept a reader that was added to a private type, such as order:Regulator; can be repeated
     #[arg(long, value_name = "TYPE:NAME", value_parser = type_entry, conflicts_with = "recovery_key")]
     accept_reader: Vec<TypeEntry>,
-    /// Signing key algorithm: secp256k1, ed25519 or p256
-    #[arg(long, value_name = "KIND", default_value_t)]
-    keys: KeyKind,
+    /// Signing key algorithm: secp256k1, ed25519 or p256 [default: ed25519 for users, secp256k1
+    /// for nodes]
+    #[arg(long, value_name = "KIND")]
+    keys: Option<KeyKind>,
     /// Host name or IP address at which your users and other nodes reach the node
     #[arg(
         long,

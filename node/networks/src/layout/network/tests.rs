@@ -220,7 +220,6 @@ fn init_keys_have_the_curves_that_tools_expect() {
     lay_out(&local(1), &dir).unwrap();
     let keys = [
         ("node0/node.key", Nid::SECP256K1),
-        ("users/admin/user.key", Nid::SECP256K1),
         ("node0/tls.key", Nid::X9_62_PRIME256V1),
         ("users/admin/tls.key", Nid::X9_62_PRIME256V1),
         ("organisations/Org01/ca.key", Nid::X9_62_PRIME256V1),
@@ -231,6 +230,9 @@ fn init_keys_have_the_curves_that_tools_expect() {
         let key = PKey::private_key_from_pem(&pem).unwrap();
         assert_eq!(key.ec_key().unwrap().group().curve_name(), Some(curve), "{path}");
     }
+    let users = PKey::private_key_from_pem(&fs::read(dir.join("users/admin/user.key")).unwrap());
+    assert_eq!(users.unwrap().id(), openssl::pkey::Id::ED25519);
+
     let bundle = Pkcs12::from_der(&fs::read(dir.join("users/admin/tls.p12")).unwrap()).unwrap();
     let bundle = bundle.parse2(P12_PASSWORD).unwrap();
     let certificate = X509::from_pem(&fs::read(dir.join("users/admin/tls.crt")).unwrap()).unwrap();

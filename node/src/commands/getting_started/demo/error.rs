@@ -28,6 +28,8 @@ pub enum DemoError {
         .0.command
     )]
     OtherConsensus(Site),
+    #[error("{0} holds a network with other keys; use another --dir or remove it")]
+    OtherKeys(Site),
     #[error("{0} holds a different network from the example's; use another --dir or remove it")]
     OtherExample(Site),
     #[error(
@@ -80,6 +82,7 @@ impl From<DemoError> for Failure {
             | DemoError::OtherSize { .. }
             | DemoError::Partial { .. }
             | DemoError::OtherExample(_)
+            | DemoError::OtherKeys(_)
             | DemoError::OtherConsensus(_) => Self::usage(error),
             DemoError::Port { .. }
             | DemoError::NoSubmitter(_)

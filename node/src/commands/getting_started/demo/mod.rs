@@ -45,7 +45,7 @@ use minidlt_networks::{
     layout::LayoutError,
     nodes::{log_of, name_of},
 };
-use minidlt_protocol::{limits::MAX_VALIDATORS, types::Hash, vote::ConsensusMode};
+use minidlt_protocol::{crypto::KeyKind, limits::MAX_VALIDATORS, types::Hash, vote::ConsensusMode};
 use thiserror::Error;
 
 use self::{
@@ -81,7 +81,7 @@ use crate::{
 /// directory contains only some of the network's nodes, specify how many.
 ///
 /// In a source checkout, `node/launch.sh 4` builds the program and runs this command in the
-/// directory `network`. It accepts the same flags, but submits records only with --data.
+/// directory `network`. It accepts most of these flags, and submits records only with --data.
 #[derive(Debug, clap::Args)]
 pub struct Demo {
     /// Number of nodes (1 to 100, one per organisation), or `stop` to stop a detached network
@@ -106,6 +106,10 @@ pub struct Demo {
     /// Consensus mode of a new network [default: bft]
     #[arg(long, value_name = "MODE")]
     consensus: Option<Consensus>,
+    /// Signing key algorithm of a new network: secp256k1, ed25519 or p256 [default: ed25519 for
+    /// users, secp256k1 for nodes]
+    #[arg(long, value_name = "KIND")]
+    keys: Option<KeyKind>,
     /// First port of a new network; each node is assigned ten [default: 3401]
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
@@ -176,8 +180,8 @@ impl Demo {
     }
 
     fn stop(&self) -> Result<(), Failure> {
-        let starts = self.consensus.is_some() || self.base_port.is_some() || self.detach;
-        if starts || self.data.is_some() || self.no_data {
+        let creates = self.consensus.is_some() || self.keys.is_some() || self.base_port.is_some();
+        if creates || self.detach || self.data.is_some() || self.no_data {
             return Err(Failure::usage(StopAlone));
         }
         self.site()?.stop();
@@ -210,6 +214,7 @@ impl Demo {
         RequestedNetwork {
             nodes,
             consensus: self.consensus.map(ConsensusMode::from),
+            keys: self.keys,
             base_port: self.base_port,
         }
     }
@@ -240,7 +245,7 @@ impl Demo {
             return Ok(());
         }
 
-        let RequestedNetwork { nodes, consensus, base_port } = self.wish();
+        let RequestedNetwork { nodes, consensus, keys, base_port } = self.wish();
         let base_port = base_port.unwrap_or(DEFAULT_BASE_PORT);
         let network = match self.folder() {
             Some(folder) => folder.network(consensus, base_port)?,
@@ -250,6 +255,7 @@ impl Demo {
                 base_port,
             })?,
         };
+        let network = Network { keys, ..network };
 
         check_free_for(&network)?;
         warn_of_leftovers(&self.dir);

@@ -9,7 +9,7 @@ use std::{
 use minidlt_actors::listen::listen;
 use minidlt_config::{Flags, load_genesis, network};
 use minidlt_networks::nodes::name_of;
-use minidlt_protocol::{registry::Role, vote::ConsensusMode};
+use minidlt_protocol::{crypto::KeyKind, registry::Role, vote::ConsensusMode};
 
 use super::{error::DemoError, site::Site};
 use crate::say::note;
@@ -22,6 +22,7 @@ pub const GENESIS_FILE: &str = "genesis.yaml";
 pub struct RequestedNetwork {
     pub nodes: Option<usize>,
     pub consensus: Option<ConsensusMode>,
+    pub keys: Option<KeyKind>,
     pub base_port: Option<u16>,
 }
 
@@ -54,6 +55,12 @@ pub fn read(site: &Site, wish: &RequestedNetwork) -> Result<Vec<Place>, DemoErro
     if wish.consensus.is_some_and(|asked| asked != genesis.consensus) {
         return Err(DemoError::OtherConsensus(site.clone()));
     }
+    if let Some(asked) = wish.keys
+        && genesis.users.iter().any(|user| user.public_key.kind() != asked)
+    {
+        return Err(DemoError::OtherKeys(site.clone()));
+    }
+
     let places: Vec<Place> = directories.into_iter().map(Place::read).collect::<Result<_, _>>()?;
     if let (Some(asked), Some(first)) = (wish.base_port, places.first())
         && asked != first.api.port()
@@ -194,6 +201,11 @@ mod tests {
                 .to_string()
                 .contains(" with another consensus; use another --dir ")
         );
+        let with = |keys| RequestedNetwork { keys: Some(keys), ..RequestedNetwork::default() };
+        assert_eq!(read(&site, &with(KeyKind::Ed25519)).unwrap().len(), 3);
+        let said = read(&site, &with(KeyKind::P256)).unwrap_err().to_string();
+        assert!(said.contains(" with other keys; use another --dir "), "{said}");
+
         fs::remove_dir_all(site.directory.join("node1")).unwrap();
         let said = read(&site, &RequestedNetwork::default()).unwrap_err().to_string();
         assert!(

@@ -30,6 +30,8 @@ all_tools() {
     command -v softhsm2-util >/dev/null || missing+=(softhsm2)
     command -v pkcs11-tool >/dev/null || missing+=(opensc)
     [ -e /usr/include/p11-kit-1/p11-kit/pkcs11.h ] || missing+=(libp11-kit-dev)
+    # Emulates other processors, for the backends of Ed25519.
+    command -v qemu-x86_64 >/dev/null || missing+=(qemu-user)
     command -v jq >/dev/null || missing+=(jq)
     command -v nft >/dev/null || missing+=(nftables)
     # A proxy, without its service, and host names that only it knows.

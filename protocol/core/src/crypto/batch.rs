@@ -1,6 +1,9 @@
 //! Checks many signatures together. For Ed25519 this takes a third of the time of as many checks,
 //! or less.
 
+#[cfg(test)]
+mod backends;
+
 use std::{collections::VecDeque, convert::Infallible};
 
 use ed25519_zebra::{Signature as EdSignature, VerificationKeyBytes, batch::Item, batch::Verifier};

@@ -100,5 +100,6 @@ pub fn check_effect(
     check_ca: CaCheck,
 ) -> Result<(), Refusal> {
     transaction.check_change(registry, now)?;
+    transaction.check_decimals_on_arrival(registry)?;
     check_ca(transaction, registry)
 }

@@ -144,18 +144,13 @@ fn odd_values_and_names_stop_no_mirror() {
 }
 
 fn decimal_texts_are_numbers(site: &Site) {
-    set_type(
-        site,
-        "bill",
-        None,
-        json!({
-            "amount": {"type": "string", "format": "decimal", "x-unit": "EUR"},
-            "code": {"type": "string"},
-        }),
-    );
+    // Only a record from before the format, or from before rules 7, can have a text that is no number.
+    set_type(site, "bill", None, json!({"code": {"type": "string"}}));
     let long = "1.00000000000000000001";
     let amounts = ["9.55", "100.00", "25.25", "-3", long, "007", "1e3", "1.", "1-2", ""];
     site.record("bill", amounts.iter().map(|text| json!({"amount": text, "code": text})).collect());
+    let amount = json!({"type": "string", "format": "decimal", "x-unit": "EUR"});
+    set_type(site, "bill", Some(0), json!({"amount": amount, "code": {"type": "string"}}));
     site.mirror_both();
     let sorted = format!("-3\n{long}\n9.55\n25.25\n100.00");
     site.both_give("select code from bill where amount is not null order by amount", &sorted);

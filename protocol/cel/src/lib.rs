@@ -33,7 +33,7 @@ pub use self::{
     failure::{CompileError, Failure, FailureKind, Operand},
     formula::{FormulaError, FormulaInputs, TargetField},
     parser::{MAX_RULE_BYTES, PatternCompiler},
-    shape::{PYDANTIC_DECIMAL, Shape},
+    shape::{Declared, PYDANTIC_DECIMAL, Shape},
     syntax::Pattern,
 };
 

@@ -52,6 +52,16 @@ pub struct Field {
     pub items: Option<usize>,
 }
 
+/// The one type that a schema gives to all values of a field.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Declared {
+    Boolean,
+    /// A number, or decimal text.
+    Number,
+    Date,
+    DateTime,
+}
+
 /// A field with its shape. `None` is untyped.
 #[derive(Clone, Copy, Default)]
 pub struct Place<'a>(Option<(&'a Shape, &'a Field)>);
@@ -71,6 +81,17 @@ impl<'a> Place<'a> {
 
     pub fn member(self, name: &str) -> Self {
         self.follow(|field| field.members.get(name).copied().or(field.other_members))
+    }
+
+    /// The member with this name, if the schema names it.
+    fn named(self, name: &str) -> Self {
+        self.follow(|field| field.members.get(name).copied())
+    }
+
+    /// The items of a list, or else the place itself.
+    fn or_items(self) -> Self {
+        let items = self.follow(|list| list.items);
+        if items.field().is_some() { items } else { self }
     }
 }
 
@@ -107,6 +128,38 @@ impl Shape {
             }
         });
         end.field().is_some()
+    }
+
+    /// Whether the schema names the value at these steps of a JSON pointer, which enters a list only
+    /// by a position.
+    pub fn declares_pointer(&self, steps: impl Iterator<Item = impl AsRef<str>>) -> bool {
+        let mut place = Place::root(self);
+        for step in steps {
+            let member = place.named(step.as_ref());
+            let is_position = member.field().is_none() && step.as_ref().parse::<usize>().is_ok();
+            place = if is_position { place.follow(|list| list.items) } else { member };
+        }
+        place.field().is_some()
+    }
+
+    /// Returns the type of a field that is named as in queries, such as `lines.price`. `None` if the
+    /// field may have plain text, or several types.
+    pub fn declared(&self, name: &str) -> Option<Declared> {
+        let root = Place::root(self);
+        let mut place = root.named(name);
+        if place.field().is_none() {
+            place = name.split('.').fold(root, |outer, step| outer.or_items().named(step));
+        }
+
+        let field = place.or_items().field()?;
+        let has_only_format = field.kinds == ANY & !TEXT;
+        match if has_only_format { field.format } else { field.kinds } {
+            BOOL => Some(Declared::Boolean),
+            NUMBER => Some(Declared::Number),
+            TIME if field.is_date => Some(Declared::Date),
+            TIME => Some(Declared::DateTime),
+            _ => None,
+        }
     }
 
     /// Returns the shape of the field at this path, or of its items if it is a list. In the result,

@@ -280,3 +280,8 @@ differences! { since SIXTH:
     /// A book can name its `unit`.
     has_units,
 }
+
+differences! { since SEVENTH:
+    /// New text with `format: decimal` must be a decimal number.
+    checks_decimals,
+}

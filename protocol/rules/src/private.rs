@@ -454,7 +454,14 @@ impl PrivateRecord {
         }
         let misfit =
             |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };
-        of.schema.check_exactly(std::slice::from_ref(&content.record)).map_err(misfit)
+        of.schema.check_exactly(std::slice::from_ref(&content.record)).map_err(misfit)?;
+
+        // No block and no audit judges a private record without a key, so this needs no version.
+        if self.keyed.is_none() {
+            let checked = of.schema.check_decimals(None, &content.record, None);
+            checked.map_err(|reason| misfit((0, reason)))?;
+        }
+        Ok(())
     }
 }
 

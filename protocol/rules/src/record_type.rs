@@ -119,7 +119,9 @@ impl Fit<'_> {
         if let Some(attachments) = self.private {
             fields_of(&content, attachments)?;
         }
-        let fits = self.schema.map_or(Ok(()), |schema| schema.check_exactly(&[content]));
-        fits.map_err(|(_, misfit)| misfit.into())
+
+        let Some(schema) = self.schema else { return Ok(()) };
+        schema.check_exactly(std::slice::from_ref(&content)).map_err(|(_, misfit)| misfit)?;
+        Ok(schema.check_decimals(None, &content, None)?)
     }
 }

@@ -24,7 +24,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use minidlt_cel::Shape;
+use minidlt_cel::{Declared, Shape};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::Value;
@@ -213,6 +213,11 @@ impl Schema {
         self.0.shape.get_or_init(|| Shape::of(&self.0.content.to_json().unwrap_or_default()))
     }
 
+    /// The type of a field that is named as in queries, unless it may have plain text.
+    pub fn declared(&self, field: &str) -> Option<Declared> {
+        self.shape().declared(field)
+    }
+
     /// The looks that were charged for compiling it, by version 4 of the rules or a later one.
     pub fn compile_cost(&self) -> u64 {
         self.0.compile_cost
@@ -267,6 +272,31 @@ impl Schema {
     /// Checks the records of one transaction like [`Self::check`], but applies all bounds exactly.
     pub fn check_exactly(&self, records: &[Content]) -> Result<(), (usize, SchemaMismatch)> {
         self.check_with(true, records)
+    }
+
+    /// Whether a part of it has `format: decimal`.
+    pub(crate) fn has_decimals(&self) -> bool {
+        matches!(&self.0.engine, Engine::Extended(extended, _) if extended.has_decimals)
+    }
+
+    /// Checks the new texts with `format: decimal` in a content, or `only` in these top-level
+    /// fields. `before` is the content that it replaces. The content must have passed the rest of
+    /// the schema, which bounds the cost.
+    pub(crate) fn check_decimals(
+        &self,
+        before: Option<&Content>,
+        content: &Content,
+        only: Option<&[&str]>,
+    ) -> Result<(), SchemaMismatch> {
+        let extended = match &self.0.engine {
+            Engine::Extended(extended, _) if extended.has_decimals => extended,
+            _ => return Ok(()),
+        };
+
+        let before =
+            before.map(Content::in_place).transpose().map_err(SchemaMismatch::unreadable)?;
+        let record = content.in_place().map_err(SchemaMismatch::unreadable)?;
+        extended.check_decimals(before, record, only)
     }
 
     /// Checks only these top-level fields of a content, for a record that may no longer fit the

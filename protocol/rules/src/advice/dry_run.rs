@@ -11,6 +11,7 @@ use crate::{
     edits::{Candidate, Demand, Derivation, Targets},
     keyed::{Edit, EditRefusal, RecordId, Reference, check_parties, references},
 };
+use minidlt_core::types::RulesVersion;
 
 /// An edit that has passed the checks that need no state.
 struct PrecheckedEdit<'e> {
@@ -66,6 +67,7 @@ impl<T: Revisions> ComparisonContext<'_, T> {
         {
             derivation.check_size()?;
             candidate.check_schema(self.registry.rules).map_err(EditRefusal::Schema)?;
+            candidate.check_decimals(RulesVersion::LATEST).map_err(EditRefusal::Schema)?;
             check_parties(self.rules(), content, self.registry)?;
         }
 

@@ -194,6 +194,19 @@ impl<'a> Candidate<'a> {
         self.step_fit().cloned().unwrap_or(whole.map_err(|(_, mismatch)| mismatch))
     }
 
+    /// Checks its new texts with `format: decimal`, after the rest of the schema. What is not signed
+    /// yet is checked by the latest rules, so that clients refuse such text under any.
+    pub fn check_decimals(&self, rules: RulesVersion) -> Result<(), SchemaMismatch> {
+        let is_cancellation = self.scope == Scope::OnlyAlways;
+        if !rules.checks_decimals() || is_cancellation {
+            return Ok(());
+        }
+
+        // Only the fields of a pure step are known to fit.
+        let only = Some(self.step_fields.as_slice()).filter(|fields| !fields.is_empty());
+        self.of.schema.check_decimals(self.before, self.content, only)
+    }
+
     /// The fuel that it would have in a transaction by itself.
     pub fn fuel(&self) -> u64 {
         let contents = self.before.into_iter().chain([self.content]);
@@ -369,6 +382,7 @@ impl RecordType {
             candidate = candidate.replacing(replaced, &Difference::between(before, Some(content)));
         }
         candidate.check_schema(RulesVersion::LATEST)?;
+        candidate.check_decimals(RulesVersion::LATEST)?;
         candidate.run(|uses| uses.refs.is_empty(), &Targets::default(), now, &mut candidate.fuel())
     }
 }

@@ -60,6 +60,7 @@ impl Origin<'_> {
         if let Some(candidate) = Candidate::of_edit(&derivation) {
             if edit.content.is_some() {
                 candidate.check_schema(registry.rules).map_err(EditRefusal::Schema)?;
+                candidate.check_decimals(registry.rules).map_err(EditRefusal::Schema)?;
             }
             candidate
                 .run(|uses| !needs_ledger(uses), &Targets::default(), self.created, fuel)

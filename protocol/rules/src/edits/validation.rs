@@ -72,6 +72,7 @@ impl Validation<'_> {
         // A wrong field may also fail the consent. The schema and the checks describe it better, so
         // their refusals come first.
         self.check_schemas(&plan, &candidates)?;
+        self.check_decimals(&plan, &candidates)?;
         self.run_checks(&plan, &candidates)?;
         let consent = consent?;
 
@@ -105,6 +106,19 @@ impl Validation<'_> {
         // or may not have run.
         let others = candidates.iter().filter(|edit| edit.candidate.step_fit().is_none());
         check_whole_contents(plan, others)
+    }
+
+    fn check_decimals(
+        &self,
+        plan: &Plan,
+        candidates: &[EditCandidate<'_>],
+    ) -> Result<(), EditRefused> {
+        for EditCandidate { position, candidate } in candidates {
+            candidate
+                .check_decimals(self.registry.rules)
+                .map_err(|mismatch| refusal(plan, *position, mismatch))?;
+        }
+        Ok(())
     }
 
     /// Runs the checks that need no ledger: first for the edits, and then for the cancellations

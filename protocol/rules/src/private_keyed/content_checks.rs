@@ -62,6 +62,11 @@ impl<R: StateReader + ?Sized> ContentChecks<'_, '_, R> {
         if from.edit.content.is_some() && private.may_be_step(version, holdings.registry.rules) {
             candidate.check_schema(holdings.registry.rules).map_err(EditRefusal::Schema)?;
         }
+        // A joining holder lacks the replaced content, so it cannot tell which texts are new.
+        if !private.joining.contains(holdings.own) {
+            candidate.check_decimals(holdings.registry.rules).map_err(EditRefusal::Schema)?;
+        }
+
         let allowance = if holdings.occasion == Occasion::Audit { FLOAT_GROWTH } else { 1 };
         let mut fuel = (candidate.fuel() * allowance).min(self.pool);
         self.pool -= fuel;

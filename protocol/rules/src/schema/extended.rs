@@ -17,6 +17,7 @@ mod compile;
 mod cost;
 mod datum;
 mod decimal;
+mod decimal_texts;
 mod fault;
 mod flaws;
 mod format;
@@ -33,7 +34,7 @@ pub use self::{
     cost::MAX_NESTED_SCHEMAS,
     pattern::{MAX_PATTERN_BYTES, with_patterns},
 };
-use self::{datum::Datum, flaws::Flaws, part::Part};
+use self::{datum::Datum, decimal_texts::DecimalTexts, flaws::Flaws, part::Part};
 use super::{SchemaError, SchemaMismatch, cost::ValidationCost, pattern::PatternCompiler};
 
 /// A compiled extended schema.
@@ -43,6 +44,8 @@ pub struct ExtendedSchema {
     pub cost: ValidationCost,
     /// Whether a part asks which members or items others have evaluated.
     has_unevaluated: bool,
+    /// Whether a part has `format: decimal`.
+    pub has_decimals: bool,
 }
 
 impl ExtendedSchema {
@@ -50,22 +53,49 @@ impl ExtendedSchema {
         let mut flaws = Flaws::default();
         let (parts, places) = compile::parts(schema, patterns, &mut flaws);
         match cost::of(&parts, &places, &mut flaws) {
-            Some(cost) if flaws.is_empty() => {
-                Ok(Self { cost, has_unevaluated: parts.iter().any(Part::has_unevaluated), parts })
-            }
+            Some(cost) if flaws.is_empty() => Ok(Self {
+                cost,
+                has_unevaluated: parts.iter().any(Part::has_unevaluated),
+                has_decimals: parts.iter().any(|part| part.is_decimal),
+                parts,
+            }),
             _ => Err(SchemaError::Invalid(flaws.to_string())),
         }
     }
 
     pub fn fits(&self, record: Json<'_>) -> bool {
-        check::faults(&self.parts, self.has_unevaluated, &Datum::read(&mut record.cursor()), None)
-            .is_empty()
+        let record = Datum::read(&mut record.cursor());
+        check::faults(&self.parts, self.has_unevaluated, &record, None, None).is_empty()
     }
 
     /// Checks a record, or `only` these members of it.
     pub fn check(&self, record: Json<'_>, only: Option<&[&str]>) -> Result<(), SchemaMismatch> {
+        self.check_datum(&Datum::read(&mut record.cursor()), only, None)
+    }
+
+    /// Checks as [`Self::check`] does, and also applies `format: decimal` to the texts that the
+    /// record does not keep from `before`.
+    pub fn check_decimals(
+        &self,
+        before: Option<Json<'_>>,
+        record: Json<'_>,
+        only: Option<&[&str]>,
+    ) -> Result<(), SchemaMismatch> {
         let record = Datum::read(&mut record.cursor());
-        let faults = check::faults(&self.parts, self.has_unevaluated, &record, only);
-        if faults.is_empty() { Ok(()) } else { Err(faults.explain(&self.parts, &record)) }
+        let strict = self.check_datum(&record, only, Some(&DecimalTexts::default()));
+        let Some(before) = before.filter(|_| strict.is_err()) else { return strict };
+
+        let decimals = DecimalTexts::keeping(&Datum::read(&mut before.cursor()), &record);
+        self.check_datum(&record, only, Some(&decimals))
+    }
+
+    fn check_datum(
+        &self,
+        record: &Datum<'_>,
+        only: Option<&[&str]>,
+        decimals: Option<&DecimalTexts>,
+    ) -> Result<(), SchemaMismatch> {
+        let faults = check::faults(&self.parts, self.has_unevaluated, record, only, decimals);
+        if faults.is_empty() { Ok(()) } else { Err(faults.explain(&self.parts, record)) }
     }
 }

@@ -7,10 +7,10 @@
 use super::{Effect, Refusal, Transaction, without_key};
 use crate::{
     edits::{Candidate, NO_DEADLINE, Targets},
-    record_type::{Schema, TypeRefused},
+    record_type::{Schema, SchemaMismatch, TypeRefused},
     registry::Registry,
 };
-use minidlt_core::types::Timestamp;
+use minidlt_core::{content::Content, types::Timestamp};
 
 /// What the records were found to fit.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,7 +32,8 @@ impl Transaction {
         let rules = registry.rules;
         let schema = of.schema.clone();
         let revision = of.has_checks().then_some(of.revision);
-        let is_judged_alike = self.fits_by == rules || schema.check_bounds().is_ok();
+        let is_judged_alike =
+            self.fits_by == rules || (schema.check_bounds().is_ok() && !schema.has_decimals());
         if is_judged_alike
             && self.fits.as_ref().is_some_and(|it| it.schema == schema && it.revision == revision)
         {
@@ -49,6 +50,9 @@ impl Transaction {
             schema.check_exactly(&contents)
         };
         fit.map_err(misfit)?;
+        if rules.checks_decimals() {
+            check_decimals(&schema, &contents).map_err(misfit)?;
+        }
         for (at, content) in contents.iter().enumerate().filter(|_| revision.is_some()) {
             let held = Candidate::new(of, content).run(
                 |_| true,
@@ -59,6 +63,20 @@ impl Transaction {
             deadline = deadline.min(held.map_err(|reason| misfit((at, reason)))?);
         }
         Ok(Some(KnownFit { schema, revision, deadline }))
+    }
+
+    /// Refuses a bad decimal under rules whose blocks take it. This is a check on arrival only,
+    /// because libraries send records without a key unchecked.
+    pub fn check_decimals_on_arrival(&self, registry: &Registry) -> Result<(), Refusal> {
+        let Effect::Records { record_type: Some(name), .. } = &self.effect else { return Ok(()) };
+        let schema = &without_key(name, registry)?.schema;
+        if registry.rules.checks_decimals() || !schema.has_decimals() {
+            return Ok(());
+        }
+
+        check_decimals(schema, &self.contents()?).map_err(|(record, reason)| {
+            TypeRefused::SchemaMismatch { name: name.clone(), record, reason }.into()
+        })
     }
 
     /// Checks that the records fit their type, and that their checks still hold at `now`.
@@ -75,4 +93,12 @@ impl Transaction {
     pub fn deadline(&self) -> Timestamp {
         self.fits.as_ref().map_or(self.expires, |fit| fit.deadline.min(self.expires))
     }
+}
+
+/// Returns the position of the first record with a bad decimal, and the reason.
+fn check_decimals(schema: &Schema, contents: &[Content]) -> Result<(), (usize, SchemaMismatch)> {
+    for (at, content) in contents.iter().enumerate() {
+        schema.check_decimals(None, content, None).map_err(|reason| (at, reason))?;
+    }
+    Ok(())
 }

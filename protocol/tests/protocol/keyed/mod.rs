@@ -4,6 +4,7 @@ mod batches;
 mod checks;
 mod consent;
 mod consortium;
+mod decimals;
 mod execution;
 mod links;
 mod private;

@@ -5,7 +5,7 @@
 mod amount;
 mod formats;
 
-pub use minidlt_cel::PYDANTIC_DECIMAL;
+pub use minidlt_cel::{Declared, PYDANTIC_DECIMAL};
 
 pub use self::{
     amount::{Amount, MAX_AMOUNT_BYTES},

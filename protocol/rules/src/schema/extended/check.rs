@@ -6,20 +6,27 @@ use std::collections::BTreeMap;
 use super::{
     assertion::Assertion,
     datum::Datum,
+    decimal_texts::DecimalTexts,
     fault::{Alternatives, Cause, Faults},
     part::{Applicator, Members, Part, PartId},
 };
 
 /// Returns the faults of a record, or only of the members listed in `only`. Empty if the record
-/// fits.
+/// fits. Without `decimals`, `format: decimal` is an annotation.
 pub fn faults<'a>(
     parts: &'a [Part],
     has_unevaluated: bool,
     record: &'a Datum<'a>,
     only: Option<&[&str]>,
+    decimals: Option<&'a DecimalTexts>,
 ) -> Faults<'a> {
-    let mut check =
-        Check { parts, has_unevaluated, known: BTreeMap::new(), repeats: BTreeMap::new() };
+    let mut check = Check {
+        parts,
+        has_unevaluated,
+        decimals,
+        known: BTreeMap::new(),
+        repeats: BTreeMap::new(),
+    };
     match only {
         None => check.part(0, record).faults,
         Some(names) => check.fields(0, (record, names), &mut BTreeMap::new()),
@@ -30,6 +37,7 @@ pub fn faults<'a>(
 struct Check<'a> {
     parts: &'a [Part],
     has_unevaluated: bool,
+    decimals: Option<&'a DecimalTexts>,
     /// The cached outcomes of parts that are used in several places.
     known: BTreeMap<(usize, PartId), Outcome<'a>>,
     /// For each list that was checked for `uniqueItems`, the positions of two equal items, if any.
@@ -149,6 +157,10 @@ impl<'a> Check<'a> {
             if matches!(assertion, Assertion::Type(_)) {
                 return false;
             }
+        }
+
+        if part.is_decimal && self.decimals.is_some_and(|decimals| !decimals.allows(value)) {
+            faults.add(value, Cause::Decimal);
         }
 
         if part.has_unique_items

@@ -138,7 +138,8 @@ impl<'a> Compiler<'a> {
     /// Compiles the keywords of one schema object into a part.
     fn keywords(&mut self, keywords: &'a Map<String, Value>, place: &str, base: &str) -> Part {
         let has_unique_items = keywords.get("uniqueItems") == Some(&Value::Bool(true));
-        let mut part = Part { has_unique_items, ..Part::default() };
+        let is_decimal = keywords.get("format").is_some_and(|format| format == "decimal");
+        let mut part = Part { has_unique_items, is_decimal, ..Part::default() };
         let mut siblings = Siblings::default();
 
         for (name, value) in keywords {

@@ -38,6 +38,8 @@ pub enum Cause<'a> {
     /// These two alternatives of `oneOf` fit.
     Ambiguous(usize, usize),
     Not,
+    /// The text has `format: decimal`, and is no decimal number.
+    Decimal,
     /// The allowed and the actual number of items that fit `contains`.
     Contains(&'a Range, usize),
     /// These two items are equal.
@@ -192,6 +194,7 @@ impl Fault<'_> {
                 format!("oneOf failed, subschemas {first}, {second} matched")
             }
             Cause::Missing(name) => format!("missing property '{name}'"),
+            Cause::Decimal => format!("{} is not a valid decimal, such as -1250.00", self.value),
             Cause::Not => "it fits the schema of 'not'".into(),
             Cause::Contains(range, count) => {
                 format!(

@@ -1,5 +1,5 @@
 //! The formats that are checked. All are ASCII, and each is read in linear time. Other formats are
-//! annotations.
+//! annotations, except `decimal`: see `decimal_texts`.
 
 use super::uri::{self, Uri};
 

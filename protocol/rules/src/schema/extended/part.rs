@@ -17,6 +17,8 @@ pub struct Part {
     /// Those for unevaluated members and items come last.
     pub applicators: Vec<Applicator>,
     pub has_unique_items: bool,
+    /// Whether it has `format: decimal`. That is no assertion, because it depends on the rules.
+    pub is_decimal: bool,
     /// Its title and description.
     pub told: Option<String>,
     /// Whether several ways lead to it, so that it may meet a value twice.

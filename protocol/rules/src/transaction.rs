@@ -35,6 +35,7 @@
 //! | [`revise`] | its edits of records with a key |
 //! | [`roles`] | the roles and policies that it brings |
 //! | [`schema`] | the schema that it sets |
+//! | [`pointers`] | whether the pointers in the types that it sets can find a party |
 //! | [`withdrawals`] | which of its signatures were withdrawn |
 //! | [`refusal`] | why it is refused |
 //! | [`readable`] | what it does, as JSON for people |
@@ -47,6 +48,7 @@ mod effect;
 mod endorsements;
 mod kind;
 mod permission;
+mod pointers;
 mod private;
 mod readable;
 mod records;

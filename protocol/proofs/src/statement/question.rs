@@ -10,7 +10,12 @@ use serde::Deserialize;
 
 use super::{BalanceSummary, Entry, Subject, Summary};
 use minidlt_core::types::{Name, Timestamp};
-use minidlt_rules::{books::Control, day::Day, keyed::key_of, registry::KeyRules};
+use minidlt_rules::{
+    books::Control,
+    day::Day,
+    keyed::{key_of, split_owner},
+    registry::KeyRules,
+};
 
 /// What a client asked a node to prove.
 #[derive(Debug, Deserialize)]
@@ -140,7 +145,7 @@ impl RecordQuestion {
 
 /// Returns whether `name` is `key`, alone or followed by `@OWNER`.
 fn has_key(name: &str, key: &str) -> bool {
-    name == key || name.rsplit_once('@').is_some_and(|(prefix, _owner)| prefix == key)
+    name == key || split_owner(name).is_some_and(|(prefix, _owner)| prefix == key)
 }
 
 /// Asks for a balance, a credit limit or the number of freezes.

@@ -10,7 +10,7 @@ use crate::{
     edits::Targets,
     keyed::{
         Document, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Revision,
-        TypeVersion, keyed_type, references, split_name,
+        TypeVersion, check_key, keyed_type, references, split_name,
     },
     private::PrivateRefused,
     private_keyed::{
@@ -178,6 +178,41 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             }
             None => Ok(None),
         }
+    }
+
+    /// Returns the record of `own` whose key is all of `name`, if the name also reads as
+    /// `KEY@OWNER`. Such a name has two readings. Keys of other organisations do not count, or
+    /// anybody could make a whole name useless.
+    pub fn other_reading(
+        &self,
+        record_type: &Name,
+        name: &str,
+        own: &Name,
+    ) -> Result<Option<RecordId>, HoldingsError> {
+        let Ok((_, rules)) = keyed_type(record_type, self.registry) else { return Ok(None) };
+        let (_, owner) = split_name(name, rules, self.registry);
+        if owner.is_none() || check_key(name).is_err() {
+            return Ok(None);
+        }
+
+        let id = RecordId::new(record_type, rules, name.into(), own);
+        if self.public().standing(&id)?.is_some_and(|(_, is_cancelled)| !is_cancelled) {
+            return Ok(Some(id));
+        }
+        if self.private.is_none()
+            || !may_have_private(self.reader, self.registry, record_type, own)?
+        {
+            return Ok(None);
+        }
+
+        let namesakes = match self.namesakes(&id) {
+            // A lost content must not make all other records unreadable by their whole names.
+            Err(HoldingsError::Refused(PrivateRefused::NotHere)) => return Ok(None),
+            found => found?,
+        };
+        let is_open =
+            namesakes.iter().any(|held| held.id == id && held.last.standing == Standing::Active);
+        Ok(is_open.then_some(id))
     }
 
     /// Finds the record that a name means to the organisation `own`. A bare key means its own record,

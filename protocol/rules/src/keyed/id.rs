@@ -99,6 +99,13 @@ impl fmt::Display for RecordId {
     }
 }
 
+/// Reads a name as `KEY@OWNER`, if it has that form. A key may have an `@` of its own, so a name
+/// that a user has written means this only if the owner is a member: see `split_name`.
+pub fn split_owner(name: &str) -> Option<(&str, Name)> {
+    let (key, owner) = name.rsplit_once('@')?;
+    Some((key, owner.parse().ok()?))
+}
+
 /// The key of a content, or the field that is at fault.
 pub fn key_of<'a>(rules: &'a KeyRules, content: Json<'_>) -> Result<String, (&'a str, KeyError)> {
     let mut key = String::new();

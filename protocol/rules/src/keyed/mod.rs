@@ -47,7 +47,7 @@ pub use self::{
     changes::{FieldChange, changes, is_same, whole},
     edit::{Edit, EditConsent, Edits, RecordConsent, keyed_type},
     entry::{digest, entry_of},
-    id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
+    id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of, split_owner},
     links::{EarlierLinks, MAX_LINKS, Reference, references},
     refusal::{EditRefusal, EditRefused},
     revision::{Document, Moment, Revision},

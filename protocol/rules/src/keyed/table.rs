@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::{
     entry::Entry,
-    id::RecordId,
+    id::{RecordId, split_owner},
     revision::{Moment, Revision},
 };
 use crate::registry::{KeyRules, Registry};
@@ -253,10 +253,12 @@ pub fn split_name<'a>(
     rules: &KeyRules,
     registry: &Registry,
 ) -> (&'a str, Option<Name>) {
-    let parts = name.rsplit_once('@').filter(|_| !rules.common);
-    let parts = parts.and_then(|(key, owner)| Some((key, owner.parse::<Name>().ok()?)));
-    let parts = parts.filter(|(_, owner)| registry.organisations.contains_key(owner));
-    parts.map_or((name, None), |(key, owner)| (key, Some(owner)))
+    match split_owner(name) {
+        Some((key, owner)) if !rules.common && registry.organisations.contains_key(&owner) => {
+            (key, Some(owner))
+        }
+        _ => (name, None),
+    }
 }
 
 fn decode(id: &RecordId, bytes: &[u8]) -> Result<Entry, StateError> {

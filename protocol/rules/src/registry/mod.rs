@@ -52,7 +52,10 @@ pub use self::{
         MAX_TYPE_LIST, States, Step,
     },
     members::{FormerKey, Hosting, MemberStatus, Node, Organisation, User},
-    moves::{MAX_RECORD_MOVES, MAX_TYPE_MOVES, Move, Phase, organisation_of, text_or_number},
+    moves::{
+        MAX_RECORD_MOVES, MAX_TYPE_MOVES, Move, Phase, organisation_of, pointer_steps,
+        text_or_number,
+    },
     policy::{Policy, PolicyContext, PolicyError},
     privacy::Privacy,
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
@@ -72,7 +75,7 @@ pub use self::{
 };
 pub(crate) use self::{
     check::{VALUES_HIDDEN, check_message, without_values},
-    moves::{pointer_steps, points_into},
+    moves::points_into,
     policy::party_at,
     terms::outer_field,
     type_checks::{Ambiguities, NewChecks, TypeChecks},

@@ -169,7 +169,7 @@ impl Move {
 }
 
 /// The names in a JSON pointer. None in a constant.
-pub(crate) fn pointer_steps(value: &str) -> impl Iterator<Item = Cow<'_, str>> {
+pub fn pointer_steps(value: &str) -> impl Iterator<Item = Cow<'_, str>> {
     let mut rest = value;
     iter::from_fn(move || {
         let steps = rest.strip_prefix('/')?;

@@ -125,6 +125,7 @@ impl Transaction {
             Schema::compile_by(&set.schema, RulesVersion::LATEST).map_err(ChangeRefused::from)?;
         }
         self.check_refs(registry)?;
+        self.check_pointers(registry)?;
         let has_too_many =
             |content: &Content| content.in_place().is_ok_and(|json| json.objects() > MAX_OBJECTS);
         if let Effect::Records { record_type: Some(_), records } = &self.effect

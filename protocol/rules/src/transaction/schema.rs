@@ -18,7 +18,7 @@ use crate::{
 use minidlt_core::types::{Name, RulesVersion};
 
 impl Transaction {
-    fn types_set(&self) -> &[SetRecordType] {
+    pub(super) fn types_set(&self) -> &[SetRecordType] {
         if let Effect::Change(change) = &self.effect { change.types_set() } else { &[] }
     }
 
@@ -179,6 +179,6 @@ fn current_schema<'a>(set: &SetRecordType, registry: &'a Registry) -> Option<&'a
     registry.record_types.get(&set.name).map(|now| now.schema.content())
 }
 
-fn shape_of(set: &SetRecordType) -> Shape {
+pub(super) fn shape_of(set: &SetRecordType) -> Shape {
     Shape::of(&set.schema.to_json().unwrap_or_default())
 }

@@ -95,7 +95,7 @@ fn order(fields: Value) -> Edit {
     create("order", content(fields))
 }
 
-fn setting(food: &Food, of: &str, change: impl FnOnce(&mut Value)) -> Operation {
+pub fn setting(food: &Food, of: &str, change: impl FnOnce(&mut Value)) -> Operation {
     let mut set =
         json!(SetRecordType::of(name(of), food.ledger.registry.record_types[&name(of)].clone()));
     change(&mut set);

@@ -7,6 +7,7 @@ mod consortium;
 mod decimals;
 mod execution;
 mod links;
+mod names;
 mod private;
 mod private_checks;
 mod private_types;

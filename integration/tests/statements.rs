@@ -91,7 +91,8 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
     let height = cluster.wait_agreed();
     until("it has pruned", || cluster.metric(0, "minidlt_pruned_height") >= height as f64);
     let both = format!(
-        "minidlt statement --type trade --until {end} --disclose price --out first $trader
+        "rm -f first second none
+        minidlt statement --type trade --until {end} --disclose price --out first $trader
         minidlt statement --type trade --since {end} --out second $trader
         minidlt statement --type trade --organisation Org03 --out none $trader
         $verify second none first"
@@ -170,6 +171,7 @@ fn histories_are_made_by_key(cluster: &Cluster) {
             echo "{\"number\": \"L-${#holders}\", \"kg\": 500}" > lot.json
             minidlt submit lot.json --type lot --wait $holders $trader
             minidlt record set lot "L-${#holders}" kg=480 $holders $trader
+            rm -f lot.statement
             minidlt statement --type lot --key "L-${#holders}" $holders --out lot.statement $trader
             $verify lot.statement --show
         done"#;

@@ -66,18 +66,22 @@ fn month_is_listed_closed_and_proven_by_value_date() {
         &["change,freezes", "notice freeze@Org01,1,1,1"],
     );
     run(&format!("{history} --control limit"), 2, &["--asset"]);
-    let prove = "balance proof clearing --account Org01/a --asset EUR --out proof";
-    run(&format!("{prove} --control limit"), 0, &["Org01/a had a credit limit of 5,000 of EUR"]);
+    let prove = "balance proof clearing --account Org01/a --asset EUR";
+    run(
+        &format!("{prove} --control limit --out limit"),
+        0,
+        &["Org01/a had a credit limit of 5,000 of EUR"],
+    );
 
     let november = |line: &str, code, parts: &[&str]| {
         run(&format!("{line} --value-date 2020-11-30"), code, parts)
     };
     november(list, 0, &["Org01/a,EUR,-749.50", "are not final"]);
-    november(prove, 0, &["had -749.5 of EUR", "(not final)"]);
+    november(&format!("{prove} --out open"), 0, &["had -749.5 of EUR", "(not final)"]);
     run("book close clearing --through 2999-01-01", 1, &["has not ended"]);
     run("book close clearing --through 2020-11-30", 0, &["closed in block"]);
     november(
-        &format!("{prove} --since 2020-11-01"),
+        &format!("{prove} --since 2020-11-01 --out proof"),
         0,
         &["(final: closed through 2020-11-30", "then 1 movement"],
     );

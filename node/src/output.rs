@@ -2,7 +2,10 @@
 
 use std::{fs::File, io, os::fd::AsFd as _, path::Path, time::Duration};
 
-use minidlt_client::{ClientError, files::write_atomic};
+use minidlt_client::{
+    ClientError,
+    files::{check_new, write_atomic, write_private},
+};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use tokio::time::sleep;
 
@@ -28,9 +31,16 @@ pub async fn nobody_reads() {
     }
 }
 
-/// Writes a file that the user has named, atomically.
+/// Writes a file with nothing private in it, atomically.
 pub fn write_file(path: &Path, content: impl AsRef<[u8]>) -> Result<(), ClientError> {
     write_atomic(path, content, to_device)
+}
+
+/// Writes a proof that may show private content. Only its owner can read it, and it replaces no
+/// file.
+pub fn write_private_proof(path: &Path, content: impl AsRef<[u8]>) -> Result<(), ClientError> {
+    check_new(path)?;
+    write_private(path, content, to_device)
 }
 
 /// Writes to a device, a pipe or a link. A terminal gets the content escaped.

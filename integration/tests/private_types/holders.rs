@@ -1,6 +1,6 @@
 //! Who gets a record, and what they can do with it.
 
-use std::fs;
+use std::{fs, os::unix::fs::MetadataExt as _};
 
 use minidlt_integration::{Memory, checker};
 use serde_json::json;
@@ -25,12 +25,18 @@ fn rows_go_to_their_own_parties() {
     market.fails(BANK, "record show invoice A", 1, &["there is no"]);
     market.run(BUYER, "record proof invoice C --disclose note --out proof.json", &[]);
     market.verifies("proof.json", &["revision 1 of invoice C@Org01 is the current one", "paid"]);
+    market.fails(BUYER, "record proof invoice A --out proof.json", 2, &["already exists"]);
     market.run(
         BUYER,
         &format!("receipt {} --disclose note --out receipt.json", market.private_id("C")),
         &[],
     );
     assert!(!market.verifies("receipt.json", &["\"paid\""]).contains("\"open\""));
+    market.run(BUYER, "record list invoice --out invoices.xlsx", &[]);
+    for file in ["proof.json", "receipt.json", "invoices.xlsx"] {
+        let found = market.0.directory.path().join(file).metadata().expect("a file");
+        assert_eq!(found.mode() & 0o777, 0o600, "{file}");
+    }
     checker::check(&mut market.0, &Memory::default());
 }
 

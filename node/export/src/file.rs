@@ -10,18 +10,18 @@
 //! A page is appended to `FILE.part` and synced, then `FILE.part.json` is replaced. Bytes after the
 //! valid length belong to a page that was interrupted, and are cut off. So there are neither gaps
 //! nor repetitions. `FILE` never replaces another file, not even one that was created during the
-//! export.
+//! export. Only its owner can read it.
 
 use std::{
-    fs::{self, File, Permissions, TryLockError},
+    fs::{self, File, TryLockError},
     io::{self, BufRead as _, BufReader, Seek as _, SeekFrom, Write as _},
-    os::unix::fs::{MetadataExt as _, PermissionsExt as _},
+    os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
 };
 
 use minidlt_client_base::{
     ClientError,
-    files::{in_place, read, rename_if_free, write_atomic},
+    files::{in_place, open_private, read, rename_if_free, write_atomic},
 };
 use minidlt_config::sync_parent;
 use minidlt_import::workbook::{self, Column};
@@ -148,8 +148,7 @@ impl Part {
         }
 
         let state = earlier.clone().map_or_else(|| asked(None).map(State::begin), Ok)?;
-        let file = File::options().create(true).truncate(false).read(true).write(true).open(&path);
-        let mut file = file.map_err(failed(&path, "be opened"))?;
+        let mut file = open_private(&path).map_err(failed(&path, "be opened"))?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => return Err(FileError::Busy(out.into()).into()),
@@ -182,9 +181,6 @@ impl Part {
         last: Hash,
     ) -> Result<(), ExportError> {
         let path = part(&self.out);
-        if self.state.private > 0 {
-            only_for_owner(&self.file);
-        }
         self.file
             .write_all(text)
             .and_then(|()| self.file.sync_data())
@@ -217,10 +213,8 @@ impl Part {
         let complete = complete(&self.out, self.state.asked.format);
         if complete != path {
             let made = File::open(&path).and_then(|rows| {
-                let workbook = File::create(&complete)?;
-                if self.state.private > 0 {
-                    only_for_owner(&workbook);
-                }
+                let workbook = open_private(&complete)?;
+                workbook.set_len(0)?;
                 workbook::write(BufReader::new(rows), workbook, columns)?.sync_all()
             });
             made.map_err(failed(&complete, "be written"))?;
@@ -239,12 +233,6 @@ impl Part {
         remove(&state_path(&self.out))?;
         Ok((self.state, empty))
     }
-}
-
-/// Makes a file accessible only to its owner, because only holders may have private records. A
-/// failure is ignored: not every file system has modes that can be set.
-pub fn only_for_owner(file: &File) {
-    let _is_set = file.set_permissions(Permissions::from_mode(0o600));
 }
 
 /// Whether a complete export has its name already.
@@ -398,6 +386,7 @@ mod tests {
         assert!(other.contains("has different blocks, fields or format"), "{other}");
         open(&out, 3).unwrap().finish(&[]).unwrap();
         assert_eq!(fs::read_to_string(&out).unwrap(), "{\"a\":1}\n{\"a\":2}\n{\"a\":3}\n");
+        assert_eq!(out.metadata().unwrap().mode() & 0o777, 0o600);
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
         assert!(open(&out, 3).err().unwrap().to_string().contains("the file already exists"));
     }

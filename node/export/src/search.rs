@@ -56,7 +56,6 @@ impl SearchExport {
         transaction.result = result;
         if transaction.shows_private() {
             self.has_private = true;
-            self.file.only_for_owner();
         }
         let records = transaction.records(Place { height, position, created });
         let found: Vec<_> = records

@@ -1,22 +1,18 @@
 //! Rows of JSON as a file: JSON lines, CSV or a workbook.
 
 use std::{
-    fs::Permissions,
     io::{self, BufReader, Seek as _, Write as _},
-    os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
     slice,
 };
 
-use minidlt_client_base::{ClientError, files::persist_new};
-use minidlt_config::sync_parent;
+use minidlt_client_base::files::OutputFile;
 use minidlt_import::{Fields, workbook};
 use serde_json::Value;
-use tempfile::{Builder, NamedTempFile};
 
 use super::{
     error::{ExportError, FileError},
-    file::{failed, only_for_owner},
+    file::failed,
     rows::Format,
     table::{ExportRow, Table, put_heading, put_rows},
 };
@@ -24,11 +20,11 @@ use super::{
 /// What an error says could not be done with the file.
 const WRITTEN: &str = "be written";
 
-/// A file that gets its name when it is complete.
+/// A file that gets its name when it is complete. Only its owner can read it.
 pub struct TableFile {
     out: PathBuf,
     table: Table,
-    part: NamedTempFile,
+    part: OutputFile,
     count: u64,
 }
 
@@ -47,16 +43,12 @@ impl TableFile {
         if out.symlink_metadata().is_ok() {
             return Err(FileError::Exists(out.to_owned()).into());
         }
-        let mut records = Self { part: part(out)?, out: out.to_owned(), table, count: 0 };
+        let part = OutputFile::private(out).map_err(failed(out, WRITTEN))?;
+        let records = Self { part, out: out.to_owned(), table, count: 0 };
         let mut text = Vec::new();
         put_heading(&mut text, &records.table)?;
         records.write(&text)?;
         Ok(records)
-    }
-
-    /// For a file with private records.
-    pub fn only_for_owner(&self) {
-        only_for_owner(self.part.as_file());
     }
 
     pub fn add(&mut self, row: &Value) -> Result<(), ExportError> {
@@ -76,44 +68,32 @@ impl TableFile {
     /// Returns the number of rows. Never replaces a file that came there meanwhile.
     pub fn finish(mut self) -> Result<u64, ExportError> {
         if self.table.format == Format::Xlsx {
-            let workbook = part(&self.out)?;
-            let rows = self.part.as_file().metadata();
-            let _is_set =
-                rows.and_then(|rows| workbook.as_file().set_permissions(rows.permissions()));
-            let written = self.part.rewind().and_then(|()| {
-                workbook::write(
-                    BufReader::new(self.part.as_file()),
-                    workbook.as_file().try_clone()?,
-                    &self.table.sheet_columns(),
-                )
-            });
-            written.map_err(failed(&self.out, WRITTEN))?;
-            self.part = workbook;
+            self.part = self.workbook().map_err(failed(&self.out, WRITTEN))?;
         }
-        self.part.as_file().sync_all().map_err(failed(&self.out, WRITTEN))?;
-        match persist_new(self.part, &self.out) {
-            Ok(()) => {}
+
+        match self.part.finish() {
+            Ok(()) => Ok(self.count),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                return Err(FileError::Came(self.out).into());
+                Err(FileError::Came(self.out).into())
             }
-            Err(error) => return Err(failed(&self.out, WRITTEN)(error).into()),
+            Err(error) => Err(failed(&self.out, WRITTEN)(error).into()),
         }
-        sync_parent(&self.out).map_err(failed(&self.out, WRITTEN))?;
-        Ok(self.count)
     }
 
-    fn write(&mut self, text: &[u8]) -> Result<(), ExportError> {
-        Ok(self.part.write_all(text).map_err(failed(&self.out, WRITTEN))?)
-    }
-}
+    /// Makes a workbook of the rows that were written.
+    fn workbook(&self) -> io::Result<OutputFile> {
+        let file = OutputFile::private(&self.out)?;
+        let mut rows = self.part.as_file();
+        rows.rewind()?;
 
-/// A file without its name, in the same directory. It goes if the program ends early.
-fn part(out: &Path) -> Result<NamedTempFile, ClientError> {
-    let directory =
-        out.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    // Others may read it as they may any new file.
-    let part = Builder::new().permissions(Permissions::from_mode(0o666)).tempfile_in(directory);
-    part.map_err(failed(out, WRITTEN))
+        let columns = self.table.sheet_columns();
+        workbook::write(BufReader::new(rows), file.as_file().try_clone()?, &columns)?;
+        Ok(file)
+    }
+
+    fn write(&self, text: &[u8]) -> Result<(), ExportError> {
+        Ok(self.part.as_file().write_all(text).map_err(failed(&self.out, WRITTEN))?)
+    }
 }
 
 #[cfg(test)]

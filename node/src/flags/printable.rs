@@ -4,7 +4,7 @@ use std::path::Path;
 
 use minidlt_client::{
     ClientError, Progress, Session,
-    files::{read, write_private},
+    files::{check_new, read, write_private},
     proofs::statements::{Question, fetch},
 };
 use minidlt_client_core::printable::{MAX_PROOF_BYTES, check_format, render};
@@ -36,6 +36,7 @@ impl Printable {
         out: &Path,
         progress: &mut dyn Progress,
     ) -> Result<Summary, ClientError> {
+        check_new(out)?;
         if !self.printable {
             return fetch(session, of, question, out, progress).await;
         }

@@ -6,7 +6,11 @@ use minidlt_client::{ClientError, NodeClient, block_on};
 use minidlt_protocol::genesis::Genesis;
 
 use super::connect::ConnectNode;
-use crate::{failure::Failure, output::write_file, say};
+use crate::{
+    failure::Failure,
+    output::{write_file, write_private_proof},
+    say,
+};
 
 #[derive(Debug, clap::Args)]
 pub struct ProofFlags {
@@ -17,24 +21,33 @@ pub struct ProofFlags {
     out: Option<PathBuf>,
 }
 
+/// What a proof can show.
+#[derive(Debug, Clone, Copy)]
+pub enum Shows {
+    /// Only what every member has.
+    Public,
+    Private,
+}
+
 impl ProofFlags {
     /// Writes what `fetch` gets from the first node that answers, and has checked against the
     /// user's genesis. A file appears complete or not at all.
-    pub fn run<F>(&self, fetch: F) -> Result<(), Failure>
+    pub fn run<F>(&self, shows: Shows, fetch: F) -> Result<(), Failure>
     where
         F: AsyncFnOnce(&NodeClient, &Genesis) -> Result<String, ClientError>,
     {
         block_on(async {
             let session = self.connect.session()?;
             let (node, _) = session.first_alive().await?;
-            self.write(&fetch(&node, &session.user.genesis).await?)
+            self.write(shows, &fetch(&node, &session.user.genesis).await?)
         })
     }
 
-    pub fn write(&self, text: &str) -> Result<(), Failure> {
-        match &self.out {
-            Some(path) => write_file(path, text)?,
-            None => say::document(text.as_bytes())?,
+    pub fn write(&self, shows: Shows, text: &str) -> Result<(), Failure> {
+        match (&self.out, shows) {
+            (Some(path), Shows::Public) => write_file(path, text)?,
+            (Some(path), Shows::Private) => write_private_proof(path, text)?,
+            (None, _) => say::document(text.as_bytes())?,
         }
         Ok(())
     }

@@ -31,11 +31,10 @@ impl TableFlags {
         self.format.or_else(|| self.out.as_deref().map(export::format_of))
     }
 
-    /// `headings` are as for [`aligned_table::print`]. Only its owner can read a private file.
+    /// `headings` are as for [`aligned_table::print`].
     pub async fn write(
         &self,
         headings: Vec<(String, bool)>,
-        is_private: bool,
         mut next: impl AsyncFnMut() -> Result<Option<Vec<Value>>, Failure>,
     ) -> Result<(), Failure> {
         let Some(format) = self.format() else { return aligned_table::print(headings, next).await };
@@ -51,9 +50,6 @@ impl TableFlags {
         format.misfit(out).iter().for_each(say::warn);
         let write = async {
             let mut file = grid.begin_file(out)?;
-            if is_private {
-                file.only_for_owner();
-            }
             while let Some(row) = next().await? {
                 grid.add(&mut file, row)?;
             }

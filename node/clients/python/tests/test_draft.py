@@ -60,6 +60,7 @@ class Drafts(unittest.TestCase):
             for _again in range(2):
                 write_draft(draft, path)
                 self.assertEqual(path.stat().st_mode & 0o777, 0o600)
+                path.chmod(0o644)
         others, ours = (
             FakeNode(self, lambda method, _path, body: committed(body) if method == "POST" else (200, {}), owner)
             for owner in ("Org02", "Org01")

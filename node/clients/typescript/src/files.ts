@@ -35,9 +35,9 @@ export async function readDraft(path: string, genesis: string): Promise<Draft> {
 
 /** Writes it to a file, for others to endorse. If this fails, a file that exists stays as it is. */
 export async function writeDraft(draft: Draft, path: string): Promise<void> {
-  // A file that exists keeps its mode. A new one with a private record is its owner's alone.
+  // A private record is its owner's alone. Any other file that exists keeps its mode.
   const found = await stat(path).catch(() => undefined);
-  const mode = found ? found.mode & 0o777 : draft.holders && 0o600;
+  const mode = draft.holders ? 0o600 : found && found.mode & 0o777;
   await writeWhole(path, mode, (file) => file.writeFile(draft.text));
 }
 

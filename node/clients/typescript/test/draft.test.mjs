@@ -1,7 +1,7 @@
 // Files of transactions are read and written as the command line does it.
 
 import assert from "node:assert/strict";
-import { mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
+import { chmod, mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
@@ -41,6 +41,7 @@ describe("a draft", () => {
     for (let times = 0; times < 2; times++) {
       await writeDraft(draft, path);
       assert.equal((await stat(path)).mode & 0o777, 0o600);
+      await chmod(path, 0o644);
     }
     const answer = (question) => (question.method === "POST" ? committed(question) : { body: {} });
     const [others, ours] = [await node(answer, "Org02"), await node(answer, "Org01")];

@@ -186,7 +186,7 @@ fn sync_directory(at: &Path) -> io::Result<()> {
 }
 
 /// Writes a new file that only its owner can read.
-pub fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
+fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     write_new(path, bytes, PRIVATE_FILE)
 }
 

@@ -23,7 +23,7 @@ mod network;
 mod user;
 
 pub use self::{
-    directory::{PRIVATE_DIRECTORY, Stop, leftovers, write_private},
+    directory::{PRIVATE_DIRECTORY, Stop, leftovers},
     error::LayoutError,
     files::{P12_PASSWORD, RECOVERY_KEY_FILE},
     founding::{found, lay_out_own},

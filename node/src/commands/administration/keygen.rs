@@ -8,8 +8,9 @@ use std::{
 };
 
 use clap::Args;
+use minidlt_client::files::OutputFile;
 use minidlt_config::{generate_key_of, pkcs8, token};
-use minidlt_networks::layout::{PRIVATE_DIRECTORY, write_private};
+use minidlt_networks::layout::PRIVATE_DIRECTORY;
 use minidlt_protocol::crypto::{KeyKind, PublicKey};
 use openssl::pkey::PKey;
 use thiserror::Error;
@@ -55,8 +56,11 @@ impl Keygen {
             return Err(Failure::usage(KeyFileError::Exists { path: self.out }));
         }
         let (content, public_key) = self.generate()?;
-        let written =
-            make_directory_of(&self.out).and_then(|()| write_private(&self.out, &content));
+        let written = make_directory_of(&self.out).and_then(|()| {
+            let file = OutputFile::private(&self.out)?;
+            file.as_file().write_all(&content)?;
+            file.finish()
+        });
         let path = self.out;
         // It is a usage error only if another file name would help.
         written.map_err(|error| match error.kind() {

@@ -18,7 +18,10 @@ use minidlt_protocol::{
 
 use crate::{
     failure::Failure,
-    flags::{names, proof::ProofFlags},
+    flags::{
+        names,
+        proof::{ProofFlags, Shows},
+    },
     lines::superseded,
     say,
 };
@@ -44,7 +47,8 @@ pub struct ReceiptCommand {
 
 impl ReceiptCommand {
     pub fn run(self) -> Result<(), Failure> {
-        self.proof.run(async |node, genesis| {
+        let shows = if self.disclose.is_empty() { Shows::Public } else { Shows::Private };
+        self.proof.run(shows, async |node, genesis| {
             let fetched = fetch(node, &self.id, genesis, Expectation::Nothing, self.timeout).await;
             if fetched.is_err() {
                 note_if_proposed(node, &self.id).await;

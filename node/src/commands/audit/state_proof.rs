@@ -2,7 +2,10 @@
 
 use minidlt_client::proofs::state::{StateKey, fetch};
 
-use crate::{failure::Failure, flags::proof::ProofFlags};
+use crate::{
+    failure::Failure,
+    flags::proof::{ProofFlags, Shows},
+};
 
 /// Fetch and verify a proof of an entry in the ledger's state
 ///
@@ -20,6 +23,6 @@ pub struct StateProofCommand {
 
 impl StateProofCommand {
     pub fn run(self) -> Result<(), Failure> {
-        self.proof.run(async |node, genesis| fetch(node, &self.key, genesis).await)
+        self.proof.run(Shows::Public, async |node, genesis| fetch(node, &self.key, genesis).await)
     }
 }

@@ -58,7 +58,7 @@ pub struct StatementCommand {
     /// Show these fields and attachments of private records; the others stay secret
     #[arg(long, value_name = "FIELD,…")]
     disclose: Vec<String>,
-    /// Write to this file
+    /// Write to this file, which must not exist
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
     #[command(flatten)]

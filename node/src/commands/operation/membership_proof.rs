@@ -3,7 +3,10 @@
 
 use minidlt_client::proofs::membership::fetch;
 
-use crate::{failure::Failure, flags::proof::ProofFlags};
+use crate::{
+    failure::Failure,
+    flags::proof::{ProofFlags, Shows},
+};
 
 /// Fetch and verify a proof of the current membership
 ///
@@ -17,6 +20,6 @@ pub struct MembershipProofCommand {
 
 impl MembershipProofCommand {
     pub fn run(self) -> Result<(), Failure> {
-        self.proof.run(fetch)
+        self.proof.run(Shows::Public, fetch)
     }
 }

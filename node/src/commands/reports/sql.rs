@@ -138,11 +138,7 @@ impl SqlCommand {
             let mut report = self.completeness.report(self.table.format() == Some(Format::Jsonl));
             report.add(gaps)?;
             let headings = answer.columns.iter().map(|name| (name.clone(), false)).collect();
-            self.table
-                .write(headings, self.private || self.copy.is_some(), async || {
-                    Ok(answer.next().await?)
-                })
-                .await?;
+            self.table.write(headings, async || Ok(answer.next().await?)).await?;
             report.finish();
             if answer.has_unread_time() {
                 say::warn(

@@ -18,7 +18,7 @@ from . import api
 from .documents import documents_in
 from .encoding import Attachment, PrivateContent, Signed, message_of, parts_of, sign
 from .errors import BadDraft
-from .files import replacement_of
+from .files import PRIVATE, replacement_of
 from .model import moment
 from .operations import signed_form
 from .proofs import network_of
@@ -193,7 +193,7 @@ def read_draft(path: str | Path, genesis: str) -> Draft:
 def write_draft(draft: Draft, path: str | Path) -> None:
     """Write it to a file, for others to endorse. If this fails, a file that exists stays as it is."""
     path = Path(path)
-    # A file that exists keeps its mode. A new one with a private record is its owner's alone.
-    mode = S_IMODE(path.stat().st_mode) if path.exists() else 0o600 if draft.holders else None
+    # A private record is its owner's alone. Any other file that exists keeps its mode.
+    mode = PRIVATE if draft.holders else S_IMODE(path.stat().st_mode) if path.exists() else None
     with replacement_of(path, mode) as file:
         file.write(draft.text.encode())

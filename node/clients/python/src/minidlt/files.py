@@ -10,6 +10,15 @@ from pathlib import Path
 from secrets import token_hex
 from typing import BinaryIO
 
+PRIVATE = 0o600
+"""The mode of a file that only its owner can read."""
+
+
+def write_private(path: Path, content: bytes) -> None:
+    """Write a file that only its owner can read, whatever mode it had."""
+    with replacement_of(path.resolve(), PRIVATE) as file:
+        file.write(content)
+
 
 @contextmanager
 def replacement_of(path: Path, mode: int | None) -> Iterator[BinaryIO]:

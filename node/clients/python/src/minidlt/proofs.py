@@ -14,6 +14,7 @@ from typing import Any
 
 from . import api
 from .errors import BadProof
+from .files import write_private
 from .rows import private_ids_of
 from .verifier import ask
 
@@ -78,8 +79,8 @@ class Proof:
         return int(said.get("receipt", said)["height"])
 
     def save(self, path: str | Path) -> None:
-        """Write it to a file, byte for byte."""
-        Path(path).write_bytes(self.text.encode())
+        """Write it, byte for byte, to a file that only its owner can read."""
+        write_private(Path(path), self.text.encode())
 
 
 @dataclass(frozen=True)
@@ -124,8 +125,8 @@ class RecordProof:
         return ProvenRecord(said["network"], said["height"], created, *facts)
 
     def save(self, path: str | Path) -> None:
-        """Write it to a file, byte for byte."""
-        Path(path).write_bytes(self.text.encode())
+        """Write it, byte for byte, to a file that only its owner can read."""
+        write_private(Path(path), self.text.encode())
 
 
 def disclose(receipt: str, content: Mapping[str, object], fields: list[str]) -> str:

@@ -1,13 +1,13 @@
 //! Reading and writing files, with errors that name them.
 
 use std::{
-    fs,
+    fs::{self, File, Permissions},
     io::{self, Write as _},
     os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _},
-    path::Path,
-    process,
+    path::{Path, PathBuf},
 };
 
+use minidlt_config::sync_parent;
 use minidlt_import::text::as_utf_8;
 use minidlt_protocol::contract::{self, MAX_MODULE_BYTES, ModuleBytes};
 use tempfile::NamedTempFile;
@@ -18,12 +18,18 @@ use crate::error::ClientError;
 const MAGIC: &[u8] = b"\0asm";
 /// Who may do what with a file.
 const MODE_BITS: u32 = 0o777;
+/// Only the owner may read and write.
+const PRIVATE_MODE: u32 = 0o600;
+/// The umask decides.
+const PUBLIC_MODE: u32 = 0o666;
+/// A link to wherever the caller has sent the output. That place is the caller's to protect.
+const STANDARD_OUTPUT: &str = "/dev/stdout";
 
 /// Reads a file of at most `limit` bytes.
 pub fn read(path: &Path, limit: usize) -> Result<Vec<u8>, ClientError> {
     let failed = |reason| ClientError::Unreadable { path: path.into(), reason };
     let mut bytes = Vec::new();
-    let file = fs::File::open(path).map_err(failed)?;
+    let file = File::open(path).map_err(failed)?;
     io::Read::read_to_end(&mut io::Read::take(file, limit as u64 + 1), &mut bytes)
         .map_err(failed)?;
     if bytes.len() > limit {
@@ -70,60 +76,138 @@ pub fn in_place(path: &Path, content: &[u8]) -> io::Result<()> {
     fs::write(path, content)
 }
 
-/// Writes a file atomically: if the program is interrupted, the file is as before. One that exists
-/// keeps its mode.
+/// A file that gets its name once it is complete and on disk. If it is dropped before, nothing
+/// remains of it.
+pub struct OutputFile {
+    part: NamedTempFile,
+    path: PathBuf,
+}
+
+impl OutputFile {
+    /// Begins a file that only its owner can read.
+    pub fn private(path: &Path) -> io::Result<Self> {
+        Self::with_mode(path, PRIVATE_MODE)
+    }
+
+    /// Begins a file with the mode of the one that it will replace, or else of any new file.
+    fn public(path: &Path) -> io::Result<Self> {
+        let Ok(existing) = path.metadata() else { return Self::with_mode(path, PUBLIC_MODE) };
+
+        let file = Self::private(path)?;
+        set_mode(file.as_file(), existing.mode() & MODE_BITS)?;
+        Ok(file)
+    }
+
+    fn with_mode(path: &Path, mode: u32) -> io::Result<Self> {
+        let directory = path.parent().ok_or(io::ErrorKind::InvalidFilename)?;
+        // The errors of `tempfile_in` would name the temporary file, which the user does not know.
+        let part = tempfile::Builder::new().make_in(Path::new(".").join(directory), |part| {
+            File::options().read(true).write(true).create_new(true).mode(mode).open(part)
+        })?;
+        Ok(Self { part, path: path.into() })
+    }
+
+    pub fn as_file(&self) -> &File {
+        self.part.as_file()
+    }
+
+    /// Gives the file its name. Fails with `AlreadyExists` if another file has that name.
+    pub fn finish(self) -> io::Result<()> {
+        self.as_file().sync_all()?;
+        persist_new(self.part, &self.path)?;
+        sync_parent(&self.path)
+    }
+
+    /// Gives the file its name, in place of any file that has it.
+    pub fn replace(self) -> io::Result<()> {
+        self.as_file().sync_all()?;
+        Ok(self.part.into_temp_path().persist(&self.path)?)
+    }
+
+    fn replace_with(self, content: &[u8]) -> io::Result<()> {
+        self.as_file().write_all(content)?;
+        self.replace()
+    }
+}
+
+/// Opens or creates a private file that is written in place, such as one that a later run
+/// continues.
+pub fn open_private(path: &Path) -> io::Result<File> {
+    let mut options = File::options();
+    let file = options
+        .read(true)
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .mode(PRIVATE_MODE)
+        .open(path)?;
+
+    // Some file systems have no modes that can be set. Their mount decides who may read.
+    let _is_set = set_mode(&file, PRIVATE_MODE);
+    Ok(file)
+}
+
+fn set_mode(file: &File, mode: u32) -> io::Result<()> {
+    if file.metadata()?.mode() & MODE_BITS == mode {
+        return Ok(());
+    }
+    file.set_permissions(Permissions::from_mode(mode))
+}
+
+/// Writes a file with nothing private in it, atomically: if the program is interrupted, the file is
+/// as before. One that exists keeps its mode.
 pub fn write_atomic(
     path: &Path,
     content: impl AsRef<[u8]>,
     in_place: InPlace,
 ) -> Result<(), ClientError> {
-    let mode = path.metadata().ok().map(|found| found.mode() & MODE_BITS);
-    write_as(mode, path, content.as_ref(), in_place)
+    let content = content.as_ref();
+    let written = if is_special(path) {
+        in_place(path, content)
+    } else {
+        OutputFile::public(path).and_then(|file| file.replace_with(content))
+    };
+    written.map_err(unwritable(path))
 }
 
-/// Does the same for a file that only its owner may read.
+/// Does the same for a file that only its owner may read, whatever mode it had.
 pub fn write_private(
     path: &Path,
     content: impl AsRef<[u8]>,
     in_place: InPlace,
 ) -> Result<(), ClientError> {
-    write_as(Some(0o600), path, content.as_ref(), in_place)
+    let content = content.as_ref();
+    let written = if is_special(path) {
+        protect_target(path).and_then(|()| in_place(path, content))
+    } else {
+        OutputFile::private(path).and_then(|file| file.replace_with(content))
+    };
+    written.map_err(unwritable(path))
 }
 
-fn write_as(
-    mode: Option<u32>,
-    path: &Path,
-    content: &[u8],
-    in_place: InPlace,
-) -> Result<(), ClientError> {
-    let is_special = path.symlink_metadata().is_ok_and(|found| !found.is_file());
-    let written = if is_special { in_place(path, content) } else { replace(path, mode, content) };
-    written.map_err(|reason| ClientError::File { path: path.into(), action: "be written", reason })
-}
-
-fn replace(path: &Path, mode: Option<u32>, content: &[u8]) -> io::Result<()> {
-    let name = path.file_name().ok_or(io::ErrorKind::InvalidFilename)?;
-    let part = path.with_file_name(format!(".{}.part-{}", name.to_string_lossy(), process::id()));
-    // Process ids are reused, so this file may be left over from a process that was killed.
-    let _ = fs::remove_file(&part);
-    write_synced(&part, mode, content).and_then(|()| fs::rename(&part, path)).inspect_err(|_| {
-        // The file may not exist. The first error is the one to report.
-        let _ = fs::remove_file(&part);
-    })
-}
-
-/// Without a mode, the file gets that of any new one.
-fn write_synced(path: &Path, mode: Option<u32>, content: &[u8]) -> io::Result<()> {
-    let mut options = fs::OpenOptions::new();
-    let mut file = options.write(true).create_new(true).mode(mode.unwrap_or(0o666)).open(path)?;
-    // The umask may have taken away some of it. Not every file system has modes that can be set.
-    if let Some(mode) = mode
-        && file.metadata()?.mode() & MODE_BITS != mode
-    {
-        file.set_permissions(fs::Permissions::from_mode(mode))?;
+/// Refuses a path at which a file exists. A proof may be all that is left of a purged record.
+pub fn check_new(path: &Path) -> Result<(), ClientError> {
+    if path.is_file() && path != Path::new(STANDARD_OUTPUT) {
+        let what = "the file already exists; remove it, or use another --out".into();
+        return Err(ClientError::Content { path: path.into(), what });
     }
-    file.write_all(content)?;
-    file.sync_all()
+    Ok(())
+}
+
+fn is_special(path: &Path) -> bool {
+    path.symlink_metadata().is_ok_and(|found| !found.is_file())
+}
+
+/// Makes the file behind a link private. Devices and pipes stay as they are.
+fn protect_target(link: &Path) -> io::Result<()> {
+    if link == Path::new(STANDARD_OUTPUT) || link.metadata().is_ok_and(|found| !found.is_file()) {
+        return Ok(());
+    }
+    set_mode(&open_private(link)?, PRIVATE_MODE)
+}
+
+fn unwritable(path: &Path) -> impl FnOnce(io::Error) -> ClientError {
+    move |reason| ClientError::File { path: path.into(), action: "be written", reason }
 }
 
 /// Gives a temporary file its name. Fails with `AlreadyExists` if another file has that name.
@@ -201,12 +285,28 @@ mod tests {
         write_private(&path, "one", in_place).unwrap();
         assert_eq!(mode(), 0o600);
         for kept in [0o600, 0o640, 0o666] {
-            fs::set_permissions(&path, fs::Permissions::from_mode(kept)).unwrap();
+            fs::set_permissions(&path, Permissions::from_mode(kept)).unwrap();
             write_atomic(&path, "two", in_place).unwrap();
             assert_eq!(mode(), kept);
         }
         write_private(&path, "three", in_place).unwrap();
         assert_eq!(mode(), 0o600);
+    }
+
+    #[test]
+    fn private_file_behind_a_link_is_its_owners() {
+        let directory = tempfile::tempdir().unwrap();
+        let [file, link] = ["file", "link"].map(|name| directory.path().join(name));
+        symlink(&file, &link).unwrap();
+
+        // The link first leads to no file, and then to one that everybody can read.
+        for text in ["one", "two"] {
+            write_private(&link, text, in_place).unwrap();
+            assert_eq!(file.metadata().unwrap().mode() & MODE_BITS, 0o600);
+            assert_eq!(fs::read_to_string(&file).unwrap(), text);
+            fs::set_permissions(&file, Permissions::from_mode(0o644)).unwrap();
+        }
+        assert!(check_new(&link).is_err());
     }
 
     #[test]

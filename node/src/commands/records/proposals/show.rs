@@ -9,7 +9,6 @@ use std::{
 use minidlt_client::{
     ClientError, NodeClient, Session,
     api::{attachments::FileOwner, authorities::AuthorityNotices, proposals::missing},
-    files::write_private,
     keyed::Keys,
     proposals::{ProposalProof, Review, SigningKeys, files},
     time::rfc3339,
@@ -27,7 +26,7 @@ use crate::{
     commands::{administration::policy, records::endorse},
     failure::{Failure, Interruption},
     flags::connect::ConnectNode,
-    output::to_device,
+    output::write_private_proof,
     say,
 };
 
@@ -59,7 +58,7 @@ impl Show {
             Review::fetch(&node, &find(&self.id, &node).await?, &session.user.network).await?;
         if let Some(path) = &self.out {
             let proof = ProposalProof::fetch(&review, &node, &session.user.genesis).await?;
-            write_private(path, proof.to_text(), to_device)?;
+            write_private_proof(path, proof.to_text())?;
         }
         if let Some(directory) = &self.save {
             // A file that is not complete is removed when this is dropped.

@@ -370,9 +370,6 @@ async fn write(
     let mut count = 0;
     let mut lacking = BTreeSet::new();
     while !records.is_empty() {
-        if records.iter().any(|record| !record.holders.is_empty()) {
-            file.only_for_owner();
-        }
         for record in &records {
             let mut row = content(record).unwrap_or_default();
             // Empty strings become empty cells, which leave them unchanged when the table is loaded

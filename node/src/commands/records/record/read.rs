@@ -22,7 +22,7 @@ use crate::{
         completeness::Completeness,
         connect::ConnectNode,
         printable::Printable,
-        proof::ProofFlags,
+        proof::{ProofFlags, Shows},
         time::{Given, moment},
     },
     lines::document,
@@ -250,6 +250,6 @@ impl Proof {
             let text = records::fetch(&node, record_type, key, &query, genesis).await?;
             self.printable.record_proof(text, genesis)
         })?;
-        self.proof.write(&text)
+        self.proof.write(Shows::Private, &text)
     }
 }

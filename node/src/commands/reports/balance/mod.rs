@@ -367,7 +367,7 @@ impl Report {
         };
         if !self.json {
             let headings = columns.iter().map(|name| ((*name).to_owned(), AMOUNTS.contains(name)));
-            return self.table.write(headings.collect(), false, next).await;
+            return self.table.write(headings.collect(), next).await;
         }
         while let Some(row) = next().await? {
             writeln!(say::out(), "{}", row[0])?;

@@ -66,7 +66,7 @@ pub struct ProofCommand {
     /// In a private book, show these fields of the record behind each movement, such as its key
     #[arg(long, value_name = "FIELD,…")]
     disclose: Vec<String>,
-    /// Write to this file
+    /// Write to this file, which must not exist
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
     #[command(flatten)]

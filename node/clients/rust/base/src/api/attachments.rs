@@ -14,11 +14,10 @@ use awc::{error::PayloadError, http::header::CONTENT_TYPE};
 use futures_util::{Stream, StreamExt as _, stream};
 use minidlt_protocol::{private::Attachment, types::Hash};
 use openssl::sha::Sha256;
-use tempfile::NamedTempFile;
 
 use crate::{
     error::ClientError,
-    files::persist_new,
+    files::OutputFile,
     transport::{node::NodeClient, url::escaped},
 };
 
@@ -165,11 +164,9 @@ impl NodeClient {
             return Err(ClientError::Usage(what));
         }
 
-        // The temporary file is removed when it is dropped, and only its owner can read it.
-        let mut part = NamedTempFile::new_in(directory).map_err(failed)?;
-        self.write_attachment(record, attachment, part.as_file_mut()).await?;
-        part.as_file().sync_all().map_err(failed)?;
-        persist_new(part, &path).map_err(failed)?;
+        let file = OutputFile::private(&path).map_err(failed)?;
+        self.write_attachment(record, attachment, &mut file.as_file()).await?;
+        file.finish().map_err(failed)?;
         Ok(path)
     }
 

@@ -27,14 +27,18 @@ pub fn read_draft(path: &Path, network: &Hash) -> Result<Draft, ClientError> {
     Draft::from_text(&text, network).map_err(|error| bad_draft(path, error))
 }
 
-/// Writes a transaction back to its file, which is replaced atomically.
+/// Writes a transaction to its file, which is replaced atomically. Only its owner can read it if it
+/// holds a private record.
 pub fn write_draft(draft: &Draft, path: &Path, in_place: InPlace) -> Result<(), ClientError> {
-    write_atomic(path, text_of(draft, path)?, in_place)
+    let text = text_of(draft, path)?;
+    if draft.contents().is_empty() {
+        return write_atomic(path, text, in_place);
+    }
+    write_private(path, text, in_place)
 }
 
-/// Writes a new transaction to a file, which only its owner can read if it holds a private record.
-/// Refuses to replace another transaction that others have endorsed and that can still be sent,
-/// because their signatures would be lost.
+/// Does the same for a new transaction. Refuses to replace another one that others have endorsed
+/// and that can still be sent, because their signatures would be lost.
 pub async fn write_new_draft(
     draft: &Draft,
     path: &Path,
@@ -51,12 +55,7 @@ pub async fn write_new_draft(
         );
         return Err(ClientError::Content { path: path.into(), what });
     }
-    let text = text_of(draft, path)?;
-    if draft.contents().is_empty() {
-        write_atomic(path, text, in_place)
-    } else {
-        write_private(path, text, in_place)
-    }
+    write_draft(draft, path, in_place)
 }
 
 fn text_of(draft: &Draft, path: &Path) -> Result<String, ClientError> {
@@ -335,6 +334,9 @@ mod tests {
         block_on(write_new_draft(&deal, &path, &[], in_place)).unwrap();
         assert_eq!(mode(), 0o600);
         endorse(&mut deal, &"admin@Org02".parse().unwrap(), UNSIGNED).unwrap();
+        // A file that came by mail has any mode.
+        std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644))
+            .unwrap();
         write_draft(&deal, &path, in_place).unwrap();
         assert_eq!(mode(), 0o600);
     }

@@ -22,7 +22,6 @@ use minidlt_protocol::{
     types::Name,
 };
 use minidlt_wire::{BalanceProofQuery, RecordStatementQuery, StatementQuery};
-use tempfile::NamedTempFile;
 
 use crate::{
     api::{
@@ -30,6 +29,7 @@ use crate::{
         record_types::{is_any_private, record_type},
     },
     error::ClientError,
+    files::OutputFile,
     notices::Progress,
     session::Session,
     transport::{
@@ -137,7 +137,7 @@ pub async fn fetch(
 
     let (node, _) = session.first_alive().await?;
     let key_fields = question.key_fields(&node, type_or_book).await?;
-    let mut file = temporary_file_for(path)?;
+    let file = begin_file(path)?;
     let mut response = node.download(&question.url_path(type_or_book)).await?;
 
     let mut verifier = Verifier::new(session.user.genesis.clone());
@@ -152,7 +152,7 @@ pub async fn fetch(
             })
             .map_err(|error| bad_statement(&node, error))?;
 
-        file.write_all(&chunk).map_err(|error| unwritable(path, error))?;
+        file.as_file().write_all(&chunk).map_err(|error| unwritable(path, error))?;
         progress.update(record_count, record_count, "");
     }
     let summary = verifier.finish().map_err(|error| bad_statement(&node, error))?;
@@ -165,13 +165,11 @@ pub async fn fetch(
         return Err(bad_statement(&node, StatementError::Part("it is about something else")));
     }
 
-    file.as_file().sync_all().map_err(|error| unwritable(path, error))?;
-    file.persist(path).map_err(|failure| unwritable(path, failure.error))?;
+    file.replace().map_err(|error| unwritable(path, error))?;
     Ok(summary)
 }
 
-/// Creates a file in the directory of `path`, so that it can replace `path` atomically.
-fn temporary_file_for(path: &Path) -> Result<NamedTempFile, ClientError> {
+fn begin_file(path: &Path) -> Result<OutputFile, ClientError> {
     if path.symlink_metadata().is_ok_and(|metadata| !metadata.is_file()) {
         return Err(ClientError::Usage(format!(
             "--out: {} is not a regular file; specify one",
@@ -179,7 +177,7 @@ fn temporary_file_for(path: &Path) -> Result<NamedTempFile, ClientError> {
         )));
     }
 
-    NamedTempFile::new_in(path.with_file_name(".")).map_err(|error| unwritable(path, error))
+    OutputFile::private(path).map_err(|error| unwritable(path, error))
 }
 
 /// Returns whether a file begins like a statement of any version. A pipe is not examined, because

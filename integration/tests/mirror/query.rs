@@ -29,7 +29,7 @@ fn query_sums_exactly_writes_each_format_and_changes_nothing() {
     site.expect(
         &["sql", select, "--format", "csv"],
         0,
-        "name,amount,name_2\n=1+1\u{1b}[2J,0.1,\n007,0.2,\n",
+        "name,amount,name_2\n'=1+1\u{1b}[2J,0.1,\n007,0.2,\n",
     );
     site.expect(&["sql", select, "--format", "spreadsheet"], 0, "\n'=1+1");
     site.expect(
@@ -37,6 +37,7 @@ fn query_sums_exactly_writes_each_format_and_changes_nothing() {
         0,
         "\n{\"name\":\"007\",\"amount\":0.2,\"name_2\":null}\n",
     );
+    site.expect(&["sql", select, "--format", "csv", "--out", "fees.xlsx"], 2, "its extension");
     site.expect(&["sql", select, "--out", "fees.xlsx"], 0, "2 rows in fees.xlsx");
     let read =
         "import openpyxl; print(list(openpyxl.load_workbook('fees.xlsx').active.values)[2][:2])";

@@ -32,7 +32,9 @@ fn rows_go_to_their_own_parties() {
         &[],
     );
     assert!(!market.verifies("receipt.json", &["\"paid\""]).contains("\"open\""));
-    market.run(BUYER, "record list invoice --out invoices.xlsx", &[]);
+    market.run(BUYER, "export records --type invoice --out invoices.xlsx", &[]);
+    let workbook = fs::read(market.0.directory.path().join("invoices.xlsx")).expect("a file");
+    assert!(workbook.starts_with(b"PK"), "a workbook is a ZIP file");
     for file in ["proof.json", "receipt.json", "invoices.xlsx"] {
         let found = market.0.directory.path().join(file).metadata().expect("a file");
         assert_eq!(found.mode() & 0o777, 0o600, "{file}");

@@ -2,8 +2,8 @@
 
 use std::{fmt, path::Path};
 
-use minidlt_client_base::api::blocks::RawBlock;
-use minidlt_import::{CONTENT, PLACE};
+use minidlt_client_base::{ClientError, api::blocks::RawBlock};
+use minidlt_import::{CONTENT, PLACE, formulas::defuse};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
@@ -34,10 +34,9 @@ pub enum Format {
     /// A line of JSON for each
     #[serde(alias = "json")]
     Jsonl,
-    /// CSV for programs, with every text as it is
+    /// CSV. Spreadsheets would run some texts as formulas, so these get an apostrophe before them
     Csv,
-    /// CSV for spreadsheets, which would run some texts as formulas: these get an apostrophe before
-    /// them
+    /// The same with a byte order mark, without which some spreadsheets misread UTF-8
     Spreadsheet,
     /// A workbook for spreadsheets, in which text stays text, and numbers and times are such
     Xlsx,
@@ -55,21 +54,25 @@ impl Format {
         })
     }
 
-    /// A warning if the file's ending promises something else. The ending does not decide: scripts
-    /// rely on the default.
-    pub fn misfit(self, out: &Path) -> Option<String> {
-        let ending = out.extension()?.to_str()?.to_ascii_lowercase();
-        let fits = match ending.as_str() {
-            "xlsx" => self == Self::Xlsx,
-            "xls" | "ods" => {
-                return Some(format!("{} will not match its extension; use .xlsx", out.display()));
-            }
-            "csv" => matches!(self, Self::Csv | Self::Spreadsheet),
-            _ => true,
+    /// Returns the format for a file: the given one, or else the one that its extension names.
+    /// Refuses a format that the extension contradicts.
+    pub fn of_file(out: &Path, given: Option<Self>) -> Result<Self, ClientError> {
+        let extension = out.extension().unwrap_or_default().to_ascii_lowercase();
+        let remedy = match (extension.to_str(), given) {
+            (Some("xlsx"), None | Some(Self::Xlsx)) => return Ok(Self::Xlsx),
+            (Some("csv"), None | Some(Self::Spreadsheet)) => return Ok(Self::Spreadsheet),
+            (Some("csv"), Some(Self::Csv)) => return Ok(Self::Csv),
+            (Some("xlsx" | "csv"), _) => "leave out --format, or use another extension",
+            (Some("xls" | "ods"), _) => "use .xlsx",
+            _ => return Ok(given.unwrap_or(Self::Jsonl)),
         };
-        (!fits).then(|| {
-            format!("{} will not match its extension; use --format {ending}", out.display())
-        })
+
+        let out = out.display();
+        Err(ClientError::Usage(format!("{out} would not match its extension; {remedy}")))
+    }
+
+    pub(super) fn is_csv(self) -> bool {
+        matches!(self, Self::Csv | Self::Spreadsheet)
     }
 }
 
@@ -144,11 +147,17 @@ pub fn values(what: What, thing: &Value) -> Vec<Value> {
 
 /// The cells of a record: its place, and these fields or, if there are none, all of it.
 pub fn record_values(record: &Record<'_>, fields: &[String]) -> Vec<Value> {
-    let whole =
-        fields.is_empty().then(|| serde_json::to_string(record.content).unwrap_or_default().into());
+    let whole = fields.is_empty().then(|| json_cell(record.content).into());
     let fields =
         fields.iter().map(|field| value_of(record.content, field).cloned().unwrap_or_default());
     record.place().into_iter().chain(whole).chain(fields).collect()
+}
+
+/// A value as JSON that needs no apostrophe, which would change a text in it. Only behind a
+/// semicolon can a formula begin in JSON.
+fn json_cell(value: &Value) -> String {
+    let json = value.to_string();
+    if defuse(&json) == json { json } else { json.replace(';', r"\u003b") }
 }
 
 fn fixed_value(what: What, thing: &Value, name: &str) -> Value {
@@ -177,6 +186,11 @@ fn value_of<'a>(content: &'a Value, field: &str) -> Option<&'a Value> {
     content.get(field).or_else(|| {
         field.split('.').try_fold(content, |within, name| within.as_object()?.get(name))
     })
+}
+
+/// Like [`text_of`], for a cell of CSV.
+pub fn cell_text(value: Value) -> String {
+    if value.is_object() || value.is_array() { json_cell(&value) } else { text_of(value) }
 }
 
 /// The text of a cell: text as it is, nothing for null, everything else as JSON.
@@ -214,6 +228,30 @@ mod tests {
             ],
         }))
         .unwrap()
+    }
+
+    #[test]
+    fn extension_chooses_the_format_and_cannot_be_contradicted() {
+        for (out, given, format) in [
+            ("x.XLSX", None, Some(Format::Xlsx)),
+            ("x.csv", None, Some(Format::Spreadsheet)),
+            ("x.csv", Some(Format::Csv), Some(Format::Csv)),
+            ("x", None, Some(Format::Jsonl)),
+            ("x.txt", Some(Format::Csv), Some(Format::Csv)),
+            ("x.xlsx", Some(Format::Jsonl), None),
+            ("x.csv", Some(Format::Xlsx), None),
+            ("x.xls", None, None),
+        ] {
+            assert_eq!(Format::of_file(Path::new(out), given).ok(), format, "{out} as {given:?}");
+        }
+    }
+
+    #[test]
+    fn json_in_a_cell_is_no_formula_and_keeps_its_meaning() {
+        let record = json!({"note": "a;=1+1"});
+        let cell = json_cell(&record);
+        assert_eq!(defuse(&cell), cell);
+        assert_eq!(serde_json::from_str::<Value>(&cell).unwrap(), record);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::{
     records::Record,
-    rows::{Format, What, columns, named, record_values, text_of, values},
+    rows::{Format, What, cell_text, columns, named, record_values, values},
 };
 
 /// Without this before them, some spreadsheets misread all letters beyond ASCII.
@@ -93,7 +93,7 @@ impl Table {
     }
 
     fn rows(&self, row: &impl ExportRow) -> Vec<Vec<Value>> {
-        let is_safe = |text: &str| self.format != Format::Spreadsheet || defuse(text) == text;
+        let is_safe = |text: &str| !self.format.is_csv() || defuse(text) == text;
         let mut rows = self.typed.rows(row.content(), self.format == Format::Xlsx, is_safe);
         let own = row.cells(self);
         for later in &mut rows[1..] {
@@ -180,11 +180,8 @@ fn put(
     }
     let mut csv = csv::Writer::from_writer(text);
     for row in rows {
-        let cells = row.into_iter().map(text_of);
-        let _infallible = match format {
-            Format::Spreadsheet => csv.write_record(cells.map(|cell| defuse(&cell))),
-            _ => csv.write_record(cells),
-        };
+        let cells = row.into_iter().map(|cell| defuse(&cell_text(cell)));
+        let _infallible = csv.write_record(cells);
     }
     Ok(())
 }

@@ -3,7 +3,10 @@
 use std::path::Path;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use minidlt_client::export::{Format, What};
+use minidlt_client::{
+    ClientError,
+    export::{Format, What},
+};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -14,11 +17,8 @@ pub fn what() -> impl TypedValueParser<Value = What> {
 pub fn format() -> impl TypedValueParser<Value = Format> {
     let formats = [
         ("jsonl", "One JSON object per line"),
-        ("csv", "CSV for programs, with text unchanged"),
-        (
-            "spreadsheet",
-            "CSV for spreadsheets, with an apostrophe before text that would be run as a formula",
-        ),
+        ("csv", "CSV, with an apostrophe before text that a spreadsheet would run as a formula"),
+        ("spreadsheet", "The same with a byte order mark, which Excel needs"),
         ("xlsx", "An Excel workbook, with typed text, number and date cells"),
     ];
     one_of(formats.map(|(name, help)| {
@@ -26,13 +26,11 @@ pub fn format() -> impl TypedValueParser<Value = Format> {
     }))
 }
 
-/// The format that a file's ending asks for.
-pub fn format_of(out: &Path) -> Format {
-    match out.extension().map(|ending| ending.to_ascii_lowercase()) {
-        Some(ending) if ending == "xlsx" => Format::Xlsx,
-        Some(ending) if ending == "csv" => Format::Spreadsheet,
-        _ => Format::Jsonl,
-    }
+/// Returns the format of a table that goes to a file or to standard output. `None` is for a table
+/// that people read there.
+pub fn chosen(out: Option<&Path>, given: Option<Format>) -> Result<Option<Format>, ClientError> {
+    let Some(out) = out else { return Ok(given) };
+    Format::of_file(out, given).map(Some)
 }
 
 /// Parses the name that a variant of `T` has in JSON.

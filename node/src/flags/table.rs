@@ -27,8 +27,9 @@ pub struct TableFlags {
 }
 
 impl TableFlags {
+    /// `None` also if the flags contradict each other, which [`Self::write`] refuses.
     pub fn format(&self) -> Option<Format> {
-        self.format.or_else(|| self.out.as_deref().map(export::format_of))
+        export::chosen(self.out.as_deref(), self.format).ok().flatten()
     }
 
     /// `headings` are as for [`aligned_table::print`].
@@ -37,7 +38,9 @@ impl TableFlags {
         headings: Vec<(String, bool)>,
         mut next: impl AsyncFnMut() -> Result<Option<Vec<Value>>, Failure>,
     ) -> Result<(), Failure> {
-        let Some(format) = self.format() else { return aligned_table::print(headings, next).await };
+        let Some(format) = export::chosen(self.out.as_deref(), self.format)? else {
+            return aligned_table::print(headings, next).await;
+        };
         let grid =
             Grid::new(format, &headings.into_iter().map(|(name, _)| name).collect::<Vec<_>>());
         let Some(out) = &self.out else {
@@ -47,7 +50,6 @@ impl TableFlags {
             }
             return Ok(());
         };
-        format.misfit(out).iter().for_each(say::warn);
         let write = async {
             let mut file = grid.begin_file(out)?;
             while let Some(row) = next().await? {

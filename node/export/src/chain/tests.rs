@@ -234,13 +234,3 @@ fn export_takes_the_longest_page_of_a_node() {
     let whole = export(Chain { head: 1, page: 1, text }, None, &out).unwrap();
     assert!(whole.rows == 1 && whole.bytes > text as u64, "{whole:?}");
 }
-
-#[test]
-fn ending_of_another_format_is_warned_of() {
-    let misfit = |format: Format, out: &str| format.misfit(out.as_ref());
-    assert!(misfit(Format::Jsonl, "all.XLSX").unwrap().ends_with("use --format xlsx"));
-    assert_eq!(
-        [misfit(Format::Spreadsheet, "all.csv"), misfit(Format::Jsonl, "all")],
-        [None, None]
-    );
-}

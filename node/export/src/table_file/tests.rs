@@ -1,11 +1,11 @@
-use std::{fs, io::Cursor};
+use std::{fs, io::Cursor, os::unix::fs::MetadataExt as _};
 
 use minidlt_import::{Book, OWNER, Options, REVISION, look};
 use proptest::{collection::vec, option, prelude::*, sample::select};
 use serde_json::json;
 
 use super::*;
-use crate::SearchExport;
+use crate::{Grid, SearchExport};
 
 fn schema() -> Fields {
     let list = |item: Value| json!({"type": "array", "items": item});
@@ -142,6 +142,23 @@ proptest! {
 }
 
 #[test]
+fn table_is_its_owners_and_has_no_formula() {
+    let directory = tempfile::tempdir().unwrap();
+    for format in [Format::Jsonl, Format::Csv, Format::Spreadsheet, Format::Xlsx] {
+        let out = directory.path().join(format!("{format:?}"));
+        let grid = Grid::new(format, &["note".into(), "amount".into()]);
+        let mut file = grid.begin_file(&out).unwrap();
+        grid.add(&mut file, vec![json!("=1+1"), json!("-7.50")]).unwrap();
+        file.finish().unwrap();
+
+        assert_eq!(out.metadata().unwrap().mode() & 0o777, 0o600, "{format:?}");
+        if format.is_csv() {
+            assert!(fs::read_to_string(&out).unwrap().ends_with("\n'=1+1,-7.50\n"), "{format:?}");
+        }
+    }
+}
+
+#[test]
 fn usual_values_are_written_plainly() {
     let directory = tempfile::tempdir().unwrap();
     let out = directory.path().join("t.csv");
@@ -150,7 +167,7 @@ fn usual_values_are_written_plainly() {
     file.add(&json!({
         "id": "007",
         "lots": ["L-1", "L-2"],
-        "@note": "=1",
+        "@note": "a=1",
         "day": "2024-01-31",
         "any": "x",
     }))
@@ -158,7 +175,7 @@ fn usual_values_are_written_plainly() {
     file.finish().unwrap();
     assert_eq!(
         fs::read_to_string(out).unwrap(),
-        "id,lots,content,@note,day,any\n007,\"L-1, L-2\",,=1,2024-01-31,x\n"
+        "id,lots,content,'@note,day,any\n007,\"L-1, L-2\",,a=1,2024-01-31,x\n"
     );
 }
 

@@ -38,9 +38,9 @@ pub struct ExportCommand {
     /// FILE.part.json
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
-    /// The format of the output file
-    #[arg(long, default_value = "jsonl", value_parser = export::format())]
-    format: Format,
+    /// The format of the output file [default: from the extension of --out, or else jsonl]
+    #[arg(long, value_parser = export::format())]
+    format: Option<Format>,
     /// Start at this height
     #[arg(
         long,
@@ -112,22 +112,21 @@ enum NotExported {
 
 impl ExportCommand {
     pub fn run(self) -> Result<(), Failure> {
-        if !self.columns.is_empty() && (self.what != What::Records || self.format == Format::Jsonl)
-        {
+        let format = Format::of_file(&self.out, self.format)?;
+        if !self.columns.is_empty() && (self.what != What::Records || format == Format::Jsonl) {
             return Err(Failure::usage(NotExported::Columns));
         }
         if self.record_type.is_some() && self.what != What::Records {
             return Err(Failure::usage(NotExported::Type));
         }
-        if self.lines.is_some() && (self.format == Format::Jsonl || !self.columns.is_empty()) {
+        if self.lines.is_some() && (format == Format::Jsonl || !self.columns.is_empty()) {
             return Err(Failure::usage(NotExported::Lines));
         }
-        self.format.misfit(&self.out).iter().for_each(say::warn);
         self.until.iter().for_each(|until| until.note_start_of_day("--until"));
-        block_on(self.export())
+        block_on(self.export(format))
     }
 
-    async fn export(self) -> Result<(), Failure> {
+    async fn export(self, format: Format) -> Result<(), Failure> {
         let session = self.connect.session()?;
         let end = self.until.as_ref().map(|until| until.value);
         let mut interrupts = Interrupts::listen()?;
@@ -151,7 +150,7 @@ impl ExportCommand {
                 own: session.user.identity.organisation.clone(),
                 head: status.height,
                 what: self.what,
-                format: self.format,
+                format,
                 fields: self.columns.concat(),
                 record_type,
                 from: since.unwrap_or(Height::new(self.from)),
@@ -180,7 +179,7 @@ impl ExportCommand {
             say::note(format_args!(
                 "{count} of them {are} private: only the holders may have the file"
             ));
-            self.format.hides_privacy(&self.out).iter().for_each(say::warn);
+            format.hides_privacy(&self.out).iter().for_each(say::warn);
         }
         if !empty.is_empty() {
             let fields = empty.join(", ");

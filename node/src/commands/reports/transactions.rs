@@ -95,15 +95,9 @@ pub struct Transactions {
     /// Export all matching records to this file, which must not exist, instead of printing
     #[arg(long, value_name = "FILE", conflicts_with = "json", help_heading = "Output")]
     out: Option<PathBuf>,
-    /// The format of the output file
-    #[arg(
-        long,
-        default_value = "jsonl",
-        requires = "out",
-        value_parser = export::format(),
-        help_heading = "Output"
-    )]
-    format: Format,
+    /// The format of the output file [default: from the extension of --out, or else jsonl]
+    #[arg(long, requires = "out", value_parser = export::format(), help_heading = "Output")]
+    format: Option<Format>,
     /// Record fields to export as columns, by name or dotted path [default: a content column with
     /// the record as JSON; with --type, also the type's fields]
     #[arg(
@@ -119,13 +113,16 @@ pub struct Transactions {
 }
 
 impl Transactions {
+    fn format(&self) -> Result<Format, ClientError> {
+        Ok(export::chosen(self.out.as_deref(), self.format)?.unwrap_or(Format::Jsonl))
+    }
+
     pub fn run(self) -> Result<(), Failure> {
-        if !self.columns.is_empty() && self.format == Format::Jsonl {
+        if self.format()? == Format::Jsonl && !self.columns.is_empty() {
             let what = "--columns: JSON lines always include all fields; add --format csv or xlsx";
             return Err(ClientError::Usage(what.into()).into());
         }
         self.until.iter().for_each(|until| until.note_start_of_day("--until"));
-        self.out.iter().filter_map(|out| self.format.misfit(out)).for_each(say::warn);
 
         block_on(async {
             // Signals are caught only for an export. Printing stalls while nobody reads the output,
@@ -160,6 +157,7 @@ impl Transactions {
 
     /// Fetches the matching transactions page by page, and prints or exports them.
     async fn find(self) -> Result<(), Failure> {
+        let format = self.format()?;
         self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
         let session = self.connect.session()?;
         let own = session.user.identity.organisation.clone();
@@ -177,14 +175,14 @@ impl Transactions {
         let schema = match self
             .record_type
             .as_ref()
-            .filter(|_| self.format != Format::Jsonl && self.columns.is_empty())
+            .filter(|_| format != Format::Jsonl && self.columns.is_empty())
         {
             Some(name) => record_type(&node, name).await?.map(|(found, _)| fields(&found)),
             None => None,
         };
         let mut file = match &self.out {
             Some(out) => {
-                Some(SearchExport::begin(out, self.format, self.columns.concat(), schema.as_ref())?)
+                Some(SearchExport::begin(out, format, self.columns.concat(), schema.as_ref())?)
             }
             None => None,
         };
@@ -253,7 +251,7 @@ impl Transactions {
         report.finish();
         if let (Some(file), Some(out)) = (file, &self.out) {
             if file.has_private() {
-                self.format.hides_privacy(out).iter().for_each(say::warn);
+                format.hides_privacy(out).iter().for_each(say::warn);
             }
             writeln!(say::out(), "{} in {}", counted(file.finish()?, "record"), out.display())?;
         }

@@ -186,7 +186,7 @@ impl List {
             let query = RecordsQuery { holders: self.privacy.query(&session).holders, ..query };
             let node = self.privacy.node(&mut session, &[&record_type]).await?;
 
-            let format = self.format.or_else(|| self.out.as_deref().map(export::format_of));
+            let format = export::chosen(self.out.as_deref(), self.format)?;
             if self.lines.is_some() && format == Some(Format::Jsonl) {
                 return Err(ClientError::Usage(
                     "--lines applies only to tables; use --format csv".into(),
@@ -301,7 +301,6 @@ impl List {
         };
 
         if let Some(out) = self.out.clone().or(unfit) {
-            format.misfit(&out).iter().for_each(say::warn);
             let count = write(&out).await?;
             return Ok(writeln!(say::out(), "{} in {}", counted(count, "record"), out.display())?);
         }

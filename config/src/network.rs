@@ -21,7 +21,6 @@ use serde::Deserialize;
 
 pub use self::hosted::HostedMember;
 use crate::{
-    administrators::Administrators,
     error::{ConfigError, Origin, Problem},
     files::{parse_yaml, read_file},
     type_file::{TypeFile, load_book},
@@ -140,8 +139,6 @@ pub struct Network {
     pub keys: Option<KeyKind>,
     /// The version of the rules with which it begins.
     pub rules: RulesVersion,
-    /// Whose administrators may administer the nodes. On one machine, one person runs them all.
-    pub administrators: Administrators,
     pub organisations: Vec<Name>,
     /// Those of `organisations` that use the nodes of another.
     pub hosted: BTreeMap<Name, HostedMember>,
@@ -321,10 +318,9 @@ impl Network {
             books: BTreeMap::new(),
             policies: BTreeMap::new(),
         };
-        let network = file.check(local.base_port, |key, problem| {
+        file.check(local.base_port, |key, problem| {
             if key.starts_with("nodes") { flag("base-port", problem) } else { flag(key, problem) }
-        })?;
-        Ok(Self { administrators: Administrators::All, ..network })
+        })
     }
 
     /// Reads a network file. `consensus` overrides the file. `base_port` applies to nodes without a
@@ -424,7 +420,6 @@ impl NetworkFile {
             synchronise: self.synchronise,
             keys: None,
             rules,
-            administrators: Administrators::Own,
             organisations: self.organisations,
             hosted,
             nodes,

@@ -44,7 +44,7 @@ pub struct NodeFile {
     /// sites that you trust.
     pub api_origins: RawOrigins,
     /// Whose users with the role `admin` may administer this node, for example stop it: those of
-    /// `all` organisations, or only of its `own`. `init --network` and `join` write `own`.
+    /// its `own` organisation, or of `all` that have a vote.
     pub administrators: String,
     /// A loopback address and port for health and metrics.
     pub health_listen: String,
@@ -313,7 +313,7 @@ impl Default for Defaults {
             data_dir: "data",
             api_listen: "127.0.0.1:3401",
             api_origins: [],
-            administrators: "all",
+            administrators: "own",
             peers_listen: "127.0.0.1:3402",
             health_listen: "127.0.0.1:3403",
             tls: RawTls {

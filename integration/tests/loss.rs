@@ -28,7 +28,8 @@ fn load(cluster: &Cluster, clients: usize, transactions: u64) -> Memory {
 fn back_up(cluster: &Cluster, node: usize, name: &str) -> PathBuf {
     let body = format!(r#"{{"directory": "{name}"}}"#);
     let extra = ["--header", "content-type: application/json", "--data", &body];
-    let (status, body) = cluster.request(node, "admin", "/v1/admin/backup", &extra);
+    let admin = if node == 0 { "admin".into() } else { format!("admin-Org0{}", node + 1) };
+    let (status, body) = cluster.request(node, &admin, "/v1/admin/backup", &extra);
     assert_eq!(status, 200, "{body}");
     let answer: Value = serde_json::from_str(&body).expect("JSON");
     move_away(cluster, Path::new(answer["path"].as_str().expect("a path")), name)

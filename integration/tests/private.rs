@@ -91,6 +91,8 @@ fn private_record_is_with_its_holders_alone() {
 
     // Nodes of others were not even sent it: they have no key of any content.
     assert_eq!([0, 1, 2, 3].map(|node| keys(&cluster, node) > 0), [true, false, true, false]);
+    let stop = cluster.request(3, "admin", "/v1/admin/stop", &["--request", "POST"]);
+    assert_eq!(stop.0, 403, "the admin of another member cannot stop it");
     // Neither has an outsider that fetches the whole ledger, nor a backup.
     cluster.stop_node(3);
     fs::remove_dir_all(cluster.node(3).join("data")).expect("removed");

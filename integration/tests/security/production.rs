@@ -28,7 +28,6 @@ fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
         "no recent archive",
         "not encrypted",
         "beside the data",
-        "can stop this node",
     ] {
         assert!(said.contains(part), "{part}: {said}");
     }
@@ -36,7 +35,7 @@ fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
         &cluster,
         "minidlt renew node1 --ca organisations/Org02 --days 400; minidlt archive ../archive $A
         minidlt user enrol second@Org01 --new users/second --roles admin $A
-        rm organisations/*/ca.key users/*/user.key; echo 'administrators: own' >>node0/config.yaml",
+        rm organisations/*/ca.key users/*/user.key",
         0,
         "",
     );

@@ -17,8 +17,8 @@ use minidlt_wire::{
 
 pub const INTRODUCTION: &str = "HTTP/1.1 over TLS 1.3, with the client certificate of an enrolled \
                                 user or node; without one, the answer is 401. The routes under \
-                                `/v1/admin` need the role `admin`; a node's setting \
-                                `administrators` may keep them to its own organisation. Errors are \
+                                `/v1/admin` need the role `admin` in the node's own organisation, \
+                                unless its setting `administrators` allows others. Errors are \
                                 problem details (RFC 9457). A route that takes a body or \
                                 parameters refuses unknown ones; an answer may get more members in \
                                 later releases. HEAD is answered wherever GET is. Large JSON \

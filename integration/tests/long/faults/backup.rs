@@ -43,7 +43,7 @@ fn post(cluster: &Cluster, name: &str) -> (u16, String) {
     let body = format!(r#"{{"directory": "{name}"}}"#);
     // The request comes from an administrator of the node's own organisation.
     let extra = ["--header", "content-type: application/json", "--data", &body];
-    cluster.request(VICTIM, "admin", "/v1/admin/backup", &extra)
+    cluster.request(VICTIM, "admin-Org04", "/v1/admin/backup", &extra)
 }
 
 /// Makes a backup. Returns its path and the height that it has at least.

@@ -4,7 +4,6 @@ use std::{net::SocketAddr, path::Path};
 
 use minidlt_actors::vote_log;
 use minidlt_config::{
-    Administrators,
     certificates::{Authority, LEAF_DAYS, Purpose},
     generate_key_of,
     network::{Network, NetworkNode, NetworkUser},
@@ -44,6 +43,8 @@ struct NodeConfig {
     health_listen: String,
     tls: TlsConfig,
     log_level: &'static str,
+    /// The default of 0.6.0, to which a node can roll back, is `all`.
+    administrators: &'static str,
 }
 
 #[derive(Serialize)]
@@ -65,16 +66,10 @@ impl NodeConfig {
             health_listen: format!("127.0.0.1:{}", node.health_port()),
             tls: TlsConfig { certificate: "tls.crt", key: "tls.key" },
             log_level: "info",
+            administrators: "own",
         }
     }
 }
-
-/// The end of the file of a node that runs among those of other organisations.
-const OWN_ADMINISTRATORS: &str = "\
-# Only administrators of this node's organisation may stop it, copy its ledger, and so on. Without this line, those of all
-# organisations may.
-administrators: own
-";
 
 /// A user's file, as text.
 pub fn user_file(file: &UserFile) -> Result<Vec<u8>, yaml_serde::Error> {
@@ -116,12 +111,7 @@ impl Members<'_> {
         }
         let head = "# Paths are relative to this file. All keys, defaults and bounds: \
                     node/docs/reference/settings.md.\n";
-        let end = if self.network.administrators == Administrators::Own {
-            OWN_ADMINISTRATORS
-        } else {
-            ""
-        };
-        let text = [head, &yaml_serde::to_string(&config)?, end].concat();
+        let text = [head, &yaml_serde::to_string(&config)?].concat();
         self.staging.public(&format!("{at}/{}", minidlt_config::NODE_FILE), text.as_bytes())?;
         self.write_certificate(at, &config.identity, &Purpose::Node { host: &node.host })?;
         self.write_key(at, config.key, self.network.node_keys())

@@ -39,10 +39,9 @@ use crate::{
 /// 10 years, other certificates for up to 825 days.
 ///
 /// With --nodes, each node is a validator and endorsing peer in its own organisation: Org01, Org02
-/// and so on. Their admins are admin, admin-Org02 and so on. Each may administer all nodes, or with
-/// --network only their own organisation's. The user trader may only submit records, through any
-/// node. Changes to validators, organisations and policies require the admins of a majority of
-/// organisations.
+/// and so on. Their admins are admin, admin-Org02 and so on. Each administers its own
+/// organisation's node. The user trader may only submit records, through any node. Changes to
+/// validators, organisations and policies require the admins of a majority of organisations.
 ///
 /// The directory is created atomically, and an existing network is never overwritten. SIGKILL or a
 /// power failure can leave .DIR.init-PID next to it. Remove that directory, because it contains

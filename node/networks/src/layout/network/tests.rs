@@ -141,7 +141,7 @@ fn init_files_load_without_warnings() {
 }
 
 #[test]
-fn init_lets_only_its_own_organisation_administer_a_node_among_others() {
+fn init_lets_only_its_own_organisation_administer_a_node() {
     let parent = tempfile::tempdir().unwrap();
     let file = parent.path().join("network.yaml");
     fs::write(
@@ -165,17 +165,18 @@ fn init_lets_only_its_own_organisation_administer_a_node_among_others() {
     };
     lay_out_joining(&Network::joining(joining).unwrap(), &genesis, &joins, &Stop::default())
         .unwrap();
-    let has_line = |node: PathBuf| {
-        let text = fs::read_to_string(node.join("config.yaml")).unwrap();
-        text.lines().any(|line| line == "administrators: own")
-    };
     for node in
-        [together.join("node0"), together.join("node1"), apart.join("node1"), joins.join("node2")]
+        [here.join("node1"), together.join("node0"), apart.join("node1"), joins.join("node2")]
     {
-        assert!(has_line(node.clone()), "{}", node.display());
+        let text = fs::read_to_string(node.join("config.yaml")).unwrap();
+        assert!(text.lines().any(|line| line == "administrators: own"), "{text}");
     }
-    assert!(!has_line(here.join("node1")), "all nodes are of one person");
-    let settings = minidlt_config::load(&together.join("node1"), Flags::default()).unwrap();
+
+    // The same holds for a file without that line.
+    let file = here.join("node1/config.yaml");
+    let text = fs::read_to_string(&file).unwrap();
+    fs::write(&file, text.replace("administrators: own\n", "")).unwrap();
+    let settings = minidlt_config::load(&here.join("node1"), Flags::default()).unwrap();
     assert_eq!(settings.administrators, Administrators::Own);
 }
 

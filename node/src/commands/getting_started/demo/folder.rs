@@ -13,7 +13,7 @@ use actix_rt::{task::spawn_blocking, time::sleep};
 use minidlt_application::{NETWORK_FILE, examples};
 use minidlt_client::Session;
 use minidlt_config::{
-    Administrators, ConfigError, Problem, load_genesis,
+    ConfigError, Problem, load_genesis,
     network::{DEFAULT_BASE_PORT, Network, NetworkFile},
     read_file, typed, yaml,
 };
@@ -70,8 +70,7 @@ impl Folder {
         let folder = self.unpack(temporary.path())?;
         first_registry(&folder)?;
         Commands::read(&folder)?;
-        let network = Network::load(&folder.join(NETWORK_FILE), consensus, base_port)?;
-        Ok(Network { administrators: Administrators::All, ..network })
+        Ok(Network::load(&folder.join(NETWORK_FILE), consensus, base_port)?)
     }
 
     /// Gives the user an example's files, if the network is that of this folder.

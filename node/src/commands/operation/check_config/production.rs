@@ -15,7 +15,7 @@ use minidlt_client::{
     time::now,
 };
 use minidlt_config::{
-    Administrators, Settings,
+    Settings,
     authority::{Authority, Chain, Purpose},
     pkcs8::is_encrypted,
     tls::Validity,
@@ -258,11 +258,6 @@ fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
             is_applied && node.wrapping.former.is_some(),
             "the former wrapping key is no longer needed",
             "remove private.former_wrapping_key",
-        ),
-        finding(
-            node.administrators == Administrators::All,
-            "other organisations' admins can stop this node",
-            "set administrators: own",
         ),
         finding(
             node.core_dumps,

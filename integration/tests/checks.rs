@@ -300,7 +300,7 @@ fn bad_rules_are_refused_with_their_position(market: &Market) {
     market.write("fee.json", json!({"properties": {"amount": {"type": "number"}}}));
     market.run(
         SUPPLIER,
-        "record-type set fee --schema fee.json --keep --out bad.json",
+        "record-type set fee --schema fee.json --out bad.json",
         2,
         &["unknown field"],
     );

@@ -537,12 +537,7 @@ fn types_are_replaced_with_care(chain: &Chain) {
 
     chain.write_type("silo.yaml", json!({"schema": {"required": ["id"]}, "key": ["id"]}));
     let set = "record-type set silo --from ./silo.yaml --out ./type.json";
-    chain.run(
-        "farmer",
-        set,
-        0,
-        &["this removes `fixed: [\"id\"]`", "this removes `indexes: [\"note\"]`"],
-    );
+    chain.run("farmer", set, 0, &["this removes ", "`fixed`, `indexes`"]);
     chain.run("farmer", &format!("{set} --keep"), 0, &[]);
     assert!(
         chain.read("type.json").contains("\"fixed\"")

@@ -240,7 +240,7 @@ pub fn type_at(directory: &Path, script: &str) -> String {
 
 #[test]
 #[ignore = "full"]
-fn manual_trade_is_endorsed_by_peers_of_both_organisations() {
+fn manual_trade_is_recorded_only_by_a_party_and_claims_no_other_signature() {
     let cluster = Cluster::start(4, Mode::Bft);
     let printed = type_in(&cluster, &marked("node/docs/govern/record-types.md", TYPES, &[]));
     assert!(printed.contains("record type trade set in block "), "{printed}");
@@ -248,11 +248,12 @@ fn manual_trade_is_endorsed_by_peers_of_both_organisations() {
     let (_, id) = printed.rsplit_once("transaction ").expect("an id");
     let at = format!("/v1/transactions/{}", id.lines().next().expect("a line"));
     let transaction = cluster.get(0, &at)["transaction"].clone();
-    let endorsements = transaction["endorsements"].as_array().expect("endorsements");
-    let mut endorsers: Vec<&str> =
-        endorsements.iter().filter_map(|one| one["endorser"]["name"].as_str()).collect();
-    endorsers.sort_unstable();
-    assert_eq!(endorsers, ["node0", "node1"], "the seller's and the buyer's");
+    assert!(transaction["endorsements"].as_array().is_none_or(Vec::is_empty), "{transaction}");
+
+    let script = "cp sale.json other.json
+        minidlt submit --type trade --wait other.json --as network/users/admin-Org03 2>&1 || echo no";
+    let printed = type_in(&cluster, script);
+    assert!(printed.trim_end().ends_with("\nno") && printed.contains("Org01"), "{printed}");
 }
 
 #[test]

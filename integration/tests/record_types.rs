@@ -206,7 +206,7 @@ fn what_is_told_and_proven(cluster: &Cluster, receipt: &str) {
 
 #[test]
 #[ignore = "full"]
-fn new_schema_removes_a_policy_only_in_plain_sight() {
+fn new_schema_keeps_the_policy_and_a_file_removes_it_in_plain_sight() {
     let cluster = Cluster::start(NODES, Mode::Bft);
     let schemas = [0, 1, 2].map(|least| {
         let schema = json!({"type": "object", "properties": {"amount": {"minimum": least}}});
@@ -227,11 +227,10 @@ fn new_schema_removes_a_policy_only_in_plain_sight() {
         (said, id)
     };
 
-    // The author is warned, and those who are to sign see what would be gone.
-    let (said, id) = propose(&set(1));
-    let warning =
-        format!("minidlt: warning: this removes the policy {policy} of record type settlement, ");
-    assert!(said.contains(&warning) && said.contains("to keep it, add --keep"), "{said}");
+    // A file is the whole type. Its author and those who are to sign see what would be gone.
+    let whole = file(&cluster, "settlement.yaml", &json!({"schema": schemas[1]}));
+    let (said, id) = propose(&["record-type", "set", "settlement", "--from", &whole]);
+    assert!(said.contains("this removes `policy` of record type settlement"), "{said}");
     let lines = format!(
         "record-type/settlement:\n  policy: now {policy}; afterwards none, so only its author \
          signs a record\n  schema at /properties/amount/minimum: now 0; afterwards 1\n"
@@ -242,8 +241,8 @@ fn new_schema_removes_a_policy_only_in_plain_sight() {
     }
     done(&cluster, "admin", &["proposals", "withdraw", &id]);
 
-    let (said, id) = propose(&[&set(2)[..], &["--keep"]].concat());
-    assert!(!said.contains("warning"), "{said}");
+    let (said, id) = propose(&set(2));
+    assert!(!said.contains("removes"), "{said}");
     let said = done(&cluster, "admin-Org02", &["proposals", "sign", &id]);
     assert!(
         said.contains("record-type/settlement:\n  schema at ") && !said.contains("policy: now"),

@@ -35,7 +35,7 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
     says(
         &cluster,
         "fails minidlt statement --type trade --out none $trader",
-        &["set trade --keep --tally"],
+        &["set trade --tally"],
     );
     let shown = [
         "ok: all 2 records of type trade that concern Org01 from ",

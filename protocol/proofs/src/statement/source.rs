@@ -66,7 +66,7 @@ pub enum WriteError {
     Unknown(String),
     #[error(
         "record type '{0}' has no tally; the members can give it one: minidlt record-type set {0} \
-         --keep --tally"
+         --tally"
     )]
     NoTally(Name),
     #[error(

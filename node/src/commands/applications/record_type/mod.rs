@@ -5,7 +5,7 @@ mod check;
 mod offline_formulas;
 mod template;
 
-use std::{io::Write as _, path::PathBuf};
+use std::{collections::BTreeSet, io::Write as _, path::PathBuf};
 
 use minidlt_client::{
     ClientError, NodeClient,
@@ -15,7 +15,7 @@ use minidlt_client::{
 use minidlt_config::{SchemaFile, TypeFile};
 use minidlt_protocol::{
     governance::{AcceptRecordType, Change, SetDefinitions, SetRecordType},
-    registry::{DefinitionError, KeyRules, MemberStatus, Move, Privacy, States, Step},
+    registry::{DefinitionError, KeyRules, MemberStatus, Move, Policy, Privacy, States, Step},
     types::Name,
 };
 use minidlt_wire::ListedRecordType;
@@ -77,11 +77,11 @@ struct Show {
     version: Option<u64>,
 }
 
-/// Create or replace a record type
+/// Create or change a record type
 ///
-/// When a type is replaced, omitted settings are removed, including its policy, unless you use
-/// --keep. The command reports the open records that would no longer fit. To see that before
-/// anything changes, use --out.
+/// An existing type keeps what the flags omit. A file given with --from is the whole type. The
+/// command reports the open records that would no longer fit. To see that before anything changes,
+/// use --out.
 #[derive(Debug, clap::Args)]
 struct Set {
     #[command(flatten)]
@@ -94,9 +94,9 @@ struct Set {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["schema", "policy"])]
     from: Option<PathBuf>,
     /// The JSON Schema file (2020-12 or draft-07) that records must match
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["keep", "from"])]
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["from", "policy", "tally", "keep"])]
     schema: Option<PathBuf>,
-    /// Who must sign each record, as JSON or a JSON file [default: only its author]
+    /// Who must sign each record, as JSON or a JSON file [default: unchanged, or only its author]
     ///
     /// The author's signature counts towards the policy, so if two parties must agree, list both:
     /// '{"all": [{"organisation": "Org01", "role": "submitter"}, {"organisation": "Org02", "role":
@@ -108,8 +108,7 @@ struct Set {
     /// turned off
     #[arg(long)]
     tally: bool,
-    /// Keep the existing type's omitted settings: schema, policies, key, references, indexes,
-    /// states, moves, checks and suspension
+    /// With --from, keep the options of the existing type that the file omits
     #[arg(long)]
     keep: bool,
     #[command(flatten)]
@@ -182,8 +181,11 @@ impl Set {
         };
         let policy = policy.as_deref().map(policy::parse).transpose()?;
 
+        let is_whole = from.is_some() && !keep;
+
         author.make_if_needed(async |node| {
             let rules = node.status().await?.rules.version;
+            let listed = node.listed_type(&name).await?;
             let given = |schema| {
                 let set = match file {
                     Some(file) => file.under(rules).into_change(name.clone()),
@@ -192,8 +194,8 @@ impl Set {
                 SetRecordType { tally: tally || set.tally, ..set }
             };
             let set = match schema.map(|schema| schema.under(rules)) {
-                Some(schema) if !keep => {
-                    replacing(given(schema), node.listed_type(&name).await?.as_ref())?
+                Some(schema) if is_whole || listed.is_none() => {
+                    replacing(given(schema), listed.as_ref())?
                 }
                 schema => {
                     let now = whole(node, &name).await?;
@@ -248,7 +250,7 @@ fn overlay<T: Serialize + DeserializeOwned>(given: &T, now: &T) -> T {
     serde_json::from_value(options).expect("each option is that of a valid value")
 }
 
-/// Implements `--keep`: completes the given type with the settings of the current type.
+/// Completes the given type with the settings of the current type.
 fn kept(given: SetRecordType, now: SetRecordType) -> SetRecordType {
     let others = overlay(&given, &now);
     // A round trip through JSON may change the bytes of a schema.
@@ -292,8 +294,8 @@ fn kept_states(given: Option<States>, now: Option<States>) -> Option<States> {
     Some(overlay(&given, &now))
 }
 
-/// Returns a change that replaces the current type, if there is one. Warns of the settings that
-/// would be lost.
+/// Returns a change that replaces the current type, if there is one. A suspended type stays so,
+/// because a type file cannot state that.
 fn replacing(
     set: SetRecordType,
     now: Option<&ListedRecordType>,
@@ -301,8 +303,7 @@ fn replacing(
     let (Some(now), name) = (now, &set.name) else { return Ok(set) };
     if now.keyed.is_some() && set.keyed.is_none() {
         let what = format!(
-            "record type {name} has a key, which cannot be removed; add --keep, or specify the \
-             whole type with --from"
+            "record type {name} has a key, which cannot be removed; specify `key`, or add --keep"
         );
         return Err(ClientError::Usage(what));
     }
@@ -314,35 +315,31 @@ fn replacing(
         return Err(ClientError::Usage(what));
     }
 
-    if set.policy.is_none() && now.policy.is_some() {
-        say::warn(format_args!(
-            "this removes the policy {} of record type {name}, so that only its author signs a \
-             record; to keep it, add --keep",
-            json!(now.policy)
-        ));
+    let staying = options(&set.policy, &set.keyed, &set.indexes);
+    let removed: Vec<_> = options(&now.policy, &now.keyed, &now.indexes)
+        .difference(&staying)
+        .map(|option| format!("`{option}`"))
+        .collect();
+    if !removed.is_empty() {
+        say::note(format_args!("this removes {} of record type {name}", removed.join(", ")));
     }
 
-    let parts = |keyed: &Option<KeyRules>, indexes: &[String]| {
-        let mut parts = json!(keyed).as_object().cloned().unwrap_or_default();
-        parts.extend((!indexes.is_empty()).then(|| ("indexes".into(), json!(indexes))));
-        parts
-    };
-    let staying = parts(&set.keyed, &set.indexes);
-    for (part, value) in
-        parts(&now.keyed, &now.indexes).iter().filter(|(part, _)| !staying.contains_key(*part))
-    {
-        say::warn(format_args!(
-            "this removes `{part}: {value}` of record type {name}; to keep it, add --keep"
-        ));
-    }
+    let standing = Some(now.standing).filter(|standing| !standing.is_active());
+    Ok(SetRecordType { revision: Some(now.revision), standing, ..set })
+}
 
-    if now.standing == MemberStatus::Suspended {
-        say::warn(format_args!(
-            "this resumes record type {name}, which is suspended; to keep it suspended, add --keep"
-        ));
-    }
-
-    Ok(SetRecordType { revision: Some(now.revision), ..set })
+/// Returns the names of the options that are set.
+fn options(
+    policy: &Option<Policy>,
+    keyed: &Option<KeyRules>,
+    indexes: &[String],
+) -> BTreeSet<String> {
+    let keyed = json!(keyed);
+    let mut names: BTreeSet<_> =
+        keyed.as_object().into_iter().flatten().map(|(name, _)| name.clone()).collect();
+    names.extend(policy.is_some().then(|| "policy".to_owned()));
+    names.extend((!indexes.is_empty()).then(|| "indexes".to_owned()));
+    names
 }
 
 fn privacy(keyed: &Option<KeyRules>) -> Option<&Privacy> {

@@ -74,6 +74,9 @@ fn unfit_database_is_refused_in_one_line() {
         0,
         "has all blocks",
     );
+    // Without a file of CAs, those of the system count, and they do not know this server.
+    let by_system = "postgresql://localhost/ledger?hostaddr=127.0.0.1&sslmode=verify-full";
+    site.mirror(by_system, "--once", 1, "certificate verify failed");
     site.mirror(
         &with_tls("other.invalid", "verify-full", &site.cluster),
         "--once",

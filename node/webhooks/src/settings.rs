@@ -8,6 +8,7 @@ use std::{
 
 use awc::http::Uri;
 use minidlt_client_base::{ClientError, files::read_text, time::parse_duration};
+use minidlt_config::is_protected;
 use minidlt_protocol::types::{Height, Name};
 use serde::{Deserialize, Deserializer, de::Error as _};
 use url::Url;
@@ -72,12 +73,11 @@ fn duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::E
 
 fn address<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Uri, D::Error> {
     let url = Url::parse(&String::deserialize(deserializer)?).ok();
-    let url = url
-        .filter(|url| matches!(url.scheme(), "http" | "https") && !url.authority().contains('@'));
+    let url = url.filter(|url| is_protected(url) && !url.authority().contains('@'));
     let wrong = || {
         D::Error::custom(
             "url: write one such as https://HOST/PATH, without user and password; use 'headers' \
-             for those",
+             for those. Plain http is only for localhost",
         )
     };
     url.and_then(|url| url.as_str().parse().ok()).ok_or_else(wrong)
@@ -153,6 +153,7 @@ mod tests {
         );
         for (part, other, said) in [
             ("https://h/", "ftp://h/", "receiver erp: url: write"),
+            ("https://h/", "http://h/", "http is only for localhost"),
             ("https://h/", "https://u:hidden@h/", "without user and password"),
             ("secrets: s", "secrets: whsec_hidden", "it holds a secret"),
             ("secrets: s", "secrets: s, headers: {X-Key: hidden}", "headers: put them into a file"),

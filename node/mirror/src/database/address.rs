@@ -1,12 +1,14 @@
 //! How to reach PostgreSQL, read as `psql` reads it: from a URL, then from the variables `PG…`,
 //! then from `~/.pgpass`. The driver reads neither the variables nor that file, and cannot verify a
-//! server by itself. No error repeats a value, because it may be part of a password.
+//! server by itself. Unlike `psql`, the mirror verifies every server that is not on this machine.
+//! No error repeats a value, because it may be part of a password.
 
 use std::{
     collections::BTreeMap,
     error::Error as _,
     fs,
     hash::{BuildHasher as _, RandomState},
+    net::IpAddr,
     os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
 };
@@ -295,6 +297,15 @@ fn password(file: &Path, wanted: [&str; 4]) -> Result<Option<String>, String> {
     Ok(text.lines().map(fields).filter(fits).find_map(|fields| fields.get(wanted.len()).cloned()))
 }
 
+/// Whether a server is reached through a socket file or over loopback. With `hostaddr`, `host` only
+/// names the certificate.
+fn is_local(all: &Parameters) -> bool {
+    let host = all.get("hostaddr").unwrap_or(&all["host"]);
+    host.starts_with('/')
+        || host == "localhost"
+        || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+}
+
 /// Builds the TLS connector. Removes the TLS parameters from `all`, and leaves an `sslmode` that
 /// the driver knows. `usual` is the directory of the default certificate files.
 fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
@@ -305,19 +316,23 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
     let certificate = file("sslcert", "postgresql.crt");
     let key = file("sslkey", "postgresql.key");
 
-    let of_system = roots.as_deref() == Some(Path::new("system"));
-    let mode = all
-        .remove("sslmode")
-        .unwrap_or_else(|| if of_system { "verify-full" } else { "prefer" }.into());
+    let is_local = is_local(all);
+    let asks_for_system = roots.as_deref() == Some(Path::new("system"));
+    let default = if is_local && !asks_for_system { "prefer" } else { "verify-full" };
+    let mode = all.remove("sslmode").unwrap_or_else(|| default.into());
+    let must_verify = !is_local || mode.starts_with("verify-");
+    let of_system = asks_for_system || must_verify && roots.is_none();
+
     let known = match mode.as_str() {
-        _ if all["host"].starts_with('/') => "disable",
-        "disable" => "disable",
-        "allow" | "prefer" => "prefer",
-        "verify-ca" | "verify-full" if roots.is_none() => {
+        _ if is_local && all["host"].starts_with('/') => "disable",
+        "disable" | "allow" | "prefer" if !is_local => {
             return Err(format!(
-                "sslmode={mode} needs sslrootcert: the file of the server's CA, or `system`"
+                "sslmode={mode} is only for a server on this machine; write sslmode=verify-full, \
+                 and name a private CA in sslrootcert"
             ));
         }
+        "disable" => "disable",
+        "allow" | "prefer" => "prefer",
         "require" | "verify-ca" | "verify-full" => "require",
         _ => {
             return Err(
@@ -346,8 +361,8 @@ fn tls(all: &mut Parameters, usual: &Path) -> Result<MakeTlsConnector, String> {
     let mut builder = SslConnector::builder(SslMethod::tls_client()).map_err(unread("TLS"))?;
     builder.set_min_proto_version(Some(SslVersion::TLS1_2)).map_err(unread("TLS"))?;
     match roots {
+        _ if of_system => {}
         None => builder.set_verify(SslVerifyMode::NONE),
-        Some(_) if of_system => {}
         Some(roots) => {
             builder.set_cert_store(X509StoreBuilder::new().map_err(unread("TLS"))?.build());
             builder.set_ca_file(roots).map_err(unread("sslrootcert"))?;
@@ -442,6 +457,26 @@ mod tests {
     }
 
     #[test]
+    fn only_a_server_on_this_machine_may_lack_tls() {
+        let mode = |url: &str| Ok::<_, String>(parse(url, &[])?.servers[0].config.get_ssl_mode());
+        for host in ["localhost?", "127.0.0.2?", "[::1]?", "db?hostaddr=127.0.0.1&"] {
+            assert_eq!(mode(host), Ok(SslMode::Prefer), "{host}");
+            assert_eq!(mode(&format!("{host}sslmode=disable")), Ok(SslMode::Disable), "{host}");
+        }
+
+        for host in
+            ["db?", "192.0.2.1?", "localhost?hostaddr=192.0.2.1&", "%2Ftmp?hostaddr=192.0.2.1&"]
+        {
+            assert_eq!(mode(host), Ok(SslMode::Require), "{host}");
+            for weak in ["disable", "allow", "prefer"] {
+                let refusal = mode(&format!("{host}sslmode={weak}")).unwrap_err();
+                assert!(refusal.contains("write sslmode=verify-full"), "{refusal}");
+            }
+        }
+        assert!(parse("localhost,db", &[("PGSSLMODE", "disable")]).is_err());
+    }
+
+    #[test]
     fn restriction_that_cannot_be_enforced_is_refused() {
         for (key, name, _) in UNSUPPORTED {
             assert!(
@@ -477,10 +512,6 @@ mod tests {
         ] {
             assert!(parse(url, &[]).is_err_and(|said| !said.contains("secret")), "{url}");
         }
-        assert!(
-            parse("db?sslmode=verify-full", &[])
-                .is_err_and(|said| said.contains("needs sslrootcert"))
-        );
         assert!(parse("db?colour=red", &[]).is_err_and(|said| said.contains("colour")));
     }
 }

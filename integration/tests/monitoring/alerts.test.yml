@@ -7,6 +7,16 @@ tests:
       - {series: 'up{job="minidlt", instance="bad"}', values: 1x8 0 0}
       - {series: 'up{job="minidlt", instance="restarted"}', values: 1x9 0}
       - {series: 'up{job="other", instance="other"}', values: 0x10}
+      - series: 'up{job="pods", namespace="a", app_kubernetes_io_name="minidlt", app_kubernetes_io_instance="lost", app_kubernetes_io_component="node", instance="a"}'
+        values: 1x2 stale
+      - series: 'up{job="pods", namespace="a", app_kubernetes_io_name="minidlt", app_kubernetes_io_instance="lost", app_kubernetes_io_component="archive", instance="b"}'
+        values: 1x10
+      - series: 'up{job="pods", namespace="a", app_kubernetes_io_name="minidlt", app_kubernetes_io_instance="silent", app_kubernetes_io_component="node", instance="c"}'
+        values: 1x8 0 0
+      - series: 'up{job="pods", namespace="a", app_kubernetes_io_name="minidlt", app_kubernetes_io_instance="moved", app_kubernetes_io_component="node", instance="d"}'
+        values: 1x2 0 stale
+      - series: 'up{job="pods", namespace="a", app_kubernetes_io_name="minidlt", app_kubernetes_io_instance="moved", app_kubernetes_io_component="node", instance="e"}'
+        values: _x5 1x5
 
       - {series: 'minidlt_peers{instance="bad"}', values: 6x10}
       - {series: 'minidlt_peers_connected{instance="bad"}', values: 6x4 5x5}
@@ -84,6 +94,8 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="MinidltNodeDown", instance="bad"}', value: 1}
+          - {labels: '{alertname="MinidltNodeDown", instance="lost"}', value: 1}
+          - {labels: '{alertname="MinidltNodeDown", instance="silent"}', value: 1}
           - {labels: '{alertname="MinidltPeerMissing", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltClocksDiffer", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltCertificateEnds", instance="bad"}', value: 1}

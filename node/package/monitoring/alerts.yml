@@ -1,15 +1,27 @@
-# Rules for Prometheus. Nodes must be scraped as the job `minidlt`. Pages are in /usr/share/doc/minidlt.
+# Rules for Prometheus. Scrape nodes as the job `minidlt`, or as pods with the labels of the Helm chart.
+# Pages are in /usr/share/doc/minidlt.
 # `critical`: act now. `warning`: act within a working day.
 groups:
   - name: minidlt-node
     rules:
+      # A pod changes its address, and a lost one is no target at all. So a pod is named by its release, and
+      # is down if it was a target within the last week and does not answer.
       - alert: MinidltNodeDown
-        expr: up{job="minidlt"} == 0
+        expr: >-
+          up{job="minidlt", app_kubernetes_io_name=""} == 0
+          or label_replace(
+            max by (namespace, app_kubernetes_io_instance) (
+              last_over_time(up{app_kubernetes_io_name="minidlt", app_kubernetes_io_component="node"}[7d])
+            )
+            unless on (namespace, app_kubernetes_io_instance)
+              up{app_kubernetes_io_name="minidlt", app_kubernetes_io_component="node"} == 1,
+            "instance", "$1", "app_kubernetes_io_instance", "(.*)"
+          )
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: Read the end of its log with `journalctl -u 'minidlt@*'`, correct what it says, and start the node.
+          description: Read the end of its log with `journalctl -u 'minidlt@*'` or `kubectl logs`, correct what it says, and start the node.
 
       - alert: MinidltPeerMissing
         expr: minidlt_peers - minidlt_peers_connected > 0

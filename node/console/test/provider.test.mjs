@@ -259,6 +259,12 @@ describe("the company's provider", { skip }, () => {
     company.forge = (claims) => tokenOf(claims, company.key);
     assert.equal(await comeBack(await wayBack("robot")), "trader");
     assert.equal((await me(company.forge(claimsOf("robot")))).status, 200);
+    company.forge = (claims) => tokenOf({ ...claims, address: "here", amr: "pwd", jti: 7 }, company.key);
+    assert.equal(await comeBack(await wayBack("robot")), "trader", "claims that the node does not use");
+    await until("the cause of a refusal is logged", async () => {
+      await me(badTokens().unsigned(claimsOf("robot")));
+      return log.includes("refused a token that has the algorithm none");
+    });
     for (const [fault, forge] of Object.entries(badTokens())) {
       company.forge = forge;
       assert.equal((await me(forge(claimsOf("robot")))).status, 401, fault);

@@ -13,7 +13,7 @@ pub mod certificate;
 pub mod challenges;
 mod claims;
 pub mod expiry;
-
+mod jws;
 pub mod passkey;
 pub mod provider;
 pub mod sessions;

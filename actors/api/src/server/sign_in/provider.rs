@@ -9,29 +9,29 @@ use std::{
     time::{Duration, Instant},
 };
 
-use awc::http::header::USER_AGENT;
-use minidlt_protocol::types::Timestamp;
-use minidlt_proxy::{TlsConnector, http::Timeouts};
-use minidlt_services::{log_limit::LogLimit, logins::Credential};
-use openidconnect::{
-    AdditionalProviderMetadata, AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret,
-    CsrfToken, EndpointMaybeSet, EndpointNotSet, EndpointSet, HttpRequest, HttpResponse, IdToken,
-    IssuerUrl, JsonWebTokenType, Nonce, NonceVerifier, PkceCodeChallenge, PkceCodeVerifier,
-    ProviderMetadata, RedirectUrl, RequestTokenError, Scope, SignatureVerificationError,
-    TokenResponse as _,
-    core::{
-        self, CoreAuthenticationFlow, CoreClient, CoreGenderClaim, CoreIdTokenVerifier,
-        CoreJweContentEncryptionAlgorithm, CoreJwsSigningAlgorithm as Algorithm,
+use awc::{
+    ClientRequest,
+    http::{
+        Method, StatusCode,
+        header::{ACCEPT, USER_AGENT},
     },
-    url::Url,
+};
+use minidlt_proxy::{TlsConnector, http::Timeouts};
+use minidlt_services::{clock, log_limit::LogLimit, logins::Credential};
+use openidconnect::{
+    AuthUrl, ClientId, CsrfToken, IssuerUrl, JsonWebKeySet, Nonce, PkceCodeChallenge,
+    PkceCodeVerifier, RedirectUrl, Scope,
+    core::{CoreAuthenticationFlow, CoreClient},
 };
 use openssl::error::ErrorStack;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, de::DeserializeOwned};
 use tokio::{sync::Semaphore, time::timeout};
+use url::{Url, form_urlencoded};
 
 use super::{
     challenges::Challenges,
-    claims::{Claims, ExtraClaims, account_name, is_ahead, is_issued_to},
+    claims::Claims,
+    jws::{BadSignature, KeySet, Keys},
     refused, required,
     sessions::Session,
 };
@@ -57,58 +57,51 @@ const ID_TOKEN_BYTES: usize = 4 << 10;
 /// bearer tokens.
 const NONCE_PREFIX: &str = "minidlt-";
 
-const ALGORITHMS: [Algorithm; 4] = [
-    Algorithm::RsaSsaPkcs1V15Sha256,
-    Algorithm::RsaSsaPssSha256,
-    Algorithm::EcdsaP256Sha256,
-    Algorithm::EdDsa,
-];
-
-type Client = CoreClient<
-    EndpointSet,
-    EndpointNotSet,
-    EndpointNotSet,
-    EndpointNotSet,
-    EndpointMaybeSet,
-    EndpointMaybeSet,
->;
-
-type Token = IdToken<ExtraClaims, CoreGenderClaim, CoreJweContentEncryptionAlgorithm, Algorithm>;
-
-type Metadata = ProviderMetadata<
-    ExtraMetadata,
-    core::CoreAuthDisplay,
-    core::CoreClientAuthMethod,
-    core::CoreClaimName,
-    core::CoreClaimType,
-    core::CoreGrantType,
-    CoreJweContentEncryptionAlgorithm,
-    core::CoreJweKeyManagementAlgorithm,
-    core::CoreJsonWebKey,
-    core::CoreResponseMode,
-    core::CoreResponseType,
-    core::CoreSubjectIdentifierType,
->;
-
-#[derive(Debug, Clone, Serialize, Deserialize)]
-struct ExtraMetadata {
+/// The parts of a provider's metadata that the node uses (OpenID Connect Discovery, 3).
+#[derive(Deserialize)]
+struct Metadata {
+    issuer: String,
+    authorization_endpoint: String,
+    token_endpoint: Option<String>,
+    jwks_uri: String,
     /// From OpenID Connect RP-Initiated Logout.
     end_session_endpoint: Option<String>,
     /// From AD FS, whose access tokens have another issuer than its ID tokens.
     access_token_issuer: Option<String>,
 }
 
-impl AdditionalProviderMetadata for ExtraMetadata {}
+struct Description {
+    metadata: Metadata,
+    keys: Keys,
+}
+
+/// The provider's answer to a code (RFC 6749, 5.1 and 5.2).
+#[derive(Deserialize)]
+struct Redemption {
+    id_token: Option<String>,
+    error: Option<String>,
+    error_description: Option<String>,
+}
+
+#[derive(Clone, Copy)]
+enum Token<'a> {
+    /// Of a person, for the sign-in that has this nonce.
+    Id { nonce: &'a str },
+    /// Of a program.
+    Access,
+}
 
 pub struct Provider {
     settings: minidlt_config::Provider,
     callback: String,
     /// The provider's latest metadata, and when it was fetched.
-    described: Mutex<Option<(Instant, Arc<Metadata>)>>,
+    described: Mutex<Option<(Instant, Arc<Description>)>>,
     /// Locked while the metadata is fetched. Holds the time of the last fetch, if that failed.
     asking: tokio::sync::Mutex<Option<Instant>>,
     redeeming: Semaphore,
     log: Mutex<LogLimit>,
+    /// Anybody can send a bad token, which must not keep other lines out of the log.
+    refusals: Mutex<LogLimit>,
 }
 
 impl Provider {
@@ -121,19 +114,37 @@ impl Provider {
             asking: None.into(),
             redeeming: Semaphore::new(REDEMPTIONS),
             log: Mutex::default(),
+            refusals: Mutex::default(),
         }
     }
 
     /// Where the browser goes to sign in. `state` is a challenge.
     pub async fn address(&self, state: &str, challenges: &Challenges) -> Result<String, Problem> {
+        // The metadata is fresh, so that nobody is sent to a provider that is down.
+        let description = self.description(PROVIDER_PAUSE).await?;
+        let down = |error: url::ParseError| self.down(&error);
+        let issuer = IssuerUrl::new(self.settings.issuer.clone()).map_err(down)?;
+        let endpoint = description.metadata.authorization_endpoint.clone();
+        let client = CoreClient::new(
+            ClientId::new(self.settings.client.clone()),
+            issuer,
+            JsonWebKeySet::default(),
+        )
+        .set_auth_uri(AuthUrl::new(endpoint).map_err(down)?)
+        .set_redirect_uri(RedirectUrl::new(self.callback.clone()).map_err(down)?);
+
         let (verifier, nonce) = secrets(state, challenges);
-        let client = self.client().await?;
-        let state = CsrfToken::new(state.into());
+        let challenge =
+            PkceCodeChallenge::from_code_verifier_sha256(&PkceCodeVerifier::new(verifier));
+        let (state, nonce) = (CsrfToken::new(state.into()), Nonce::new(nonce));
         let request =
             client.authorize_url(CoreAuthenticationFlow::AuthorizationCode, || state, || nonce);
-        let request =
-            request.set_pkce_challenge(PkceCodeChallenge::from_code_verifier_sha256(&verifier));
-        Ok(request.add_scope(Scope::new("email".into())).url().0.into())
+        Ok(request
+            .set_pkce_challenge(challenge)
+            .add_scope(Scope::new("email".into()))
+            .url()
+            .0
+            .into())
     }
 
     /// Exchanges an authorisation code for an ID token, verifies the token, and returns a session
@@ -149,49 +160,70 @@ impl Provider {
         let _turn = timeout(PROVIDER_TIME, self.redeeming.acquire()).await.map_err(busy)?;
 
         let (verifier, nonce) = secrets(state, challenges);
-        let client = self.client().await?;
-        let request = client
-            .exchange_code(AuthorizationCode::new(code))
-            .map_err(|error| self.down(&error))?;
-        let tokens =
-            request.set_pkce_verifier(verifier).request_async(&send).await.map_err(|error| {
-                match error {
-                    RequestTokenError::ServerResponse(said) => {
-                        // The description may be about the node's own credentials, so only the
-                        // operator gets it.
-                        self.warn(
-                            "refused a code",
-                            &error_text(
-                                said.error().as_ref(),
-                                said.error_description().map(String::as_str),
-                            ),
-                        );
-                        refused(format!(
-                            "the provider refused the code ({}); sign in again, and if that fails, \
-                             ask the node's operator, whose log says more",
-                            said.error()
-                        ))
-                    }
-                    error => self.down(&error),
-                }
-            })?;
+        let description = self.description(PROVIDER_PAUSE).await?;
+        let answer = self.send_code(&description.metadata, &code, &verifier).await;
+        let answer = answer.map_err(|error| self.down(&error))?;
 
-        let token = tokens
-            .id_token()
+        if let Some(error) = &answer.error {
+            // The description may be about the node's own credentials, so only the operator gets it.
+            self.warn("refused a code", &error_text(error, answer.error_description.as_deref()));
+            return Err(refused(format!(
+                "the provider refused the code ({}); sign in again, and if that fails, ask the \
+                 node's operator, whose log says more",
+                error_text(error, None)
+            )));
+        }
+
+        let token = answer
+            .id_token
             .ok_or_else(|| refused("the provider gave no ID token; it must allow openid"))?;
-        let token = token.to_string();
-        let claims = self.verify(&token, false, &nonce).await?;
+        let claims = self.verify(&token, Token::Id { nonce: &nonce }).await?;
         let claims =
             claims.map_err(|why| refused(format!("the provider's token {why}; sign in again")))?;
 
-        let sign_out_url = self.sign_out_url(&*self.description(PROVIDER_KEYS_TIME).await?, &token);
-        Ok(Session { account: Some(account_name(&claims)), sign_out_url, ..self.session(&claims) })
+        let sign_out_url = self.sign_out_url(&description.metadata, &token);
+        Ok(Session { account: Some(claims.account_name()), sign_out_url, ..self.session(&claims) })
+    }
+
+    /// Sends a code to the token endpoint (RFC 6749, 4.1.3). The OpenID library would refuse the
+    /// answer for any claim or algorithm that it cannot read.
+    async fn send_code(
+        &self,
+        provider: &Metadata,
+        code: &str,
+        verifier: &str,
+    ) -> io::Result<Redemption> {
+        let endpoint = provider.token_endpoint.as_deref();
+        let endpoint = endpoint.ok_or_else(|| io::Error::other("it has no token_endpoint"))?;
+        let mut request =
+            request(Method::POST, endpoint)?.content_type("application/x-www-form-urlencoded");
+        let mut form = vec![
+            ("grant_type", "authorization_code"),
+            ("code", code),
+            ("code_verifier", verifier),
+            ("redirect_uri", self.callback.as_str()),
+        ];
+
+        let client = self.settings.client.as_str();
+        let encoded =
+            |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
+        match &self.settings.secret {
+            Some(secret) => request = request.basic_auth(encoded(client), encoded(secret)),
+            None => form.push(("client_id", client)),
+        }
+
+        let form = form_urlencoded::Serializer::new(String::new()).extend_pairs(form).finish();
+        let (status, body) = send(request, form).await?;
+        match serde_json::from_slice::<Redemption>(&body) {
+            Ok(answer) if status.is_success() || answer.error.is_some() => Ok(answer),
+            _ => Err(io::Error::other(format!("{endpoint} answers {status} without a token"))),
+        }
     }
 
     /// Returns the URL that signs the user out at the provider. It has no
     /// `post_logout_redirect_uri`, because providers refuse one that is not registered.
     fn sign_out_url(&self, provider: &Metadata, token: &str) -> Option<String> {
-        let endpoint = provider.additional_metadata().end_session_endpoint.as_ref()?;
+        let endpoint = provider.end_session_endpoint.as_ref()?;
         let mut url = Url::parse(endpoint).ok().filter(minidlt_config::is_protected)?;
         let hint = (token.len() <= ID_TOKEN_BYTES).then_some(("id_token_hint", token));
         url.query_pairs_mut().append_pair("client_id", &self.settings.client).extend_pairs(hint);
@@ -200,124 +232,85 @@ impl Provider {
 
     /// The session that a program's token stands for.
     pub async fn bearer(&self, token: &str) -> Result<Session, Problem> {
-        let wrong =
-            |why: &str| required(format!("the token {why}; get a new one from the provider"));
         let claims = self
-            .verify(token, true, |_: Option<&Nonce>| Ok(()))
+            .verify(token, Token::Access)
             .await?
-            .map_err(|why| wrong(&why))?;
-        if claims.nonce().is_some_and(|nonce| nonce.secret().starts_with(NONCE_PREFIX)) {
-            return Err(wrong("is the ID token of a session, not an access token"));
-        }
+            .map_err(|why| required(format!("the token {why}; get a new one from the provider")))?;
 
-        let expires = Timestamp::from_millis(
-            claims.expiration().timestamp_millis().try_into().unwrap_or_default(),
-        );
         let session = self.session(&claims);
-        Ok(Session { expires: expires.min(session.expires), ..session })
+        Ok(Session { expires: claims.expires().min(session.expires), ..session })
     }
 
     fn session(&self, claims: &Claims) -> Session {
         Session::of(Credential::Account {
             issuer: self.settings.issuer.clone(),
-            subject: claims.subject().to_string(),
+            subject: claims.sub.clone(),
         })
     }
 
-    /// Verifies a token and returns its claims. The inner error says what is wrong with the token;
-    /// the outer error means that the provider is unavailable.
+    /// Verifies a token and returns its claims. The inner error says what is wrong with the token,
+    /// and is logged. The outer error means that the provider is unavailable.
     async fn verify(
         &self,
         token: &str,
-        is_bearer: bool,
-        nonce: impl NonceVerifier + Copy,
+        kind: Token<'_>,
     ) -> Result<Result<Claims, String>, Problem> {
-        let Ok(token) = token.parse::<Token>() else {
-            return Ok(Err("is not a JWT with iss, sub, aud, iat and exp".into()));
-        };
-
-        let audience = if is_bearer { &self.settings.audience } else { &self.settings.client };
-        let types = ["JWT", "at+jwt"].map(|name| JsonWebTokenType::new(name.into()).normalize());
-        let judge = |provider: &Metadata| {
-            let issuer = provider.issuer().clone();
-            let keys = provider.jwks().clone();
-            let verifier = CoreIdTokenVerifier::new_public_client(
-                ClientId::new(audience.clone()),
-                issuer,
-                keys,
-            )
-            .set_allowed_algs(ALGORITHMS)
-            .set_allowed_jose_types(types.iter().flatten().cloned())
-            // The issuer and any further audiences are checked below.
-            .require_issuer_match(false)
-            .set_other_audience_verifier_fn(|_| true);
-            let claims = token.claims(&verifier, nonce)?;
-
-            let others = [
-                &self.settings.access_token_issuer,
-                &provider.additional_metadata().access_token_issuer,
-            ];
-            let is_other =
-                others.into_iter().flatten().any(|other| other == claims.issuer().as_str());
-            let is_trusted = claims.issuer() == provider.issuer() || is_bearer && is_other;
-            if !is_trusted {
-                return Err(ClaimsVerificationError::InvalidIssuer(String::new()));
-            }
-            Ok(claims.clone())
-        };
-
-        let mut judged = judge(&*self.description(PROVIDER_KEYS_TIME).await?);
-        if let Err(ClaimsVerificationError::SignatureVerification(
-            SignatureVerificationError::NoMatchingKey,
-        )) = judged
-        {
+        let mut provider = self.description(PROVIDER_KEYS_TIME).await?;
+        let mut payload = provider.keys.verify(token);
+        if payload == Err(BadSignature::UnknownKey) {
             // The provider may have rotated its keys since they were cached.
-            judged = judge(&*self.description(PROVIDER_PAUSE).await?);
+            provider = self.description(PROVIDER_PAUSE).await?;
+            payload = provider.keys.verify(token);
         }
 
-        if judged.as_ref().is_ok_and(is_ahead) {
-            return Ok(Err("is not valid yet, by the node's clock".into()));
+        let claims = payload
+            .map_err(|fault| fault.to_string())
+            .and_then(|payload| self.check_claims(&payload, kind, &provider.metadata));
+        if let Err(reason) = &claims
+            && let Some(more) = self.refusals.lock().unwrap_or_else(PoisonError::into_inner).allow()
+        {
+            log::warn!(held_back = more; "sign-in: refused a token that {reason}{more}");
         }
-        if !is_bearer && judged.as_ref().is_ok_and(|claims| !is_issued_to(claims, audience)) {
-            return Ok(Err(format!("has several audiences, and does not name {audience} in azp")));
-        }
-
-        // The library's error messages are not used, because they would echo the token's claims.
-        Ok(judged.map_err(|error| match error {
-            ClaimsVerificationError::Expired(_) => "has expired".into(),
-            ClaimsVerificationError::InvalidAudience(_) => {
-                format!(
-                    "is not for the audience {audience}, which the node's setting sign_in.provider \
-                     names"
-                )
-            }
-            ClaimsVerificationError::InvalidIssuer(_) => format!(
-                "is not from the issuer {}, which the node's setting sign_in.provider names{}",
-                self.settings.issuer,
-                if is_bearer { ", nor from its access_token_issuer" } else { "" }
-            ),
-            ClaimsVerificationError::SignatureVerification(_) => {
-                "is not signed by a key that the provider has".into()
-            }
-            _ => "is not for this sign-in".into(),
-        }))
+        Ok(claims)
     }
 
-    /// Builds an OpenID client from fresh metadata, so that nobody is sent to a provider that is
-    /// down.
-    async fn client(&self) -> Result<Client, Problem> {
-        let description = Metadata::clone(&*self.description(PROVIDER_PAUSE).await?);
-        let id = ClientId::new(self.settings.client.clone());
-        let secret = self.settings.secret.clone();
-        let callback =
-            RedirectUrl::new(self.callback.clone()).map_err(|error| self.down(&error))?;
-        Ok(CoreClient::from_provider_metadata(description, id, secret.map(ClientSecret::new))
-            .set_redirect_uri(callback))
+    fn check_claims(
+        &self,
+        payload: &[u8],
+        kind: Token<'_>,
+        provider: &Metadata,
+    ) -> Result<Claims, String> {
+        let minidlt_config::Provider { issuer, client, audience, .. } = &self.settings;
+        let is_access = matches!(kind, Token::Access);
+        let claims =
+            Claims::read(payload, if is_access { audience } else { client }, clock::now())?;
+
+        let others = [&self.settings.access_token_issuer, &provider.access_token_issuer];
+        let is_other = others.into_iter().flatten().any(|other| *other == claims.iss);
+        let is_trusted = claims.iss == *issuer || is_access && is_other;
+        if !is_trusted {
+            return Err(format!(
+                "is not from the issuer {issuer}, which the node's setting sign_in.provider names{}",
+                if is_access { ", nor from its access_token_issuer" } else { "" }
+            ));
+        }
+
+        let is_of_session = claims.nonce.as_str().is_some_and(|it| it.starts_with(NONCE_PREFIX));
+        match kind {
+            Token::Access if is_of_session => {
+                Err("is the ID token of a session, not an access token".into())
+            }
+            Token::Id { nonce } if claims.nonce != nonce => Err("is not for this sign-in".into()),
+            Token::Id { .. } if !claims.is_issued_to(client) => {
+                Err(format!("has several audiences, and does not name {client} in azp"))
+            }
+            _ => Ok(claims),
+        }
     }
 
     /// Returns the provider's addresses and keys, from the cache if they are newer than `age`.
     /// Otherwise one caller fetches them, and the others wait for the result.
-    async fn description(&self, age: Duration) -> Result<Arc<Metadata>, Problem> {
+    async fn description(&self, age: Duration) -> Result<Arc<Description>, Problem> {
         let described = || self.described.lock().unwrap_or_else(PoisonError::into_inner);
         let known = || {
             described()
@@ -338,9 +331,7 @@ impl Provider {
             None => {}
         }
 
-        let issuer =
-            IssuerUrl::new(self.settings.issuer.clone()).map_err(|error| self.down(&error))?;
-        let answer = Metadata::discover_async(issuer, &send).await;
+        let answer = discover(&self.settings.issuer).await;
         *failed = answer.is_err().then(Instant::now);
 
         let description = Arc::new(answer.map_err(|error| self.down(&error))?);
@@ -384,9 +375,9 @@ pub fn error_text(error: &str, description: Option<&str>) -> String {
 
 /// Derives the PKCE verifier and the nonce of one sign-in from its `state`, so that the node need
 /// not store them.
-fn secrets(state: &str, challenges: &Challenges) -> (PkceCodeVerifier, Nonce) {
+fn secrets(state: &str, challenges: &Challenges) -> (String, String) {
     let nonce = format!("{NONCE_PREFIX}{}", challenges.derive("nonce", state));
-    (PkceCodeVerifier::new(challenges.derive("verifier", state)), Nonce::new(nonce))
+    (challenges.derive("verifier", state), nonce)
 }
 
 thread_local! {
@@ -400,34 +391,47 @@ fn http_client() -> Result<awc::Client, ErrorStack> {
     Ok(minidlt_proxy::http::client(tls.build(), Timeouts { connect: PROVIDER_TIME, answer: None }))
 }
 
-/// Sends an HTTP request of the OpenID library, with limits on the time and the answer's size.
-async fn send(request: HttpRequest) -> io::Result<HttpResponse> {
-    let failed = |error: &dyn Error| io::Error::other(error.to_string());
-    let (head, body) = request.into_parts();
-    let url = head.uri.to_string();
+/// Fetches a provider's metadata and keys (OpenID Connect Discovery, 4).
+async fn discover(issuer: &str) -> io::Result<Description> {
+    let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
+    let metadata: Metadata = get(&url).await?;
+    if metadata.issuer != issuer {
+        return Err(io::Error::other(format!("it calls its issuer {:.256}", metadata.issuer)));
+    }
+
+    let keys = get::<KeySet>(&metadata.jwks_uri).await?.into();
+    Ok(Description { metadata, keys })
+}
+
+async fn get<T: DeserializeOwned>(url: &str) -> io::Result<T> {
+    let (status, body) = send(request(Method::GET, url)?, String::new()).await?;
+    if !status.is_success() {
+        return Err(io::Error::other(format!("{url} answers {status}")));
+    }
+    serde_json::from_slice(&body).map_err(|error| io::Error::other(format!("{url}: {error}")))
+}
+
+fn request(method: Method, url: &str) -> io::Result<ClientRequest> {
     if !url.parse().is_ok_and(|url| minidlt_config::is_protected(&url)) {
         return Err(io::Error::other(format!("it names {url}, which lacks https")));
     }
 
-    let method = head.method.as_str().parse().map_err(|error| failed(&error))?;
-    let http = HTTP.with(Clone::clone)?;
     // Close each connection: a pooled one without TLS could be reused for an https address.
-    let request = http
+    Ok(HTTP
+        .with(Clone::clone)?
         .request(method, url)
         .force_close()
-        .insert_header((USER_AGENT, minidlt_proxy::USER_AGENT));
-    let headers = head.headers.iter().map(|(name, value)| (name.as_str(), value.as_bytes()));
-    let request = headers.fold(request, awc::ClientRequest::append_header);
+        .insert_header((ACCEPT, "application/json"))
+        .insert_header((USER_AGENT, minidlt_proxy::USER_AGENT)))
+}
 
+/// Sends a request, with limits on the time and the answer's size.
+async fn send(request: ClientRequest, body: String) -> io::Result<(StatusCode, Vec<u8>)> {
+    let failed = |error: &dyn Error| io::Error::other(error.to_string());
     let exchange = async {
         let mut answer = request.send_body(body).await.map_err(|error| failed(&error))?;
         let body = answer.body().limit(PROVIDER_BYTES).await.map_err(|error| failed(&error))?;
-        let response = openidconnect::http::Response::builder().status(answer.status().as_u16());
-        let headers = answer.headers().iter();
-        let response = headers.fold(response, |response, (name, value)| {
-            response.header(name.as_str(), value.as_bytes())
-        });
-        response.body(body.to_vec()).map_err(|error| failed(&error))
+        Ok((answer.status(), body.to_vec()))
     };
     timeout(PROVIDER_TIME, exchange).await?
 }

@@ -14,13 +14,7 @@ fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
     );
     let mut cluster = Cluster::start(4, Mode::Bft);
     let review = "minidlt check-config --production node0";
-    assert!(!sh(&cluster, review, 1, "").contains("expire together"), "init spreads them");
-    let said = sh(
-        &cluster,
-        &format!("minidlt renew node1 --ca organisations/Org02; {review}"),
-        1,
-        "node0@Org01, node1@Org02 expire together",
-    );
+    let said = sh(&cluster, review, 1, "");
     for part in [
         "only one admin",
         "a CA key is on",
@@ -33,7 +27,7 @@ fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
     }
     sh(
         &cluster,
-        "minidlt renew node1 --ca organisations/Org02 --days 400; minidlt archive ../archive $A
+        "minidlt archive ../archive $A
         minidlt user enrol second@Org01 --new users/second --roles admin $A
         rm organisations/*/ca.key users/*/user.key",
         0,
@@ -45,10 +39,10 @@ fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
         cluster.directory.path().display()
     );
     let review = format!("env {passphrase} {review} --archive ../archive");
-    sh(&cluster, &review, 1, "is not in use yet");
+    sh(&cluster, &review, 1, "restart the node");
     cluster.stop_node(0);
     cluster.start_node_by(0, &["env", &passphrase]);
     cluster.wait_ready(0);
-    sh(&cluster, &format!("{review} $A"), 0, "ok: ");
+    sh(&cluster, &review, 0, "ok: ");
     sh(&cluster, &format!("faketime -f +2d {review}"), 1, "older than a day");
 }

@@ -1,7 +1,6 @@
 //! `minidlt check-config --production`: what a security review would find on a node.
 
 use std::{
-    collections::BTreeMap,
     fs,
     io::Write as _,
     path::{Path, PathBuf},
@@ -9,28 +8,19 @@ use std::{
 
 use minidlt_actors::{store::reader::Reader, vault::Vault};
 use minidlt_client::{
-    ClientError, Session,
+    ClientError,
     archive::{Archive, PrivateReader},
-    block_on,
     time::now,
 };
-use minidlt_config::{
-    Settings,
-    authority::{Authority, Chain, Purpose},
-    pkcs8::is_encrypted,
-    tls::Validity,
-    typed, user,
-};
+use minidlt_config::{Settings, pkcs8::is_encrypted, typed, user};
 use minidlt_protocol::{
     registry::{Registry, Role},
-    types::{Identity, Name, RulesVersion, Timestamp},
+    types::Name,
 };
 
 use crate::{failure::Failure, local_ledger, say};
 
 const DAY_MILLIS: u64 = 86_400_000;
-/// Certificates that expire within this time expire together.
-const TOGETHER_DAYS: u64 = 7;
 const MAX_ENTRIES: usize = 1_000;
 
 #[derive(Debug, Default, clap::Args)]
@@ -42,9 +32,6 @@ pub struct Production {
     /// Check that this archive is less than a day behind
     #[arg(long, value_name = "DIR", requires = "production")]
     archive: Option<PathBuf>,
-    /// Ask a running node, as this user, when the other nodes' certificates expire
-    #[arg(long = "as", value_name = "USER_DIR", requires = "production")]
-    user: Option<PathBuf>,
 }
 
 /// What is wrong, and its remedy.
@@ -66,7 +53,6 @@ impl Production {
         let mut found = Vec::new();
         found.extend(members(node, &registry));
         found.extend(nearby.iter().filter_map(|directory| foreign_key(directory, &registry)));
-        found.extend(expiring_together(&self.expiries(node, &registry, &nearby)?, &registry));
         found.extend(self.archive_fault(node, ledger.as_ref()).map(|fault| {
             (
                 format!("no recent archive: {fault}"),
@@ -76,7 +62,7 @@ impl Production {
             )
         }));
         found.extend(self.single_copy(node, &registry));
-        found.extend(settings(node));
+        found.extend(keys_at_rest(node));
 
         let printed = found.iter().try_for_each(|(what, remedy)| {
             writeln!(say::out(), "finding: {what}")
@@ -89,51 +75,6 @@ impl Production {
                 node.identity
             )))),
         }
-    }
-
-    /// Returns when the validators' certificates expire, according to the files on this machine
-    /// and, with `--as`, a running node.
-    fn expiries(
-        &self,
-        node: &Settings,
-        registry: &Registry,
-        nearby: &[PathBuf],
-    ) -> Result<BTreeMap<Identity, Timestamp>, ClientError> {
-        let (cas, _) = Authority::of_those_that_hold(registry.organisations.values());
-        let chains = nearby
-            .iter()
-            .filter_map(|directory| Chain::from_pem(&fs::read(directory.join("tls.crt")).ok()?));
-        let expiry = |chain| {
-            Some((
-                cas.check_undated(&chain, Purpose::Server).ok()?,
-                Validity::of_chain(&chain).ok()?.timestamp(),
-            ))
-        };
-        let mut all: BTreeMap<_, _> = chains.chain([node.tls.chain()]).filter_map(expiry).collect();
-
-        if let Some(user) = &self.user {
-            let (_, status) = block_on(async {
-                Session::open(user, None, &[], say::notices())?.first_answering().await
-            })?;
-            let known = status
-                .peers
-                .into_iter()
-                .map(|peer| (peer.identity, peer.certificate))
-                .chain([(status.node, status.certificates.own)]);
-            all.extend(known.filter_map(|(node, validity)| Some((node, validity?.expires))));
-        }
-
-        let validators = registry.orderers();
-        all.retain(|node, _| validators.get(node).is_some());
-        if all.len() < validators.as_slice().len() {
-            say::note(
-                "not checked: the certificates of some validators; add --as USER_DIR while they \
-                 run",
-            );
-        }
-
-        // The expiry dates do not matter if certificates are renewed automatically long before.
-        Ok(if node.renew_command.is_some() { BTreeMap::new() } else { all })
     }
 
     /// Returns a finding if this node may hold the only safe copy of its organisation's private
@@ -178,7 +119,7 @@ impl Production {
     }
 }
 
-/// Returns the findings about admins, validators and the rules version.
+/// Returns the findings about admins and validators.
 fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding> {
     let own = &node.identity.organisation;
     let validators = registry.orderers();
@@ -211,21 +152,13 @@ fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding
             ),
             "add validators of other organisations",
         ),
-        finding(
-            registry.rules.is_retired(),
-            format!(
-                "under rules version {}, the ledger takes no records until it adopts 6 or later",
-                registry.rules
-            ),
-            format!("minidlt rules adopt {}", RulesVersion::LATEST),
-        ),
     ]
     .into_iter()
     .flatten()
 }
 
-/// Returns the findings about the node's key files and settings.
-fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
+/// Returns the findings about the node's key files.
+fn keys_at_rest(node: &Settings) -> impl Iterator<Item = Finding> {
     let files = [
         node.key_files.current().into(),
         node.key_files.next(),
@@ -249,27 +182,16 @@ fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
             format!("minidlt encrypt-key {plain}"),
         ),
         finding(
-            node.wrapping.current.is_none(),
-            "the keys of private records lie beside the data",
-            "set private.wrapping_key",
-        ),
-        finding(!is_applied, "the new private.wrapping_key is not in use yet", "restart the node"),
-        finding(
-            is_applied && node.wrapping.former.is_some(),
-            "the former wrapping key is no longer needed",
-            "remove private.former_wrapping_key",
-        ),
-        finding(
-            node.core_dumps,
-            "a core dump would hold keys and private records",
-            "set core_dumps: false",
+            node.wrapping.current.is_none() || !is_applied,
+            "the keys of private records lie beside the data, or have a former wrapping key",
+            "set private.wrapping_key, and restart the node",
         ),
     ]
     .into_iter()
     .flatten()
 }
 
-/// Returns the directories to search for keys and certificates: where `init` and `join` leave keys,
+/// Returns the directories to search for keys: where `init` and `join` leave keys,
 /// and the directories in and beside the node's own.
 fn nearby(node: &Settings) -> Vec<PathBuf> {
     let network = node.genesis_path.with_file_name(".");
@@ -309,29 +231,4 @@ fn foreign_key(directory: &Path, registry: &Registry) -> Option<Finding> {
             "move that directory to the admin's machine",
         )
     })
-}
-
-/// Returns a finding if several validators' certificates expire at about the same time, and the
-/// rest would be no quorum.
-fn expiring_together(
-    expiries: &BTreeMap<Identity, Timestamp>,
-    registry: &Registry,
-) -> Option<Finding> {
-    let validators = registry.orderers();
-    let from = |first: &Timestamp| {
-        let within = expiries.iter().filter(|(_, end)| {
-            (*first..first.plus_millis(TOGETHER_DAYS * DAY_MILLIS)).contains(end)
-        });
-        within.map(|(node, _)| node.to_string()).collect::<Vec<_>>()
-    };
-    let most = expiries.values().map(from).max_by_key(Vec::len)?;
-    finding(
-        most.len() > (validators.as_slice().len() - validators.quorum()).max(1),
-        format!(
-            "the certificates of {} expire together, within {TOGETHER_DAYS} days, which would stop \
-             the network",
-            most.join(", ")
-        ),
-        "set tls.renew_command, or spread them with minidlt renew --days N",
-    )
 }

@@ -267,15 +267,13 @@ fn member_change_is_refused_by_name_and_changes_nothing() {
         refused(&cluster, user, &words.iter().map(String::as_str).collect::<Vec<_>>())
     };
     let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>();
-    let said = done(
+    done(
         &cluster,
         "admin",
         &["user", "enrol", "clerk@Org01", "--key", &key, "--roles", "submitter"],
     );
-    assert!(
-        said.contains("give it one: minidlt user change clerk@Org01 --gateways node0@Org01"),
-        "{said}"
-    );
+    let shown = done(&cluster, "admin", &["user", "show", "clerk@Org01"]);
+    assert!(shown.contains("node0"), "its organisation's node is its gateway: {shown}");
     let before = same_registry(&cluster);
     let free = cluster.directory.path().join("free.key");
     keygen(&cluster, &free);

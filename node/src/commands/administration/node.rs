@@ -262,12 +262,6 @@ impl Enrol {
             roles: self.roles.into_iter().collect(),
             address: self.address,
         };
-        if enrol.roles.contains(&NodeRole::Orderer) {
-            say::note(
-                "an orderer votes, so the network may stall while it is not running: consider \
-                 enrolling it as a peer, and adding the role when it has caught up",
-            );
-        }
         self.member.author.make(async |_| Ok(Change::EnrolNode(enrol)))
     }
 }

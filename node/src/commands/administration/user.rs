@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use minidlt_client::{NodeClient, block_on};
+use minidlt_client::block_on;
 use minidlt_config::user::{self, USER_FILE, UserFile};
 use minidlt_networks::layout::lay_out_user;
 use minidlt_protocol::{
@@ -74,7 +74,7 @@ struct Enrol {
         required = true
     )]
     roles: Vec<Role>,
-    /// The nodes through which the user may submit
+    /// The nodes through which the user may submit [default: those of its organisation]
     #[arg(long, value_name = "NODE@ORGANISATION,…", value_delimiter = ',')]
     gateways: Vec<Identity>,
 }
@@ -145,28 +145,13 @@ impl UserCommand {
         match self.action {
             Action::Enrol(enrol) => enrol.run(),
             Action::Change(ChangeCommand { member, roles, gateways }) => {
-                let user = member.identity.clone();
-                let has_gateways = gateways.is_some();
                 let roles = roles.map(|roles| roles.into_iter().collect());
                 let gateways = gateways.map(|gateways| gateways.into_iter().collect());
-                member.change(|change| ChangeUser { roles, gateways, ..change })?;
-                if has_gateways {
-                    say::note(format_args!(
-                        "{user} submits to the URLs under nodes in its {USER_FILE}: update them to \
-                         match"
-                    ));
-                }
-                Ok(())
+                member.change(|change| ChangeUser { roles, gateways, ..change })
             }
             Action::RotateKey(RotateKey { member, key }) => {
                 let key: PublicKey = public_key(&key)?;
-                let user = member.identity.clone();
-                member.change(|change| ChangeUser { public_key: Some(key), ..change })?;
-                say::note(format_args!(
-                    "its certificates stay valid; if they were stolen, too: minidlt user \
-                     revoke-certificates {user}"
-                ));
-                Ok(())
+                member.change(|change| ChangeUser { public_key: Some(key), ..change })
             }
             Action::Name(SetName { connect, identity, display_name, .. }) => block_on(async {
                 connect.node().await?.set_display_name(&identity, display_name.as_ref()).await?;
@@ -203,37 +188,22 @@ impl Enrol {
         let lacks_gateways = gateways.is_empty()
             && roles.iter().any(|role| *role != Role::Auditor && !role.is_own());
         let roles = roles.into_iter().collect();
-        let gateways = gateways.into_iter().collect();
-        let enrol = EnrolUser { user: user.clone(), public_key, roles, gateways };
 
-        let mut gateway = None;
         author.make(async |node| {
+            let mut gateways = gateways;
             if lacks_gateways {
-                gateway = gateway_for(&user, node).await;
+                gateways.extend(own_node(&user, &node.nodes().await?));
             }
-            Ok(Change::EnrolUser(enrol))
-        })?;
-
-        if let Some(gateway) = gateway {
-            say::warn(format_args!(
-                "{user} has no gateways, so nodes refuse what it submits; give it one: minidlt \
-                 user change {user} --gateways {gateway}"
-            ));
-        }
-        Ok(())
+            let gateways = gateways.into_iter().collect();
+            Ok(Change::EnrolUser(EnrolUser { user, public_key, roles, gateways }))
+        })
     }
 }
 
-/// A node that a user without gateways could submit through. `None` if it needs no gateway, because
-/// its organisation has never had a node, or if the asked node does not say.
-async fn gateway_for(user: &Identity, node: &NodeClient) -> Option<Identity> {
-    own_node(user, &node.nodes().await.ok()?)
-}
-
-/// A node of the user's organisation, an active one if there is any.
+/// An active node of the user's organisation. As a gateway, it stands for all of them.
 fn own_node(user: &Identity, nodes: &[Node]) -> Option<Identity> {
-    let own = nodes.iter().filter(|node| node.organisation == user.organisation);
-    own.min_by_key(|node| !node.standing.is_active()).map(Node::identity)
+    let mut own = nodes.iter().filter(|node| node.organisation == user.organisation);
+    own.find(|node| node.standing.is_active()).map(Node::identity)
 }
 
 /// Creates the directory of a new user, and returns the public key. A key is generated unless it is
@@ -312,7 +282,7 @@ mod tests {
     };
 
     #[test]
-    fn user_without_gateways_needs_one_only_if_its_organisation_has_nodes() {
+    fn default_gateway_is_an_active_node_of_the_users_organisation() {
         let mut nodes = genesis().nodes;
         nodes[0].standing = MemberStatus::Revoked;
         nodes[1].organisation = name("Org02");

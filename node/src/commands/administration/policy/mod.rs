@@ -100,12 +100,6 @@ impl Set {
                 policies::PURGE
             ));
         }
-        if name.as_str() == policies::PURGE {
-            say::note(format_args!(
-                "from rules version 5 on, it replaces a holder's admin only after that has run: \
-                 minidlt policy accept {name}"
-            ));
-        }
         self.author.make(async |node| {
             // A policy that every network has gets its first revision when it is first set.
             let revision = node.revision(&EntryKey::Policy(name.clone())).await?;

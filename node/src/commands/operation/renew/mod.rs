@@ -218,13 +218,7 @@ pub fn read_ca(
 ) -> Result<(certificates::Authority, String), RenewError> {
     let [certificate_path, key_path] = ["ca.crt", "ca.key"].map(|name| dir.join(name));
     let pem = read(&certificate_path)?;
-    let key = match read_private(&key_path) {
-        Err(exposed @ Problem::Exposed { .. }) => {
-            say::warn(exposed);
-            read(&key_path)?
-        }
-        key => key.map_err(RenewError::Key)?,
-    };
+    let key = read_private(&key_path).map_err(RenewError::Key)?;
 
     let not_a_ca = |path: &Path, what| RenewError::NotACa { path: path.to_owned(), what };
     let chain = Chain::from_pem(&pem)

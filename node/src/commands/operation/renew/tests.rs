@@ -107,6 +107,7 @@ fn failed_renewal_keeps_the_old_certificate_and_key() {
     let cases = [
         (dir.join("nowhere"), "ca.crt cannot be read: "),
         (mixed, "is not the key of the ca.crt beside it"),
+        (exposed, "chmod 600"),
         (leaf, "ca is not marked"),
         (dir.join("organisations/Org02"), "it comes from the CA of Org02, but node0@Org01 needs"),
     ];
@@ -116,7 +117,6 @@ fn failed_renewal_keeps_the_old_certificate_and_key() {
     }
     assert_eq!(fs::read(node.join("tls.crt")).unwrap(), before);
     assert!(minidlt_config::load(&node, Flags::default()).is_ok());
-    renew(node.clone(), exposed).expect("it is warned of, and used");
     // A certificate from an unknown CA is installed with a warning, because the ledger may know
     // newer CAs.
     let newer = dir.join("organisations/newer");
@@ -124,6 +124,7 @@ fn failed_renewal_keeps_the_old_certificate_and_key() {
     fs::create_dir(&newer).unwrap();
     fs::write(newer.join("ca.crt"), ca.certificate_pem().unwrap()).unwrap();
     fs::write(newer.join("ca.key"), ca.key_pem().unwrap()).unwrap();
+    fs::set_permissions(newer.join("ca.key"), fs::Permissions::from_mode(0o600)).unwrap();
     renew(node.clone(), newer).unwrap_or_else(|failure| panic!("{failure}"));
     let warnings = minidlt_config::load(&node, Flags::default()).unwrap().warnings;
     assert!(warnings[0].contains("the CA of Org01 does not vouch for"), "{warnings:?}");

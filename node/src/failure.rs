@@ -341,6 +341,8 @@ pub enum Misuse {
     NoCommand,
     #[error("{said}; see '{help}'")]
     Refused { said: String, help: String },
+    #[error("this release has no '{name}'; write '{successor}' instead")]
+    Removed { name: &'static str, successor: &'static str },
 }
 
 impl Misuse {

@@ -30,6 +30,7 @@ mod output;
 mod progress;
 #[cfg(test)]
 mod reference;
+mod removed;
 mod say;
 mod service;
 mod xdg;
@@ -125,7 +126,14 @@ fn answer(error: &clap::Error) -> Result<(), Failure> {
             error.print()?;
             Err(Failure::usage(Misuse::NoCommand))
         }
-        _ => Err(Failure::usage(Misuse::refused(error, named_command().as_deref()))),
+        _ => {
+            let command = named_command();
+            let misuse = match removed::find(error, command.as_deref()) {
+                Some((name, successor)) => Misuse::Removed { name, successor },
+                None => Misuse::refused(error, command.as_deref()),
+            };
+            Err(Failure::usage(misuse))
+        }
     }
 }
 

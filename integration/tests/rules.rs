@@ -116,7 +116,7 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
     (0..NODES).for_each(|node| until("all programs know the rules", || all_know(node)));
     let said = done(&cluster, "trader", &["status"]);
     let line = format!(
-        "rules      version 1; version {LATEST} is to agree on: minidlt rules adopt {LATEST}\n"
+        "rules      version 1; version {LATEST} is available: minidlt rules adopt {LATEST} --propose\n"
     );
     assert!(said.contains(&line), "{said}");
     let (code, said) = minidlt(&cluster, "admin", &["rules", "adopt", &UNKNOWN.to_string()]);
@@ -207,6 +207,12 @@ fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
     let line =
         format!("rules      version 1; version {LATEST} is agreed on; it waits for node3@Org04\n");
     assert!(said.contains(&line), "{said}");
+
+    let record = cluster.directory.path().join("record.json");
+    fs::write(&record, "{}").expect("written");
+    let (code, said) = minidlt(&cluster, "trader", &["submit", &record.display().to_string()]);
+    assert!(code == 1 && said.contains("it is agreed, so try again"), "{said}");
+
     cluster.start_node(3);
     cluster.wait_ready(3);
     // Nothing is submitted any more.

@@ -70,7 +70,10 @@ fn check_retired_rules(transaction: &Transaction, registry: &Registry) -> Result
         | Effect::Revise { .. }
         | Effect::Custody(_)
         | Effect::Invoke(_)
-        | Effect::Decide(_) => Err(Refusal::RetiredRules(registry.rules)),
+        | Effect::Decide(_) => match registry.agreed_rules().map(|agreed| agreed.version).max() {
+            Some(agreed) if !agreed.is_retired() => Err(Refusal::AdoptionWaits(agreed)),
+            _ => Err(Refusal::RetiredRules(registry.rules)),
+        },
     }
 }
 

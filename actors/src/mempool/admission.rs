@@ -316,7 +316,7 @@ impl Mempool {
 /// Whether the current state, which each block changes, may be the reason for a refusal.
 fn is_conflict(refusal: &Refusal) -> bool {
     match refusal {
-        Refusal::Edit(_) | Refusal::RetiredRules(_) => true,
+        Refusal::Edit(_) | Refusal::RetiredRules(_) | Refusal::AdoptionWaits(_) => true,
         Refusal::Private(private) => {
             matches!(private.cause(), PrivateRefused::Edit(_) | PrivateRefused::SecretTaken)
         }

@@ -124,6 +124,7 @@ fn ledger_under_the_first_rules_adopts_the_newest_by_a_proposal_that_waits_a_day
     for (command, reason) in [
         (format!("{adopt} --lifetime 25h"), "at most 24h"),
         ("rules adopt 5 --propose".into(), "version 5 cannot be adopted"),
+        ("rules adopt 1".into(), "version 1 cannot be adopted"),
     ] {
         let (code, said) = minidlt(&cluster, "admin", &words(&command));
         assert!(code == 2 && said.contains(reason), "{command}: {said}");

@@ -71,6 +71,13 @@ impl Adopt {
         self.author.make_if_needed(async |node| {
             let Status { height, rules, .. } = node.status().await?;
             let RulesStatus { version, known, agreed: before, waits_for, left_behind, .. } = rules;
+            if agreed.version.is_retired() && version.is_retired() {
+                return Err(ClientError::Usage(format!(
+                    "version {} cannot be adopted, because a ledger before version 6 of the rules \
+                     takes no records; run: minidlt rules adopt {known} --propose",
+                    agreed.version
+                )));
+            }
             if agreed.version.is_known() && agreed.version <= version {
                 let rest = if asks_others { ", and nobody needs to sign it" } else { "" };
                 say::note(format_args!(
@@ -82,13 +89,6 @@ impl Adopt {
                 } else {
                     Ok(None)
                 };
-            }
-            if agreed.version.is_retired() {
-                return Err(ClientError::Usage(format!(
-                    "version {} cannot be adopted, because a ledger before version 6 of the rules \
-                     takes no records; run: minidlt rules adopt {known}",
-                    agreed.version
-                )));
             }
             if agreed.version > known {
                 return Err(ClientError::Usage(format!(

@@ -7,7 +7,7 @@ use minidlt_client::{block_on, counted, time::rfc3339};
 use minidlt_protocol::{
     evidence::EvidenceRecord,
     genesis::Origin,
-    types::{Height, Identity, RulesVersion},
+    types::{Height, Identity},
 };
 use minidlt_wire::{
     Certificates, ConsensusStatus, Fork, IndexState, IndexedField, NextExpiry, Peer, PeerRoute,
@@ -113,11 +113,9 @@ fn report(status: &Status) -> String {
     }
     lines.push(rules_line(rules));
     if rules.version.is_retired() {
-        lines.push(format!(
-            "RULES      this ledger takes no records until it adopts version 6 or later: minidlt \
-             rules adopt {}",
-            RulesVersion::LATEST
-        ));
+        lines.push(
+            "RULES      this ledger takes no records until it adopts version 6 or later".into(),
+        );
     }
 
     let Certificates { own, ca, former_ca, next, renewal } = certificates;
@@ -195,7 +193,7 @@ fn rules_line(
     let consent = match agreed {
         Some(Height::GENESIS) => "agreed on".into(),
         Some(from) => format!("agreed on from height {from}"),
-        None => format!("to agree on: minidlt rules adopt {known}"),
+        None => format!("available: minidlt rules adopt {known} --propose"),
     };
 
     let some = |what: &str, who: &[Identity]| {

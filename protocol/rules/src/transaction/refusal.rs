@@ -58,6 +58,12 @@ pub enum Refusal {
         latest = RulesVersion::LATEST
     )]
     RetiredRules(RulesVersion),
+    /// The same, while a newer version is agreed.
+    #[error(
+        "the ledger takes no records until version {0} of the rules takes effect; it is agreed, so \
+         try again, or run `minidlt status` to see what it waits for"
+    )]
+    AdoptionWaits(RulesVersion),
     #[error("the change is not possible: {0}")]
     Change(#[from] ChangeRefused),
     #[error(transparent)]
@@ -128,7 +134,7 @@ impl Refusal {
             Self::UnknownAuthor(_) => "unknown-author",
             Self::GatewayNotPermitted { .. } => "gateway-not-permitted",
             Self::NotPermitted { .. } => "role-missing",
-            Self::OwnRoles(_) | Self::RetiredRules(_) => "rules-too-old",
+            Self::OwnRoles(_) | Self::RetiredRules(_) | Self::AdoptionWaits(_) => "rules-too-old",
             Self::Change(reason) => reason.kind(),
             Self::Record(reason) => reason.kind(),
             Self::Edit(reason) => reason.kind(),

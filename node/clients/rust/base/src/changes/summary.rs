@@ -97,8 +97,9 @@ pub fn advice(operation: &Operation) -> Option<String> {
                  and users that still have a certificate of an earlier one are cut off"
             )),
             Change::SetPolicy(set) if adopts_pinned_links(set) => Some(
-                "this cannot be undone; from version 6 of the rules on, a type whose records a step \
-                 can link can never be suspended, and each of its versions keeps taking new records"
+                "this cannot be undone, and nodes without this version cannot follow; if the ledger \
+                 is on version 5 or earlier, it also pins each type whose records a step can link: \
+                 see earlier-rules.md in the manual"
                     .into(),
             ),
             Change::SetBook(set) => joined(&book_terms(set)),

@@ -130,7 +130,7 @@ adopt_newest_rules() {
     check approve "$program" rules adopt "$newest"
     # The rules change with the next block.
     echo '{}' >network/next.json
-    check "$program" submit network/next.json --wait --as "$users/trader"
+    check "$program" submit network/next.json --public-only --as "$users/trader"
     check jq --exit-status ".rules.version == $newest" <("$program" status --json --as "$users/trader")
 }
 

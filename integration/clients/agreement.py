@@ -13,7 +13,18 @@ from unittest.mock import Mock
 
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_private_key
 
-from minidlt import AsyncLedger, BadRows, Ledger, LedgerError, TokenKey, changes_of, refusals, verify_note
+from minidlt import (
+    AsyncLedger,
+    BadRows,
+    IncompleteBatch,
+    Ledger,
+    LedgerError,
+    TokenKey,
+    changes_of,
+    edits,
+    refusals,
+    verify_note,
+)
 
 USERS = Path(sys.argv.pop())
 ORDER, HANDOVER = (f"{name}-{time.time_ns()}" for name in ("order", "handover"))
@@ -111,12 +122,12 @@ class Agreement(unittest.TestCase):
         rows = [{"to": f"Org0{to}", "at": at} for at, to in enumerate([2, 3, 1, 2, 1, 3])]
         expected = [([0, 3], "a submitter of Org02"), ([1, 5], "a submitter of Org03"), ([2, 4], "")]
         self.assertEqual(ledger.parties(ORDER, rows), expected)
-        self.assertRaises(BadRows, ledger.propose_all, ORDER, [*rows, {}])
-        made = ledger.propose_all(ORDER, rows)
+        self.assertRaises(BadRows, ledger.propose_all, ORDER, [*rows, {}], public_only=True)
+        made = ledger.propose_all(ORDER, rows, public_only=True)
         self.assertEqual([one.error or one.rows for one in made], [[0, 3], [1, 5], [2], [4]])
         self.assertEqual(ledger.transaction(made[3].id).records, [rows[4]])
 
-        each = ledger.propose_all(ORDER, rows[::3], per="row")
+        each = ledger.propose_all(ORDER, rows[::3], per="row", public_only=True)
         held = ledger.propose_all(ORDER, rows[::3], private_to=["Org02"])
         signed, declined, progress = [made[0].id, each[0].id, held[0].id], [each[1].id, held[1].id], []
         found(self.second, "asks_you", *signed, *declined)
@@ -127,13 +138,15 @@ class Agreement(unittest.TestCase):
 
         unknown, *others = asyncio.run(sign())
         self.assertIsInstance(unknown.error, refusals.NotFound)
-        self.assertEqual(([one.error or one.proposal["complete"] for one in others], progress), ([True] * 3, [1, 2, 3, 4]))
+        self.assertEqual(
+            ([one.error or one.proposal["complete"] for one in others], progress), ([True] * 3, [1, 2, 3, 4])
+        )
         self.second.decline_all(declined, "not ordered")
         self.assertEqual(outcomes(ledger, *signed, *declined), ["committed"] * 3 + ["declined"] * 2)
         found(ledger, "yours", made[1].id)
 
     def test_records_with_a_key_are_proposed_for_each_row_replaced_and_private(self) -> None:
-        handovers, third = self.ledger.records(HANDOVER), self.third
+        handovers, third = self.ledger.records(HANDOVER, public_only=True), self.third
         rows = [{"number": number, "to": "Org03"} for number in ("H-1", "H-2")]
         self.assertRaisesRegex(BadRows, "it needs a submitter of Org03; give propose", handovers.load, rows)
         first, _ = handovers.load(rows, propose=True, per="row").proposals
@@ -150,8 +163,15 @@ class Agreement(unittest.TestCase):
         transaction = third.records(HANDOVER, private_to=["Org01"]).get("P-1")["transaction"]
         self.assertEqual(third.attachment(transaction, "order.pdf"), b"signed")
 
+    def test_correction_replaces_its_proposal(self) -> None:
+        row = {"number": "C-1", "to": "Org03"}
+        [first] = self.ledger.records(HANDOVER, public_only=True).load([row | {"kg": 9000}], propose=True).proposals
+        [second] = self.ledger.records(HANDOVER, public_only=True).load([row | {"kg": 900}], propose=True).proposals
+        self.ledger.propose({"revise": [edits.create(HANDOVER, row | {"kg": 90})]}, public_only=True)
+        self.assertEqual(outcomes(self.ledger, first, second), ["replaced"] * 2)
+
     def test_rows_that_were_declined_are_skipped_with_a_warning_or_repeated(self) -> None:
-        handovers = self.ledger.records(HANDOVER)
+        handovers = self.ledger.records(HANDOVER, public_only=True)
         rows = [{"number": "D-1", "to": "Org03"}]
         [first] = handovers.load(rows, propose=True).proposals
         found(self.third, "asks_you", first)

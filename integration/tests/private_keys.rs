@@ -176,18 +176,18 @@ fn two_holders_load_one_sheet_at_once(market: &Market) {
         SELLER.0,
         "submit ./more.jsonl --type deal",
         2,
-        "3 records held privately (to keep that: --private-to;",
+        "1 record not stated to be public (add --private-to,",
     );
-    assert!(said.contains("deal D-2: it is private, and the new rows would be public"), "{said}");
+    assert!(said.contains("deal D-9: it would be public"), "{said}");
     market.run(SELLER.0, &format!("{load} --force --public-only --check"), 0, "3 new");
     market.write(
         "edits.json",
         json!(["D-9", "D-2"].map(|key| json!({"type": "deal", "create": deal(key, "1")}))),
     );
-    market.run(SELLER.0, "record apply ./edits.json", 2, "deal D-2 is held privately");
+    market.run(SELLER.0, "record apply ./edits.json --force", 2, "deal D-9 is not published");
     market.run(
         SELLER.0,
-        "record apply ./edits.json --force --out ./public.json",
+        "record apply ./edits.json --force --public-only --out ./public.json",
         0,
         "creates deal D-2",
     );

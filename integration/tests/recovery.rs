@@ -157,7 +157,7 @@ fn recovered_network_answers_as_before_and_goes_on() {
     let printed = run(
         &cluster,
         &format!(
-            "minidlt record set lot L-1 kg=470 $trader
+            "minidlt record set lot L-1 kg=470 --public-only $trader
             minidlt record set lot P-1 kg=8 --private-to Org02 $trader
             minidlt record history lot P-1 --private-to Org02 $trader
             minidlt record proof lot L-1 --out lot.proof $trader
@@ -192,7 +192,10 @@ fn recovered_network_answers_as_before_and_goes_on() {
         .for_each(|admin| drop(done(&cluster, admin, &["endorse", &file])));
     done(&cluster, "admin-Org04", &[&["send", &file], &through[..]].concat());
     // Three validators decide nothing without it.
-    run(&cluster, "for kg in 1 2 3; do minidlt record set lot L-1 kg=$kg $trader; done");
+    run(
+        &cluster,
+        "for kg in 1 2 3; do minidlt record set lot L-1 kg=$kg --public-only $trader; done",
+    );
     cluster.wait_agreed();
     [0, 1, 3].iter().for_each(|node| drop(cluster.stop_and_verify(*node)));
 }

@@ -14,7 +14,7 @@ use crate::{
     manual::type_in,
 };
 
-const HIDDEN: &[&str] = &["submit", "hidden.jsonl", "--hash", "price", "--wait"];
+const HIDDEN: &[&str] = &["submit", "hidden.jsonl", "--hash", "price", "--public-only", "--wait"];
 const PRIVATE: &[&str] = &["submit", "private.jsonl", "--private-to", "Org02", "--wait"];
 
 const LOTS: &str = r#"

@@ -227,7 +227,7 @@ fn file_that_is_signed_offline_lives_as_long_as_a_proposal() {
     let cluster = Cluster::init(1, Mode::Bft);
     let directory = cluster.directory.path();
     fs::write(directory.join("sale.json"), json!({"price": 27}).to_string()).expect("written");
-    expect(&cluster, "trader", "submit sale.json --out signed.json", 0, &[]);
+    expect(&cluster, "trader", "submit sale.json --public-only --out signed.json", 0, &[]);
 
     let text = fs::read_to_string(directory.join("signed.json")).expect("it was written");
     let body = Draft::from_text(&text, &cluster.genesis().id()).expect("a draft").body;

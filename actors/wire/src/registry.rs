@@ -187,6 +187,11 @@ impl ListedRecordType {
 #[schemars(rename = "RecordTypes")]
 pub struct VersionedTypes {
     pub record_types: Vec<VersionedType>,
+    /// Whether the caller must say that a record without a type is meant to be public, before a
+    /// client signs it: a type is private, or a user of its organisation has signed a private
+    /// record, or this node cannot tell yet. An older node leaves this out, which counts as `true`
+    /// for all types.
+    pub requires_public_only: bool,
 }
 
 /// A record type without its schema, which may be large.
@@ -209,6 +214,11 @@ pub struct VersionedType {
     /// its own nodes can tell whether a row may be published.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_have_private: bool,
+    /// Whether the caller must say that a record of this type is meant to be public, before a client
+    /// signs it: the type is private, or a user of its organisation has signed a private record of
+    /// it, or this node cannot tell yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub requires_public_only: bool,
 }
 
 impl VersionedType {
@@ -216,13 +226,21 @@ impl VersionedType {
         let computed: Vec<_> = registry.computed_fields(&listed.name).into_iter().collect();
         let checked: Vec<_> = registry.checked_fields(&listed.name).into_iter().collect();
         let versions = TypeVersions::of(&listed.name, registry);
-        Self { listed, versions, computed, checked, may_have_private: false }
+        Self {
+            listed,
+            versions,
+            computed,
+            checked,
+            may_have_private: false,
+            requires_public_only: false,
+        }
     }
 }
 
 impl VersionedTypes {
     pub fn new(types: impl Iterator<Item = ListedRecordType>, registry: &Registry) -> Self {
-        Self { record_types: types.map(|listed| VersionedType::new(listed, registry)).collect() }
+        let record_types = types.map(|listed| VersionedType::new(listed, registry)).collect();
+        Self { record_types, requires_public_only: false }
     }
 }
 

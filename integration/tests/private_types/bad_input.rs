@@ -20,9 +20,9 @@ fn party_that_is_no_member_and_public_record_are_refused() {
     market.fails(BANK, LOAD, 2, &["line 2: invoice A", "its own organisation would not hold"]);
     market.fails(SELLER, &format!("{LOAD} --node {}", market.0.api(BANK)), 2, &["of Org01"]);
     for line in ["submit invoices.csv", "submit invoices.csv --check"] {
-        market.fails(SELLER, line, 2, &["private type invoice", "--force"]);
+        market.fails(SELLER, line, 2, &["--type", "--public-only"]);
     }
-    market.run(SELLER, "submit invoices.csv --check --force", &["1 record can be submitted"]);
+    market.run(SELLER, "submit invoices.csv --check --public-only", &["1 record can be submitted"]);
 
     let set = "record-type set offer --from offer.yaml --out offer.json";
     let offer = "schema: {properties: {number: {type: string}, banks: {type: array}}}\n\

@@ -62,11 +62,13 @@ fn bank_joins_gets_the_attachments_acts_and_leaves() {
 
     market.commit(BANK, "record set invoice A note=financed", &[]);
     market.lists(BUYER, "A:financed");
-    market.commit(SELLER, "record set invoice A financier= note=repaid", &["Org03 leaves"]);
+    let both = "record set invoice A financier= note=archived";
+    market.fails(SELLER, both, 1, &["removes Org03", "would still receive note"]);
+    market.commit(SELLER, "record set invoice A financier=", &["Org03 leaves"]);
     market.commit(SELLER, "record set invoice A note=archived", &[]);
     market.lists(BUYER, "A:archived");
-    market.run(BANK, "record show invoice A", &["repaid", "superseded by revision 6"]);
-    let history = market.run(BANK, "record history invoice A", &["agreed", "financed", "repaid"]);
+    market.run(BANK, "record show invoice A", &["financed", "superseded by revision 6"]);
+    let history = market.run(BANK, "record history invoice A", &["agreed", "financed"]);
     assert!(!history.contains("haggling") && !history.contains("archived"), "{history}");
     market.fails(BANK, "record set invoice A note=again", 1, &["hold"]);
 }

@@ -102,12 +102,18 @@ impl Model {
     }
 
     fn change_a_party(&mut self, at: usize) {
-        let note = self.mark();
+        let mut note = self.mark();
         let field = self.random.below(2);
         let invoice = &mut self.invoices[at];
         let mut parties = invoice.parties;
         let party = (invoice.parties[field] + 1 + self.random.below(2)) % 3;
         parties[field] = party;
+
+        // An amendment that removes a holder changes nothing else.
+        let former = invoice.parties[field];
+        if former != SELLER && !parties.contains(&former) {
+            note.clone_from(&invoice.revisions.last().expect("a revision").note);
+        }
         let line = format!(
             "record set invoice {} {}={} note={note}",
             invoice.key, FIELDS[field], NAMES[party]

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::{BUYER, LOAD, Market, READER, SELLER, USERS};
 use crate::webhooks::{Receiver, configure, deliver};
 
-const NOTES: [&str; 3] = ["NOTE-agreed", "NOTE-removed", "NOTE-alone"];
+const NOTES: [&str; 3] = ["NOTE-agreed", "NOTE-agreed", "NOTE-alone"];
 
 /// Checks that an organisation's node and mirror have exactly the first `count` revisions.
 #[track_caller]
@@ -43,7 +43,7 @@ fn former_holder_keeps_its_revisions_until_it_purges_them() {
         .map(|organisation| json!({"organisation": organisation, "role": "admin"}));
     market.agree(&format!("policy set private.purge {}", json!({"any": any})), &[BUYER, READER]);
     market.fails(SELLER, "private purge invoice A", 1, &["admin of Org02"]);
-    for change in ["buyer= note=NOTE-removed", "note=NOTE-alone"] {
+    for change in ["buyer=", "note=NOTE-alone"] {
         market.commit(SELLER, &format!("record set invoice A {change}"), &[]);
         ids.push(market.private_id("A"));
     }
@@ -54,7 +54,7 @@ fn former_holder_keeps_its_revisions_until_it_purges_them() {
     has(&market, SELLER, &ids, 0);
     has(&market, READER, &ids, 2);
     market.run(READER, "mirror --to 3.sqlite --private --verify", &[]);
-    market.run(READER, "record list invoice --where note:eq:NOTE-removed", &["A@Org01"]);
+    market.run(READER, "record list invoice --where note:eq:NOTE-agreed", &["A@Org01"]);
 
     // The buyer gets them back from the reader, and the seller does not.
     for (who, count) in [(BUYER, 2), (SELLER, 0)] {

@@ -36,7 +36,7 @@ fn search_finds_one_row_of_a_batch() {
 #[ignore = "full"]
 fn stream_has_private_revisions_only_for_a_holder_that_asks() {
     let market = Market::start();
-    for (number, flags) in [("hidden", " --private-to Org02"), ("public", "")] {
+    for (number, flags) in [("hidden", " --private-to Org02"), ("public", " --public-only")] {
         market.write("lot.json", json!({"number": number}));
         market.commit(SELLER, &format!("submit lot.json --type lot{flags}"), &["1 new"]);
     }

@@ -183,7 +183,7 @@ fn continues_by_the_second_rules(cluster: &Cluster) {
     for kind in ["ed25519", "p256"] {
         let record = cluster.directory.path().join(format!("{kind}.json"));
         fs::write(&record, r#"{"signed": "again"}"#).expect("written");
-        done(cluster, kind, &["submit", "--wait", &record.display().to_string()]);
+        done(cluster, kind, &["submit", "--public-only", "--wait", &record.display().to_string()]);
     }
     check_private_records(cluster);
     let term = cluster.get(0, &format!("/v1/transactions/{}", id("with-term")));

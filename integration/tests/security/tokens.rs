@@ -65,7 +65,7 @@ fn node_resumes_when_its_token_is_back_and_tries_a_wrong_pin_once() {
     let script = format!(
         "minidlt keygen --token '{uri}' --out unused; minidlt user rotate-key trader@Org01 --key '{uri}' $A
         rm users/trader/user.key; sed -i /^key:/d users/trader/user.yaml; echo 'key: {uri}' >>users/trader/user.yaml
-        minidlt check-config users/trader; echo '{{}}' | minidlt submit - --format json --wait $T"
+        minidlt check-config users/trader; echo '{{}}' | minidlt submit - --format json --public-only --wait $T"
     );
     assert!(!sh(&cluster, &script, 0, "1 committed").contains("pin-value"));
     sh(

@@ -171,6 +171,22 @@ fn private_tariff_looks_like_a_missing_one_to_others() {
 }
 
 #[test]
+fn tariff_that_only_its_user_made_private_fills_no_formula() {
+    let job_type = format!("{JOB}private: {{holders: [A, B], readers: [C]}}");
+    let mut workshop = Workshop::found(TARIFF, &job_type).unwrap();
+    let sheet = json!({"type": "tariff", "holders": ["B"]});
+    let rows = json!([{"id": "P", "rate": 7}]);
+    Client::new(&mut workshop.0, user("a")).run(&json!({"load": {}}), sheet, &rows).unwrap();
+
+    let mut row = json!({"id": "J", "tariff": "P", "hours": 1});
+    let refusal = workshop.load("a", &row).unwrap_err();
+    assert!(refusal.contains("it reads the private record tariff P"), "{refusal}");
+
+    row["net"] = json!("7.00");
+    workshop.load("a", &row).unwrap();
+}
+
+#[test]
 fn result_is_never_rounded_to_fit() {
     for (from, to, expected) in [
         ("self.net * 1.1", "self.net / 7", "4.285714285714285714 has too many digits"),

@@ -8,7 +8,7 @@ import { Ledger } from "minidlt";
 
 import { violations } from "./axe.mjs";
 import { keyOf, launch, skip } from "./browser.mjs";
-import { directory, fresh, pagesOf, part, setRecordType, unfold } from "./people.mjs";
+import { confirmPublic, directory, fresh, pagesOf, part, setRecordType, unfold } from "./people.mjs";
 
 const LOT = fresh("lot");
 const file = (name, text) => ({ name, mimeType: "", buffer: Buffer.from(text) });
@@ -39,6 +39,7 @@ describe("documents", { skip }, () => {
     await dialog.getByText(`permanently, for all members: ${name}`).waitFor();
     const key = dialog.locator("input[type=file]");
     if ((await key.count()) > 0) await key.setInputFiles(await keyOf(directory));
+    await confirmPublic(dialog);
     await dialog.getByRole("button", { name: "Sign and submit" }).click();
     await page.getByRole("button", { name: "Submit more" }).click();
     for await (const { transactions } of ledger.blocks({ start })) if (transactions[0]) return transactions[0].id;

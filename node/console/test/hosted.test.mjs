@@ -134,7 +134,7 @@ test("an invited supplier signs a private invoice, replaces its admin, and outla
     );
   });
   await appendFile(`${place}/note.json`, '{"through": "a node that is not named as a gateway"}');
-  await minidlt("submit", `${place}/note.json`, "--wait", "--as", ADMIN, ...atSecond);
+  await minidlt("submit", `${place}/note.json`, "--public-only", "--as", ADMIN, ...atSecond);
   await stop();
   await show(cat, `http://localhost:${port(13)}/#/records/invoice`);
   await button(cat, "Sign in with a passkey").click();

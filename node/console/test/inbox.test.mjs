@@ -165,6 +165,8 @@ describe("proposals", { skip }, () => {
       .getByLabel("Attachments")
       .setInputFiles([file("order.pdf", "%PDF 100 kg"), file("terms.pdf", "%PDF net")]);
     await button(page, "Sign and propose").click();
+    // The file of an earlier test has this row, too.
+    await page.getByRole("dialog").getByLabel("Commit them a second time").check();
     await sign(page, "trader", "Sign and submit");
     await page.getByRole("link", { name: "See who is missing" }).click();
     await page.getByText(/Waiting for .*admin.* of Org02/).waitFor();

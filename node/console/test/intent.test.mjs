@@ -31,6 +31,8 @@ describe("what a person means", { skip }, () => {
     await admin.book(CASH).define(BOOK, { endorsers: [await readUser(beside("admin-Org02")), theirs.user] });
     await admin.close();
     const types = { [BILL]: billIn(CASH), [TRADE]: tradeIn(CASH), [DEALS]: DEAL, [LOANS]: LOAN };
+    // Its sheets have a column that only its moves name.
+    types[TRADE].schema = { ...types[TRADE].schema, additionalProperties: true };
     for (const [name, type] of Object.entries(types)) await setRecordType({ name, ...type });
     await spread(ours, "admin-Org03");
   });
@@ -155,8 +157,8 @@ describe("what a person means", { skip }, () => {
   });
 
   test("rows that may be private are published only when the person says so", async () => {
-    await ours.records(DEALS, { privateTo: ["Org02"] }).load([deal("007"), deal("H-1")]);
-    const page = await drop(DEALS, "id,price", "7,1", "H-1,271828");
+    await ours.records(DEALS, { privateTo: ["Org02"] }).load([deal("H-1")]);
+    const page = await drop(DEALS, "id,price", "N-1,1", "H-1,271828");
 
     const publicOnly = page.getByLabel("Public only");
     await page.getByText(/which is private to Org01, Org02/).waitFor();

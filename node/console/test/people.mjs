@@ -66,8 +66,16 @@ export async function sign(page, name, action = "Sign") {
   await button.waitFor();
   const key = dialog.locator("input[type=file]");
   if ((await key.count()) > 0) await key.setInputFiles(await keyOf(beside(name)));
+  await confirmPublic(dialog);
   await button.click();
   await dialog.waitFor({ state: "detached" });
+}
+
+/** Tests share a network, so whether a dialog asks for this depends on the private records of earlier ones. */
+export async function confirmPublic(dialog) {
+  await dialog.waitFor();
+  const confirmation = dialog.getByLabel("Publish it to all members");
+  if ((await confirmation.count()) > 0) await confirmation.check();
 }
 
 /** Runs in the page, until the screen at this address is drawn. */

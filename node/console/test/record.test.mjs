@@ -224,7 +224,8 @@ describe("the pages of records", { skip }, () => {
     const made = numbers.map((number) => edits.create("lot", lot(number, { made_from: [root] })));
     await mill.revise([edits.create("lot", lot(root)), ...made]);
     const to = (at) => (at === last ? "Shop" : "Farm");
-    await mill.records("shipment").load(numbers.map((number, at) => shipment(number, "Mill", to(at), [number])));
+    const shipments = numbers.map((number, at) => shipment(number, "Mill", to(at), [number]));
+    await mill.records("shipment").load(shipments, { publicOnly: true });
     const page = await people.show("miller", `record/lot/${root}`);
     await part(page, "Where it went").getByRole("definition").last().getByRole("link").first().waitFor();
     assert.deepEqual((await part(page, "Where it went").getByRole("term").allInnerTexts()).sort(), [

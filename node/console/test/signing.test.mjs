@@ -9,7 +9,7 @@ import { readFile } from "node:fs/promises";
 import { Draft, Ledger, parseKey, readUser } from "minidlt";
 
 import { faultsOf, keyOf, launch, open, shut, skip, unlessLong } from "./browser.mjs";
-import { beside, directory, part, setRecordType, unfold } from "./people.mjs";
+import { beside, confirmPublic, directory, part, setRecordType, unfold } from "./people.mjs";
 
 /** Has a user's key replace itself by another one. */
 async function replaceKey(user, publicKey) {
@@ -90,6 +90,7 @@ describe("signing", { skip }, () => {
 
     await page.keyboard.press("Enter");
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
+    await confirmPublic(dialog);
     await dialog.getByRole("button", { name: "Sign and submit" }).click();
     const [, id] = /#\/inbox\/(.*)/.exec(await page.getByText("See who is missing").getAttribute("href"));
     assert.equal((await ledger.proposal(id)).operation.record.type, name);
@@ -261,6 +262,7 @@ describe("signing", { skip }, () => {
     const dialog = page.getByRole("dialog");
     await dialog.getByText("Only Org01, Org03 can read the record. They destroy it after 30 days.").waitFor();
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
+    await confirmPublic(dialog);
     await dialog.getByRole("button", { name: "Sign and submit" }).click();
     await held;
     await page.reload();

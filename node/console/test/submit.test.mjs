@@ -10,7 +10,7 @@ import { Ledger, parseKey, verify } from "minidlt";
 
 import { violations } from "./axe.mjs";
 import { faultsOf, keyOf, launch, shut, open, openBeside, skip, unlessLong } from "./browser.mjs";
-import { directory, part, setRecordType, sign as signAs, unfold } from "./people.mjs";
+import { confirmPublic, directory, part, setRecordType, sign as signAs, unfold } from "./people.mjs";
 
 const WORKBOOK = new URL("../../import/src/table/samples/trades.xlsx", import.meta.url);
 const HIDDEN = new URL("hidden.xlsx", WORKBOOK);
@@ -194,6 +194,7 @@ describe("the screen Submit", { skip }, () => {
     await focusedWeight(1).waitFor();
     assert.deepEqual(await violations(page), []);
     await page.getByRole("button", { name: "Check and sign" }).click();
+    await confirmPublic(page.getByRole("dialog"));
     await page.getByRole("dialog").getByRole("button", { name: "Sign and submit" }).click();
     await page.getByText("All of them are on the ledger.").waitFor();
     const [record] = await recordsOf(ledger, { recordType: type, where: [["price", "eq", 5]], from });
@@ -375,6 +376,7 @@ describe("the screen Submit", { skip }, () => {
     await page.locator(".tally").getByRole("button").click();
     const dialog = page.getByRole("dialog", { name: `Submit ${missing.toLocaleString()} record` });
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
+    await confirmPublic(dialog);
     await dialog.getByRole("button", { name: "Sign and submit" }).click();
     await page.getByText("All of them are on the ledger.").waitFor();
     const found = await recordsOf(ledger, { where: [["batch", "eq", batch]], from });
@@ -401,6 +403,7 @@ describe("the screen Submit", { skip }, () => {
       const dialog = page.getByRole("dialog", { name: `Submit ${count} record` });
       await dialog.getByText(text).waitFor();
       if (!hasKey) await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
+      await confirmPublic(dialog);
       await dialog.getByRole("button", { name: "Sign and submit" }).click();
       await page.getByText("All of them are on the ledger.").waitFor();
     };
@@ -478,6 +481,7 @@ describe("the screen Submit", { skip }, () => {
     await page.evaluate(() => (globalThis.hasRoom = true));
     await page.getByRole("button", { name: "Correct and submit these again" }).click();
     await page.locator(".tally").getByRole("button").click();
+    await confirmPublic(page.getByRole("dialog"));
     await page.getByRole("dialog").getByRole("button", { name: "Sign and submit" }).click();
     await page.getByText("All of them are on the ledger.").waitFor();
     assert.equal((await recordsOf(ledger, { where: [["batch", "eq", batch]], from })).length, 1);

@@ -35,6 +35,7 @@ const TYPES = [
   {
     name: ODD,
     schema: {
+      additionalProperties: true,
       properties: {
         id: { type: "integer" },
         note: { type: ["string", "null"], title: "Same" },

@@ -47,7 +47,7 @@ impl Format {
     pub fn hides_privacy(self, out: &Path) -> Option<String> {
         (self != Self::Jsonl).then(|| {
             format!(
-                "{} does not say which of its records are private, so loading it would publish \
+                "{} does not say which of its records are private, so loading it could publish \
                  them; to load them, export with --format jsonl",
                 out.display()
             )

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::{CONTENT, Note, OWNER, PLACE, REVISION, Record, RecordError};
+use crate::{Audience, CONTENT, Note, OWNER, PLACE, REVISION, Record, RecordError};
 
 /// The members of what `record list --json` and `record show --json` print, besides the content.
 const OF_REVISION: [&str; 8] =
@@ -35,27 +35,68 @@ pub fn check_live(Record { place, value }: &Record, file: &str) -> Result<(), Re
     Err(RecordError::Invalid { file: file.into(), place: *place, what: what.into() })
 }
 
-/// Refuses a row that shows itself to be an export of private content.
-pub fn check_public(Record { place, value }: &Record, file: &str) -> Result<(), RecordError> {
-    if !is_private(value) {
-        return Ok(());
+impl Audience {
+    /// Refuses an exported row that lists its holders, if it would reach anybody else.
+    pub(crate) fn check(&self, record: &Record, file: &str) -> Result<(), RecordError> {
+        if *self == Self::Unchecked {
+            return Ok(());
+        }
+
+        let lists = listed_holders(&record.value);
+        let what = match self {
+            Self::Holders(names) => {
+                let is_new =
+                    |name: &&String| lists.iter().any(|list| !list.contains(&name.as_str()));
+                let Some(name) = names.iter().find(is_new) else { return Ok(()) };
+                format!(
+                    "it is an export of a private record that {name} does not hold; load it \
+                     separately, with --private-to for its own holders"
+                )
+            }
+            _ if lists.is_empty() => return Ok(()),
+            _ => {
+                "it is an export of a private record, and would become permanently visible to all \
+                  members; specify its holders with --private-to, or remove it from the file"
+                    .to_owned()
+            }
+        };
+        Err(RecordError::Invalid { file: file.into(), place: record.place, what })
     }
-    let what = "it is an export of a private record, and would become permanently visible to all \
-                members; specify its holders with --private-to, or remove it from the file";
-    Err(RecordError::Invalid { file: file.into(), place: *place, what: what.into() })
 }
 
-/// Looks at an exported record, a row of a view or a statement, a transaction, or a block.
-fn is_private(line: &Value) -> bool {
-    (line["holders"].is_array() && has_record(line))
-        || (!line["_holders"].is_null() && line["_holders"] != "")
-        || (line["operation"]["private"]["holders"].is_array() && !line[CONTENT].is_null())
-        || (line["operation"]["batch"].is_object()
-            && line["private"]
-                .as_array()
-                .is_some_and(|all| all.iter().any(|one| !one[CONTENT].is_null())))
-        || line.get("transaction").is_some_and(is_private)
-        || line[CONTENT].as_array().is_some_and(|all| all.iter().any(is_private))
+/// Returns the holders of each private content in an exported record, a row of a view or a
+/// statement, a transaction, or a block.
+fn listed_holders(line: &Value) -> Vec<Vec<&str>> {
+    let operation = &line["operation"];
+    let mut lists = Vec::new();
+    if line["holders"].is_array() && has_record(line) {
+        lists.push(names_in(&line["holders"]));
+    }
+    if !line["_holders"].is_null() && line["_holders"] != "" {
+        lists.push(names_in(&line["_holders"]));
+    }
+    if operation["private"]["holders"].is_array() && !line[CONTENT].is_null() {
+        lists.push(names_in(&operation["private"]["holders"]));
+    }
+
+    // All private records of a batch have the same holders.
+    let mut contents = line["private"].as_array().into_iter().flatten();
+    if operation["batch"].is_object() && contents.any(|one| !one[CONTENT].is_null()) {
+        lists.push(names_in(&operation["batch"]["private"][0]["holders"]));
+    }
+
+    let parts = line[CONTENT].as_array().into_iter().flatten().chain(line.get("transaction"));
+    lists.extend(parts.flat_map(listed_holders));
+    lists
+}
+
+/// Returns the names in a list, or in a cell that has one as JSON or SQL writes it.
+fn names_in(list: &Value) -> Vec<&str> {
+    match list {
+        Value::Array(names) => names.iter().filter_map(Value::as_str).collect(),
+        Value::String(cell) => cell.split(['[', ']', '{', '}', '"', ',', ';', ' ']).collect(),
+        _ => Vec::new(),
+    }
 }
 
 /// What to say about a file that begins with this value.
@@ -84,7 +125,7 @@ mod tests {
     use crate::{Format, Options, look, stream};
 
     #[test]
-    fn private_export_is_read_only_if_that_is_allowed() {
+    fn private_export_reaches_only_its_holders() {
         let mut record =
             json!({"author": {"organisation": "O"}, "content": {"kg": 4}, "holders": ["O"]});
         PLACE.into_iter().filter(|name| *name != "author").for_each(|name| record[name] = json!(1));
@@ -93,7 +134,7 @@ mod tests {
             record,
             json!({"content": [transaction]}),
             json!({"transaction": transaction}),
-            json!({"operation": {"batch": {}}, "private": [{"content": 4}]}),
+            json!({"operation": {"batch": {"private": [{"holders": ["O"]}]}}, "private": [{"content": 4}]}),
             json!({"_holders": ["O"]}),
         ];
         let files = lines
@@ -101,17 +142,22 @@ mod tests {
         for (format, text) in
             files.into_iter().chain([(Format::Table, "kg,_holders\n3,\n4,O\n".into())])
         {
-            for allows_private in [false, true] {
+            for (audience, is_read) in [
+                (Audience::Public, false),
+                (Audience::Holders(vec!["O".into()]), true),
+                (Audience::Holders(vec!["O".into(), "Rival".into()]), false),
+                (Audience::Unchecked, true),
+            ] {
                 let mut file = Cursor::new(text.clone());
-                let options = Options { allows_private, ..Options::default() };
+                let options = Options { audience: audience.clone(), ..Options::default() };
                 let (layout, _) = look(&mut file, "f", format, &options).unwrap();
                 file.set_position(0);
                 let piped = (format == Format::JsonLines)
-                    .then(|| stream(file.clone(), "f", format, allows_private));
+                    .then(|| stream(file.clone(), "f", format, audience));
                 for records in piped.into_iter().chain([layout.records(file)]) {
                     assert_eq!(
                         records.map(|record| record.is_ok()).collect::<Vec<_>>(),
-                        [true, allows_private],
+                        [true, is_read],
                         "{text}"
                     );
                 }
@@ -122,7 +168,7 @@ mod tests {
     #[test]
     fn export_of_a_cancelled_record_is_refused() {
         let is_read = |line: &Value| {
-            stream(Cursor::new(line.to_string()), "f", Format::JsonLines, false)
+            stream(Cursor::new(line.to_string()), "f", Format::JsonLines, Audience::Public)
                 .next()
                 .unwrap()
                 .is_ok()
@@ -150,9 +196,10 @@ mod tests {
             let (layout, notes) =
                 look(&mut file, "f", Format::JsonLines, &Options::default()).unwrap();
             assert_eq!(notes, note.into_iter().collect::<Vec<_>>());
-            for mut records in
-                [layout.records(file.clone()), stream(file, "f", Format::JsonLines, false)]
-            {
+            for mut records in [
+                layout.records(file.clone()),
+                stream(file, "f", Format::JsonLines, Audience::Public),
+            ] {
                 assert_eq!(records.next().unwrap().unwrap().value, record);
             }
         }

@@ -7,7 +7,7 @@ use std::io::{self, BufRead, BufReader, Chain, Cursor, Read};
 use serde_json::Value;
 
 use crate::{
-    Format, MAX_VALUE_BYTES, Place, Record, RecordError, Records, envelope,
+    Audience, Format, MAX_VALUE_BYTES, Place, Record, RecordError, Records, envelope,
     exact::{self, ExactError},
 };
 
@@ -15,15 +15,13 @@ pub fn records(
     text: impl Read + Send + 'static,
     file: &str,
     format: Format,
-    allows_private: bool,
+    audience: Audience,
 ) -> Records {
     let name = file.to_owned();
     let open = move |record: Result<Record, RecordError>| {
         let record = record?;
         envelope::check_live(&record, &name)?;
-        if !allows_private {
-            envelope::check_public(&record, &name)?;
-        }
+        audience.check(&record, &name)?;
         Ok(Record { place: record.place, value: envelope::opened(record.value) })
     };
     match format {

@@ -4,6 +4,7 @@
 //! is plainly meant, with notes about each decision, or refused with the line and what to do. The
 //! crate does no I/O of its own, and builds for WebAssembly.
 
+mod audience;
 mod envelope;
 pub mod formulas;
 mod json;
@@ -24,14 +25,15 @@ pub use minidlt_parse::{exact, names};
 use serde_json::Value;
 use thiserror::Error;
 
-use self::{names::typed, text::Utf8Reader};
 pub use self::{
+    audience::Audience,
     schema::{Field, Fields, Moment, Type, with_order},
     table::{
         Book, CONTENT, CellWriter, DateOrder, Day, Decimal, FLOAT_FORMAT, Kind, OWNER, Offset,
         Options, PLACE, REVISION, ReadColumn, RowWriter,
     },
 };
+use self::{names::typed, text::Utf8Reader};
 
 /// Longest text of one record, in bytes. An encoded record is much smaller, but escapes can make
 /// its text long.
@@ -451,7 +453,7 @@ pub type SiftedRecords = Box<dyn Iterator<Item = Result<PartialRecord, RecordErr
 pub struct Layout {
     file: String,
     plan: Plan,
-    allows_private: bool,
+    audience: Audience,
 }
 
 #[derive(Clone)]
@@ -494,7 +496,7 @@ pub fn look(
         let (layout, notes) = look(source, file, format, &Options { schema, ..options.clone() })?;
         return Ok((layout, [notes, vec![doubt]].concat()));
     }
-    Ok((Layout { file: file.into(), plan, allows_private: options.allows_private }, notes))
+    Ok((Layout { file: file.into(), plan, audience: options.audience.clone() }, notes))
 }
 
 impl Layout {
@@ -505,7 +507,7 @@ impl Layout {
                 Utf8Reader::new(source, encoding),
                 &self.file,
                 *format,
-                self.allows_private,
+                self.audience.clone(),
             ),
             Plan::Table(_) => {
                 let file = self.file.clone();
@@ -523,12 +525,12 @@ impl Layout {
                     |record| PartialRecord { record, refused: Vec::new(), item_lines: Vec::new() };
                 Box::new(self.records(source).map(move |record| record.map(whole)))
             }
-            Plan::Table(plan) if self.allows_private => plan.sifted(source, &self.file),
             Plan::Table(plan) => {
                 let rows = plan.sifted(source, &self.file);
                 let file = self.file.clone();
+                let audience = self.audience.clone();
                 Box::new(rows.map(move |row| {
-                    row.and_then(|row| envelope::check_public(&row.record, &file).map(|()| row))
+                    row.and_then(|row| audience.check(&row.record, &file).map(|()| row))
                 }))
             }
         }
@@ -589,7 +591,7 @@ pub fn stream(
     source: impl Read + Send + 'static,
     file: &str,
     format: Format,
-    allows_private: bool,
+    audience: Audience,
 ) -> Records {
-    json::records(Utf8Reader::by_its_beginning(source), file, format, allows_private)
+    json::records(Utf8Reader::by_its_beginning(source), file, format, audience)
 }

@@ -13,6 +13,8 @@ pub struct Fields {
     fields: schema::Fields,
     pub(crate) key: Vec<String>,
     lines: Option<String>,
+    /// The paths of the fields that name holders, without positions in lists.
+    pub(crate) holders: Vec<Vec<String>>,
 }
 
 impl Fields {
@@ -23,6 +25,18 @@ impl Fields {
     /// With the type's key, a table that is read may have a row for each line of a record.
     pub fn with_key(self, key: Vec<String>) -> Self {
         Self { key, ..self }
+    }
+
+    /// With the JSON pointers of a private type's holders, no heading finds their fields by a title.
+    pub fn with_holders<'a>(self, pointers: impl IntoIterator<Item = &'a str>) -> Self {
+        let mut holders = Vec::new();
+        for pointer in pointers {
+            let steps = pointer.split('/').skip(1);
+            let names = steps.enumerate().filter(|(at, step)| *at == 0 || !is_position(step));
+            let path = names.map(|(_, name)| name.replace("~1", "/").replace("~0", "~"));
+            holders.push(path.collect());
+        }
+        Self { holders, ..self }
     }
 
     /// Tables are written with a row for each item of this list. The empty name means the only list
@@ -54,6 +68,10 @@ impl Fields {
                 (!items.names().is_empty()).then_some((field, items))
             })
     }
+}
+
+fn is_position(step: &str) -> bool {
+    step.parse::<usize>().is_ok()
 }
 
 impl Deref for Fields {

@@ -12,7 +12,8 @@ use minidlt_client::{
     },
 };
 use minidlt_import::{
-    DateOrder, Decimal, Fields, Format, Kind, Layout, Offset, Options, RecordError, Records, text,
+    Audience, DateOrder, Decimal, Fields, Format, Kind, Layout, Offset, Options, RecordError,
+    Records, text,
 };
 use minidlt_protocol::{limits::MAX_TRANSACTION_BYTES, record_type::RecordType};
 use serde_json::Value;
@@ -78,7 +79,7 @@ impl InputFlags {
     pub fn options(
         &self,
         schema: Option<&Value>,
-        allows_private: bool,
+        audience: Audience,
     ) -> Result<Options, ClientError> {
         let text = self.text.concat();
         let number = self.number.concat();
@@ -102,7 +103,7 @@ impl InputFlags {
             dates: self.dates,
             offset: self.utc_offset.clone(),
             schema: schema.map(Fields::of),
-            allows_private,
+            audience,
         })
     }
 }
@@ -130,7 +131,7 @@ pub fn check(
 pub fn checked(path: &Path) -> Result<Records, ClientError> {
     let file = match input::open(path, None)? {
         Input::File(file) => file,
-        Input::Stream(pipe) => return Ok(pipe.records(false)),
+        Input::Stream(pipe) => return Ok(pipe.records(Audience::Public)),
     };
     let looked = look(&file, &Options::default())?;
     check(

@@ -17,7 +17,7 @@ pub struct Holders {
 pub struct Privacy {
     #[command(flatten)]
     pub holders: Holders,
-    /// Select only public records
+    /// Select only public records, and confirm that any new values are meant to be public
     #[arg(long, conflicts_with = "private_to")]
     pub public_only: bool,
 }

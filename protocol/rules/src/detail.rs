@@ -116,7 +116,7 @@ pub(crate) fn term(phrase: &str) -> Option<&'static str> {
 }
 
 /// A JSON pointer with one more step.
-pub(crate) fn pointer(start: &str, step: &str) -> String {
+pub fn pointer(start: &str, step: &str) -> String {
     format!("{start}/{}", step.replace('~', "~0").replace('/', "~1"))
 }
 

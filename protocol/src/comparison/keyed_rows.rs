@@ -67,7 +67,8 @@ struct Comparer<'a, R: ?Sized> {
 /// Returns the verdict on each row of a request, or on its first rows if they need much reading.
 ///
 /// `readable` has all records that the caller may read. Its holders are those of the request, with
-/// the caller's organisation.
+/// the caller's organisation. Unless the request asks for private records, their keys are only
+/// compared with those of public rows.
 pub fn compare_keyed<R: StateReader + ?Sized, N: ComparingNode>(
     mut request: Request<'_>,
     record_type: &RecordType,
@@ -361,7 +362,8 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         }
 
         let is_public = matches!(private_fields, Ok(None));
-        let disclosure = if is_public { self.publication.check(row, &comparison)? } else { None };
+        let disclosure =
+            if is_public { self.publication.check(row, &comparison, node)? } else { None };
         self.read_bytes += comparison.read + self.publication.take_read_bytes();
 
         if let Some(objection) = self.find_mistake(&comparison, disclosure.as_ref())? {

@@ -7,6 +7,7 @@ mod keyed_rows;
 mod new_keys;
 mod publication;
 mod request;
+mod signed_types;
 mod signers;
 mod verdicts;
 
@@ -14,5 +15,6 @@ pub use self::{
     keyed_rows::compare_keyed,
     publication::tags_of,
     request::{ComparingNode, Request},
+    signed_types::{SignedTypes, private_signatures},
     signers::compare_unkeyed,
 };

@@ -59,7 +59,7 @@ impl NewKeys {
 
 /// Returns the other ids under which a record with this key may have been stored. `fields` is the
 /// number of fields in the key.
-pub fn similar_ids(id: &RecordId, fields: usize) -> impl Iterator<Item = RecordId> {
+fn similar_ids(id: &RecordId, fields: usize) -> impl Iterator<Item = RecordId> {
     let parts: Vec<&str> = id.key.splitn(fields, '/').collect();
     let plain_parts: Vec<String> = parts.iter().copied().map(plain).collect();
 

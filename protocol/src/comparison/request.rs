@@ -1,6 +1,6 @@
 //! What a comparison needs besides the records.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     advice::ViewedRecord,
@@ -51,9 +51,25 @@ pub trait ComparingNode {
     /// Why the node lacks the content that the current row needs. `None` if it is about to arrive.
     fn explain_missing(&mut self) -> Result<Option<ErrorDetail>, Self::Error>;
 
-    /// The tags of this type's private records that wait in proposals: see [`super::tags_of`].
-    fn proposed_tags(&self, _record_type: &Name) -> BTreeSet<Hash> {
-        BTreeSet::new()
+    /// The tags of this type's private records that wait in proposals, each with its signers: see
+    /// [`super::tags_of`].
+    fn proposed_tags(&self, _record_type: &Name) -> BTreeMap<Hash, BTreeSet<Identity>> {
+        BTreeMap::new()
+    }
+
+    /// The author and the endorsers of a committed transaction.
+    fn signers_of(&self, _transaction: &Hash) -> Result<Vec<Identity>, StateError> {
+        Ok(Vec::new())
+    }
+
+    /// Whether the caller must say that a row of this type is public: see [`super::SignedTypes`].
+    fn requires_public_only(&self, _record_type: &Name) -> bool {
+        false
+    }
+
+    /// Whether the caller may learn who holds a private record. Keys are checked in any case.
+    fn shows_holders(&self) -> bool {
+        true
     }
 
     /// Is called after each row.

@@ -32,6 +32,7 @@ mod registry;
 mod search;
 mod sign_in;
 mod signed;
+mod signed_types;
 mod statements;
 mod status;
 mod submit;

@@ -17,7 +17,7 @@ use minidlt_wire::{
     Policies, Users, VersionedTypes,
 };
 
-use super::wait;
+use super::{signed_types::signed_types, wait};
 use crate::{
     State, blocking,
     server::{
@@ -69,6 +69,9 @@ pub async fn record_types(
     state: web::Data<State>,
     By(caller): By,
 ) -> Result<HttpResponse, Problem> {
+    let own = &caller.identity.organisation;
+    let signed = signed_types(&state, own).await?;
+
     let registry = state.api.members.registry();
     let listed = registry
         .record_types
@@ -77,8 +80,10 @@ pub async fn record_types(
     let mut types = VersionedTypes::new(listed, &registry);
 
     let reader = state.api.ledger.state();
-    let own = &caller.identity.organisation;
+    types.requires_public_only = signed.require_public_only(None, &registry);
     for entry in &mut types.record_types {
+        entry.requires_public_only =
+            signed.require_public_only(Some(&entry.listed.name), &registry);
         if entry.listed.keyed.is_some() {
             entry.may_have_private = may_have_private(&reader, &registry, &entry.listed.name, own)?;
         }

@@ -108,7 +108,7 @@ async fn types_are_listed_without_their_schemas_and_proven_one_by_one() {
     let listed = node.get(TRADER, "/v1/record-types").await.json();
     let policy = json!({"organisation_in": "/seller", "role": "admin"});
     let trade = json!({"name": "trade", "policy": policy, "standing": "suspended", "revision": 4});
-    assert_eq!(listed, json!({ "record_types": [trade] }));
+    assert_eq!(listed, json!({"record_types": [trade], "requires_public_only": false}));
     node.chain.commit(vec![]);
     let absent = node.get(TRADER, "/v1/record-types/other").await;
     assert_eq!((absent.status.as_u16(), absent.problem().as_str()), (404, "not-found"));

@@ -7,8 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_protocol::{
     codec::Json,
+    comparison::private_signatures,
     contract::SharedReader,
     keyed::{Edit, MAX_LINKS, Moment, RecordId, RecordTable, Revision},
+    private::PrivateRecord,
     registry::Registry,
     transaction::{Body, Content, Kind, Operation, Transaction},
     types::{Height, Identity, Name},
@@ -18,7 +20,7 @@ use minidlt_wire::conditions::{Scalar, values_of};
 use thiserror::Error;
 
 use super::{
-    query::traits,
+    query::{Attribute, signer_name, traits},
     scalar::{IndexKey as _, MANY},
     subject::{ALWAYS, Subject, may_link},
     table::{
@@ -118,6 +120,22 @@ impl<'a> Entries<'a> {
             standing.places = standing.places.saturating_add(1);
         }
         self.pending.write_if_large()
+    }
+
+    /// Adds a transaction by the organisations whose users have signed its private records.
+    pub fn add_private_signers<'t>(
+        &mut self,
+        place: TransactionPosition,
+        records: &'t [PrivateRecord],
+        signers: impl IntoIterator<Item = &'t Identity>,
+    ) {
+        let always = self.indexes.first().filter(|(subject, _)| *subject == ALWAYS);
+        let Some(part) = always.map(|(_, standing)| standing.part) else { return };
+
+        for (organisation, record_type) in private_signatures(records, signers, self.registry) {
+            let key = trait_key(Attribute::PrivateSigner, &signer_name(organisation, record_type));
+            self.pending.add(in_part(key, part), place);
+        }
     }
 
     /// Adds a transaction by the values in its records, and keyed records by their values and

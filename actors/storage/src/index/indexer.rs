@@ -441,6 +441,7 @@ fn add_recent(
         if entries.wants_records(&kind) {
             entries.add_verified(place, transaction)?;
         }
+        entries.add_private_signers(place, transaction.private_records(), transaction.signed_by());
         entries.add_traits(place, &transaction.author, kind)?;
         bytes += transaction.size();
         place.position += 1;
@@ -468,12 +469,15 @@ fn add_stored(
         }
 
         for transaction in transactions {
-            let (_, body) = open(transaction).map_err(|error| broken(height, &error))?;
+            let (signed, body) = open(transaction).map_err(|error| broken(height, &error))?;
             let kind = body.operation.kind();
             *has_private |= matches!(kind, Kind::Private(_) | Kind::Batch { .. });
             if entries.wants_records(&kind) {
                 entries.add_records(place, &body)?;
             }
+            let endorsers = signed.endorsements.iter().map(|endorsement| &endorsement.endorser);
+            let signers = endorsers.chain([&body.author]);
+            entries.add_private_signers(place, body.operation.private_records(), signers);
             entries.add_traits(place, &body.author, kind)?;
             place.position += 1;
         }

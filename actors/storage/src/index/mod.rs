@@ -14,6 +14,7 @@
 //! | [`search`] | answers to queries for transactions |
 //! | [`records`] | lists of the records of a type |
 //! | [`links`] | walks along the links of records |
+//! | [`signed_types`] | the types in which an organisation has signed private records |
 //! | [`private`] | the private records in both |
 //! | [`private_indexer`] | the thread that writes their encrypted index |
 //!
@@ -33,6 +34,7 @@ pub mod records;
 mod row_cursor;
 pub mod scalar;
 mod search;
+mod signed_types;
 mod subject;
 mod table;
 

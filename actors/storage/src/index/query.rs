@@ -44,6 +44,8 @@ pub enum Attribute {
     Operation,
     RecordType,
     Contract,
+    /// An organisation whose user has signed a private record, with its type: see [`signer_name`].
+    PrivateSigner,
 }
 
 impl Attribute {
@@ -55,6 +57,7 @@ impl Attribute {
             Self::Operation => b'p',
             Self::RecordType => b't',
             Self::Contract => b'c',
+            Self::PrivateSigner => b's',
         }
     }
 }
@@ -62,7 +65,12 @@ impl Attribute {
 /// The name of the operation that commits a private record.
 pub const PRIVATE: &str = "private";
 
-/// All traits of a transaction.
+/// The name of an [`Attribute::PrivateSigner`].
+pub fn signer_name(organisation: &Name, record_type: Option<&Name>) -> String {
+    format!("{organisation}/{}", record_type.map_or("", Name::as_str))
+}
+
+/// All traits of a transaction that a query can name.
 pub fn traits<'a>(author: &'a Identity, kind: Kind<'a>) -> Vec<(Attribute, Cow<'a, str>)> {
     let mut traits = vec![
         (Attribute::Author, author.to_string().into()),

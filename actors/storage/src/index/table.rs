@@ -53,7 +53,7 @@ use super::{
 };
 use crate::ledger::{ManifestError, NEW_TABLES_PER_COMPACTION, check_list_of_files, table_options};
 
-const LAYOUT: u32 = 8;
+const LAYOUT: u32 = 9;
 
 const LAYOUT_KEY: &[u8] = &[0];
 const STANDINGS: u8 = 1;
@@ -296,7 +296,7 @@ impl Table {
     }
 
     /// Whether there is any transaction with a trait.
-    fn has_trait(&self, kind: Attribute, name: &str) -> Result<bool, IndexError> {
+    pub fn has_trait(&self, kind: Attribute, name: &str) -> Result<bool, IndexError> {
         let mut rows = self.parts(&trait_key(kind, name));
         rows.seek_to_first();
         Ok(self.row(&rows)?.is_some())

@@ -129,7 +129,9 @@ impl Operator {
         until(&format!("the node of {founder} is ready, in a network that is not idle"), || {
             self.fillers += 1;
             network.write("filler.json", json!({"filler": self.fillers}));
-            network.run_as(submitter.member(Role::Submitter), "submit filler.json --wait").unwrap();
+            network
+                .run_as(submitter.member(Role::Submitter), "submit filler.json --public-only")
+                .unwrap();
             network.cluster.is_ready(node)
         });
     }

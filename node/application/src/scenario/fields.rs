@@ -21,7 +21,8 @@ pub fn fields_of_file(file: &TypeFile) -> Fields {
     }
 
     let key = file.keyed.as_ref().map(|rules| rules.key.clone()).unwrap_or_default();
-    Fields::of(&schema).with_key(key)
+    let privacy = file.keyed.iter().flat_map(|rules| &rules.private);
+    Fields::of(&schema).with_key(key).with_holders(privacy.flat_map(|privacy| privacy.pointers()))
 }
 
 pub fn fields_of(record_type: &RecordType) -> Fields {

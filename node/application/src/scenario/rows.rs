@@ -6,7 +6,7 @@ use minidlt_client_base::{
     ClientError, Notices,
     submission::input::{self, Input},
 };
-use minidlt_import::{Fields, Format, OWNER, Options, RecordError};
+use minidlt_import::{Audience, Fields, Format, OWNER, Options, RecordError};
 use serde_json::{Map, Value, json};
 
 /// Limit: most rows of a sheet in a scenario, which are in memory.
@@ -94,8 +94,11 @@ pub fn import(path: &Path, fields: &Fields) -> Result<Rows, Vec<RecordError>> {
             ));
         }
     };
-    let options =
-        Options { schema: Some(fields.clone()), allows_private: true, ..Options::default() };
+    let options = Options {
+        schema: Some(fields.clone()),
+        audience: Audience::Unchecked,
+        ..Options::default()
+    };
     let layout = file.look(&options, &Notices::default()).map_err(|error| vec![error])?;
     let mut records = Vec::new();
     let mut errors = Vec::new();

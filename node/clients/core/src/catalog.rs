@@ -31,6 +31,8 @@ pub struct TypeCatalog {
     with_computed_fields: BTreeSet<Name>,
     checked_fields: BTreeMap<Name, BTreeSet<String>>,
     with_private_records: BTreeSet<Name>,
+    /// The types whose public records need the option `public-only`. `None` stands for no type.
+    requiring_public_only: BTreeSet<Option<Name>>,
     /// Empty unless a type can hold an issue or an act of an authority that is not posted yet.
     book_signers: Vec<BookSigners>,
 }
@@ -57,6 +59,8 @@ struct ListedType {
     checked: BTreeSet<String>,
     #[serde(default)]
     may_have_private: bool,
+    #[serde(default)]
+    requires_public_only: bool,
     /// A node of 0.6.0 lists moves with options here, and not in `keyed`.
     moves: Option<IgnoredAny>,
 }
@@ -76,10 +80,18 @@ impl TypeCatalog {
         }
 
         let mut catalog = Self::default();
-        for ListedType { name, keyed, versions, computed, checked, may_have_private, .. } in listed
-        {
-            if may_have_private {
+        // An older node cannot tell, and judges no record without a key.
+        let is_older_node = answer["requires_public_only"].is_null();
+        if is_older_node || answer["requires_public_only"] == true {
+            catalog.requiring_public_only.insert(None);
+        }
+        for listed_type in listed {
+            let ListedType { name, keyed, versions, computed, checked, .. } = listed_type;
+            if listed_type.may_have_private || listed_type.requires_public_only {
                 catalog.with_private_records.insert(name.clone());
+            }
+            if listed_type.requires_public_only || (is_older_node && keyed.is_none()) {
+                catalog.requiring_public_only.insert(Some(name.clone()));
             }
             catalog.checked_fields.insert(name.clone(), checked);
             catalog.with_computed_fields.extend((!computed.is_empty()).then(|| name.clone()));
@@ -195,6 +207,11 @@ impl TypeCatalog {
     pub fn is_mixed(&self, name: &Name) -> bool {
         self.with_private_records.contains(name)
             && self.get(name).is_some_and(|rules| rules.private.is_none())
+    }
+
+    /// Whether the user must say that a record of this type, or without one, is meant to be public.
+    pub fn requires_public_only(&self, name: Option<&Name>) -> bool {
+        self.requiring_public_only.contains(&name.cloned())
     }
 
     pub fn has_moves(&self, name: &Name) -> bool {

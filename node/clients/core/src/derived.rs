@@ -58,6 +58,7 @@ impl<'a> DerivedChange<'a> {
             },
             name: verdict.name.clone(),
             fields: verdict.changes.clone(),
+            computed: verdict.computed().iter().map(|value| value.field.clone()).collect(),
             needs: verdict.needs.clone(),
             waits_for: verdict.waits_for.clone(),
             private,

@@ -28,6 +28,7 @@ use crate::{
     new_names::{NamingRow, NewNames},
     private::{agree_on_secret, check_holders, content_of},
     publication::{Permission, refusal_of_edit},
+    removal::objection_to_removal,
     sheet::{Change, private_fields},
     verdict::replaced,
 };
@@ -101,6 +102,7 @@ pub async fn prepare<H: Host, T>(
 
     check_private_books::<H::Error>(types, &changes)?;
     check_holders::<H::Error>(&changes)?;
+    check_removals::<H::Error>(types, organisation, &changes)?;
     if let Some(organisation) = organisation {
         check_consent::<H::Error>(types, organisation, edits, &changes, options.consent)?;
     }
@@ -135,11 +137,14 @@ pub fn type_that_needs_own_node<'a>(
         return None;
     }
 
-    // An amendment of the organisation's own public record can be left to any node.
-    let amends_own_record =
-        |edit: &Edit| edit.owner.as_ref() == Some(organisation) && edit.replaces.is_some();
+    // Where public is the default, any node may see an amendment of the organisation's own record.
+    let is_plainly_public = |edit: &Edit| {
+        edit.owner.as_ref() == Some(organisation)
+            && edit.replaces.is_some()
+            && !types.requires_public_only(Some(&edit.record_type))
+    };
     let doubtful =
-        edits.iter().find(|one| one.may_disclose(types) && !amends_own_record(&one.edit))?;
+        edits.iter().find(|one| one.may_disclose(types) && !is_plainly_public(&one.edit))?;
     Some(&doubtful.edit.record_type)
 }
 
@@ -410,6 +415,24 @@ fn check_consent<E>(
         let moves = types.edit_moves(edit, organisation).map_err(Error::<E>::unfit)?;
         if let Some(reason) = guard.objection_to_edit(edit, &moves, last_author.as_ref()) {
             let error = RowError { row: *row, name: name.clone(), changes: Vec::new(), reason };
+            return Err(named_refusal(error));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses the first change that would show more than its removal to a holder that it removes.
+fn check_removals<E>(
+    types: &TypeCatalog,
+    organisation: Option<&Name>,
+    changes: &[Change],
+) -> Result<(), E> {
+    for change in changes {
+        let Some(current) = types.get(&change.edit.record_type) else { continue };
+        let rules = types.of_edit(&change.edit).unwrap_or(current);
+        if let Some(reason) = objection_to_removal(rules, current, change, organisation) {
+            let name = change.name.clone();
+            let error = RowError { row: change.row, name, changes: Vec::new(), reason };
             return Err(named_refusal(error));
         }
     }

@@ -38,6 +38,7 @@ pub mod private;
 pub mod proposal_round;
 pub mod proposals;
 pub mod publication;
+mod removal;
 mod renewal;
 pub mod review;
 pub mod selection;

@@ -10,6 +10,7 @@ use crate::{
     consent::adds_consent,
     derived::DerivedChange,
     error::Reason,
+    removal::objection_to_removal,
     review::edit_digest,
     sheet::{Amend, InputRow, Sheet, waits_for_party},
     terms::UnstatedTerms,
@@ -51,6 +52,12 @@ fn objection_to_change(
         let detail =
             "it would get other values or another version than in the review; check it again";
         return Some(Reason::refused("stale-revision", detail));
+    }
+
+    let rules = sheet.rules_for(verdict.current.as_ref());
+    let own = options.organisation.as_ref();
+    if let Some(reason) = objection_to_removal(rules, &options.rules, &derived.change, own) {
+        return Some(reason);
     }
 
     if takes_step(verdict.matching)

@@ -1,8 +1,9 @@
-//! Keeps rows and edits from becoming public by mistake. A node says of each public row whether it
-//! may be published: yes, no, or unknown. [`Permission`] decides what the user's options override.
+//! Nothing is public unless its type or its user says so. A node tells where the user must say it,
+//! and [`Permission`] decides what the user's options override.
 //!
-//! Every way of writing a keyed record ends here: a load in [`Sheet::compare`](crate::sheet::Sheet),
-//! and a single edit in [`prepare`](crate::edits::prepare).
+//! Every way of writing a record ends here: a load in [`Sheet::compare`](crate::sheet::Sheet), a
+//! single edit in [`prepare`](crate::edits::prepare), and records without a key in
+//! [`objection_without_key`].
 
 use minidlt_core::types::Name;
 use minidlt_rules::{
@@ -10,9 +11,9 @@ use minidlt_rules::{
     registry::KeyRules,
 };
 use serde::Deserialize;
-use serde_json::Value;
 
 use crate::{
+    catalog::TypeCatalog,
     error::{Error, Result},
     verdict::refused,
 };
@@ -24,9 +25,9 @@ const IF_PRIVATE: &str =
 /// What the user has said about publishing.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Permission {
-    /// Whether the rows are meant to be public. This overrides "unknown".
+    /// Whether the rows are meant to be public. This overrides `may-be-private`.
     pub public_only: bool,
-    /// With `public_only`, this also overrides "no".
+    /// With `public_only`, this also overrides `held-privately`.
     pub force: bool,
 }
 
@@ -63,7 +64,7 @@ fn advice(objection: &Objection) -> &'static str {
 /// because an amendment names the public record that it means.
 pub(crate) fn refusal_of_edit<E>(record: &str, objection: &Objection, is_new: bool) -> Error<E> {
     let standing =
-        if objection.kind == HELD_PRIVATELY { "is held privately" } else { "may be private" };
+        if objection.kind == HELD_PRIVATELY { "is held privately" } else { "is not published" };
     let advice = if is_new { advice(objection) } else { IF_PUBLIC };
 
     Error::refused(&objection.kind, format!("{record} {standing}: {}; {advice}", objection.detail))
@@ -79,20 +80,33 @@ pub fn without_own_node(record_type: &Name) -> Objection {
     Objection { kind: MAY_BE_PRIVATE.into(), detail, errors: Vec::new() }
 }
 
-/// Returns whether a record without a type looks like one of a private type: it has the key, and one
-/// of the fields for holders if there are any. `has` says whether it has a field, such as `head.id`.
-pub fn resembles(rules: &KeyRules, has: impl Fn(&str) -> bool) -> bool {
-    let Some(privacy) = &rules.private else { return false };
-    let has_holder = |pointer: &str| has(&pointer[1..].replace('/', "."));
+/// Returns why records without a key need holders or the option `public-only`, if they do. Their
+/// content does not matter.
+pub fn objection_without_key(types: &TypeCatalog, record_type: Option<&Name>) -> Option<Objection> {
+    if !types.requires_public_only(record_type) {
+        return None;
+    }
 
-    rules.key.iter().all(|field| has(field))
-        && (privacy.pointers().next().is_none() || privacy.pointers().any(has_holder))
+    let detail = match record_type {
+        Some(name) => format!(
+            "your organisation keeps records of type {name} private, and these would be public"
+        ),
+        None => {
+            "private records are in use here, and records without a type would be public".into()
+        }
+    };
+    Some(Objection { kind: MAY_BE_PRIVATE.into(), detail, errors: Vec::new() })
 }
 
-/// Returns whether a record has a field, such as `head.id`, nested or under that whole name.
-pub fn has_field(record: &Value, field: &str) -> bool {
-    let nested = field.split('.').try_fold(record, |object, name| object.get(name));
-    nested.is_some() || record.get(field).is_some()
+/// Refuses a row that would be private, although its user has said that all are public.
+pub(crate) fn require_public(verdict: &mut ComparedRow) {
+    if verdict.private.is_none() {
+        return;
+    }
+
+    let detail = "its type makes it private; load it without the option public-only".into();
+    let refusal = Objection { kind: "bad-request".into(), detail, errors: Vec::new() };
+    *verdict = refused(verdict.name.take(), refusal);
 }
 
 /// What becomes of a row that names no holders, and has the key of a private record.
@@ -107,8 +121,8 @@ pub enum PrivateMatches {
 }
 
 impl PrivateMatches {
-    pub(crate) fn check_type<E>(self, name: &Name, is_private: bool) -> Result<(), E> {
-        if self == Self::Ignore && is_private {
+    pub(crate) fn check_type<E>(self, name: &Name, rules: &KeyRules) -> Result<(), E> {
+        if self == Self::Ignore && rules.is_all_private() {
             let detail = format!(
                 "type {name} is private, so its rows cannot be loaded as public only; omit that \
                  option"

@@ -250,16 +250,19 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
 
         match resolution {
             Ok((records, naming)) => {
-                let may_disclose = self.criteria.sets_fields()
-                    && !self.sheet.options.is_public_only()
-                    && !query.names_owner(&records);
+                let may_disclose = self.may_publish_values() && !query.names_owner(&records);
                 for record in records {
-                    self.add(record, naming, rows)?.may_disclose = may_disclose;
+                    self.add(record, naming, rows)?.may_disclose |= may_disclose;
                 }
             }
             Err(reason) => selection.errors.push(error_of(query.text.clone(), reason)),
         }
         Ok(())
+    }
+
+    /// Returns whether the user gives values, and has not said that they are meant to be public.
+    fn may_publish_values(&self) -> bool {
+        self.criteria.sets_fields() && !self.sheet.options.is_public_only()
     }
 
     /// Returns the records that a key may mean, whatever their states. Cancelled ones count, unless
@@ -396,8 +399,8 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
 
         let is_named = naming != Naming::Filter;
         let reviewed_edit = if let Naming::Review(edit) = naming { edit } else { None };
-        let target =
-            Target { name, holders, private_id, is_named, may_disclose: false, reviewed_edit };
+        let may_disclose = self.may_publish_values() && self.sheet.options.requires_public_only;
+        let target = Target { name, holders, private_id, is_named, may_disclose, reviewed_edit };
 
         let row = SheetRow { content, revision: Some(revision), owner: Some(owner) };
         let (_, target) = rows.0.entry(place).insert_entry((row, target)).into_mut();

@@ -59,6 +59,7 @@ impl Sheet {
             consent_guard: consent_guard.map(|guard| guard.with_powers(types.book_signers())),
             checked_fields: types.checked_fields(record_type),
             is_mixed: types.is_mixed(record_type),
+            requires_public_only: types.requires_public_only(Some(record_type)),
             rules: types.get(record_type).cloned().unwrap_or_default(),
             versions: types.versions(record_type).cloned(),
             compute: types.computes(record_type).then_some(Compute::Empty),

@@ -200,6 +200,9 @@ impl Node {
                 verdict["private"]["readers"] = json!(self.later_readers);
             }
         }
+        if verdict["private"].is_null() && !self.private.is_empty() {
+            verdict["disclosure"] = json!({"kind": "may-be-private", "detail": ""});
+        }
         if let Some(record) = self.records.get(key) {
             if record["buyer"].is_string() && !is_held {
                 return json!({
@@ -472,7 +475,7 @@ fn sheet_that_matches_private_records_publishes_nothing() {
     let mut rows = sales(1);
     node.load(json!({"holders": ["Org02"]}), &rows);
     assert_eq!(node.load(json!({}), &rows)["done"]["unchanged"], 1);
-    assert_eq!(node.load(json!({}), &sales(2))["failed"]["rows"][0]["kind"], "held-privately");
+    assert_eq!(node.load(json!({}), &sales(2))["failed"]["rows"][0]["kind"], "may-be-private");
     rows[0]["bank"] = "Org03".into();
     assert_eq!(
         node.run(json!({"amend": "all"}), json!({"preview": {}}), &rows)["done"]["outsiders"],

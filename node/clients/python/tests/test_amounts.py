@@ -37,7 +37,7 @@ STORED = JSON | {"sent": "2026-03-01T08:00:00.12Z", "tax": 2.5}
 
 def answer(_method, path, body):
     if path == "/v1/record-types":
-        return 200, {"record_types": [{"name": "bill", "revision": 1}]}
+        return 200, {"record_types": [{"name": "bill", "revision": 1}], "requires_public_only": False}
     if path == "/v1/record-types/bill":
         return 200, {"value": {"revision": 1, "schema": SCHEMA}}
     if path.startswith("/v1/records/"):

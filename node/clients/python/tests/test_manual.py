@@ -30,6 +30,8 @@ class Orders:
     def __call__(self, method, path, body):
         if path == "/v1/status":
             return 200, {"height": 7}
+        if path == "/v1/record-types":
+            return 200, {"record_types": [], "requires_public_only": False}
         if method == "GET":
             return iter(self.ended.wait, True)
         answers = []

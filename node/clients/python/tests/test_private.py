@@ -25,7 +25,9 @@ from minidlt import Ledger, LedgerError, Unreachable, Untrusted, User, refusals
 
 
 def well(method, _path, body):
-    return pending(body) if method == "POST" else (200, {"height": 1, "record_types": []})
+    return (
+        pending(body) if method == "POST" else (200, {"height": 1, "record_types": [], "requires_public_only": False})
+    )
 
 
 class Private(unittest.TestCase):

@@ -103,15 +103,15 @@ describe("proposals", () => {
       { rows: [1, 5], waitsFor: "a submitter of Org03" },
       { rows: [2, 4], waitsFor: "" },
     ]);
-    await assert.rejects(ledger.proposeAll(ORDER, [...rows, {}]), BadRows);
-    const made = await ledger.proposeAll(ORDER, rows);
+    await assert.rejects(ledger.proposeAll(ORDER, [...rows, {}], { publicOnly: true }), BadRows);
+    const made = await ledger.proposeAll(ORDER, rows, { publicOnly: true });
     assert.deepEqual(
       made.map(({ rows, error }) => error ?? rows),
       [[0, 3], [1, 5], [2], [4]],
     );
     assert.deepEqual((await ledger.transaction(made[3].id)).records, [rows[4]]);
 
-    const each = await ledger.proposeAll(ORDER, [rows[0], rows[3]], { per: "row" });
+    const each = await ledger.proposeAll(ORDER, [rows[0], rows[3]], { per: "row", publicOnly: true });
     const held = await ledger.proposeAll(ORDER, [rows[0], rows[3]], { privateTo: ["Org02"] });
     const [signed, declined] = [
       [made[0], each[0], held[0]],
@@ -134,7 +134,7 @@ describe("proposals", () => {
   });
 
   test("of records with a key are made for each row, replaced, and private", async () => {
-    const handovers = ledger.records(HANDOVER);
+    const handovers = ledger.records(HANDOVER, { publicOnly: true });
     const rows = ["H-1", "H-2"].map((number) => ({ number, to: "Org03" }));
     await assert.rejects(handovers.load(rows), /it needs a submitter of Org03; give propose/);
     const { proposals } = await handovers.load(rows, { propose: true, per: "row" });
@@ -153,8 +153,17 @@ describe("proposals", () => {
     assert.equal(textOf(await third.attachment(transaction, "order.pdf")), "signed");
   });
 
+  test("are replaced by their corrections", async () => {
+    const row = { number: "C-1", to: "Org03" };
+    const load = async (kg) =>
+      (await ledger.records(HANDOVER, { publicOnly: true }).load([{ ...row, kg }], { propose: true })).proposals;
+    const earlier = [...(await load(9000)), ...(await load(900))];
+    await ledger.propose({ revise: [edits.create(HANDOVER, { ...row, kg: 90 })] }, { publicOnly: true });
+    assert.deepEqual(await outcomes(ledger, ...earlier), ["replaced", "replaced"]);
+  });
+
   test("that were declined are skipped with a warning, or repeated", async (t) => {
-    const handovers = ledger.records(HANDOVER);
+    const handovers = ledger.records(HANDOVER, { publicOnly: true });
     const rows = [{ number: "D-1", to: "Org03" }];
     const { proposals } = await handovers.load(rows, { propose: true });
     await found(third, "asks_you", ...proposals);

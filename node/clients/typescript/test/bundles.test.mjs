@@ -38,7 +38,7 @@ const SUBMIT = `(async () => {
     certificateKey: "",
     authorities: new Map(),
   });
-  const submission = await ledger.submit({ price: 1, at: new Date(), terms: {} });
+  const submission = await ledger.submit({ price: 1, at: new Date(), terms: {} }, { publicOnly: true });
   return (await submission.committed().finally(() => ledger.close())).height;
 })()`;
 const IMPORT = `import { Ledger, secretKey } from "minidlt";`;

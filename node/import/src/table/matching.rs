@@ -107,11 +107,14 @@ impl Matching {
 
         let mut targets = match fields {
             Some(fields) => targets(&names, headings, fields)?,
-            None => names.into_iter().map(Target::unknown).collect(),
+            None => names.iter().copied().map(Target::unknown).collect(),
         };
         let grouping =
             fields.map(|fields| grouping(&mut targets, headings, fields)).transpose()?.flatten();
         check_overlaps(headings, &targets)?;
+        if let Some(fields) = fields {
+            check_holders(&names, headings, &targets, fields)?;
+        }
 
         let column = |name: &str| {
             headings.iter().position(|heading| heading == name).filter(|_| fields.is_some())
@@ -351,14 +354,30 @@ fn nested(name: &str, fields: &Members) -> Result<Option<Target>, [String; 2]> {
     Ok(Some(target))
 }
 
-impl Fields {
-    /// Returns the field that a column with this heading is for, such as `address.city`.
-    pub fn of_heading(&self, heading: &str) -> Option<String> {
-        if let Ok(Some(field)) = named(heading, &self.within(&[])) {
-            return Some(field.name.clone());
+/// Refuses a column that only a title leads to a holder's field. A majority can move titles, and
+/// must not choose who gets a record.
+fn check_holders(
+    names: &[&str],
+    headings: &[String],
+    targets: &[Target],
+    fields: &Fields,
+) -> Result<(), String> {
+    let steps = |name: &str| name.split(['.', '/']).map(folded).collect::<Vec<_>>();
+
+    for ((name, heading), target) in names.iter().zip(headings).zip(targets) {
+        let has_holder = fields.holders.iter().any(|path| path.starts_with(&target.path));
+        let field = target.name();
+        let is_named = [steps(&field), steps(&target.own_path().join("."))].contains(&steps(name));
+
+        if has_holder && !target.path.is_empty() && !is_named {
+            return Err(format!(
+                "column {heading:?} matches only the title of the field {field:?}, which decides \
+                 who gets the record; if that is meant, rename the column, or add --map {}",
+                typed(&[format!("{heading}={field}")])
+            ));
         }
-        Some(nested(heading, self).ok()??.name())
     }
+    Ok(())
 }
 
 /// Refuses two columns for one field. Columns with identical headings are left to the survey's

@@ -56,7 +56,7 @@ pub use self::{
     row_writer::RowWriter,
     workbook::{Book, FLOAT_FORMAT},
 };
-use crate::{Note, PartialRecord, RecordError, SiftedRecords, schema::Fields, text};
+use crate::{Audience, Note, PartialRecord, RecordError, SiftedRecords, schema::Fields, text};
 
 /// What the user says about a table. The rest is found out.
 #[derive(Debug, Clone, Default)]
@@ -79,8 +79,7 @@ pub struct Options {
     pub offset: Option<Offset>,
     /// The fields of the record type. Their columns may be missing.
     pub schema: Option<Fields>,
-    /// Whether exports of private records are read: they stay private, or the user insists.
-    pub allows_private: bool,
+    pub audience: Audience,
 }
 
 /// A column of a table that is read.

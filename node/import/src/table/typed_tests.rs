@@ -31,6 +31,26 @@ fn column(field: Value, cells: &[&str], options: Options) -> Result<Value, Strin
 }
 
 #[test]
+fn holder_is_found_by_its_name_and_never_by_a_title() {
+    let schema = json!({"properties": {
+        "buyer": {"title": "Competitor"},
+        "rival": {"title": "Customer"},
+        "bank": {"title": "Lender", "properties": {"name": {}}},
+    }});
+    let fields = Fields::of(&schema).with_holders(["/buyer", "/bank/name"]);
+    let refusal = |heading: &str, map: &[(String, String)]| {
+        super::matching::Matching::new(&[heading.into()], map, Some(&fields)).err()
+    };
+
+    for heading in ["buyer", "BUYER", "Customer", "Bank.Name"] {
+        assert_eq!(refusal(heading, &[]), None);
+    }
+    assert!(refusal("Competitor", &[]).unwrap().contains("Competitor=buyer"));
+    assert!(refusal("Lender.name", &[]).unwrap().contains("who gets the record"));
+    assert_eq!(refusal("Competitor", &[("Competitor".into(), "buyer".into())]), None);
+}
+
+#[test]
 fn headings_match_fields_by_name_or_title() {
     let lot = of_type(
         json!({"number": {"type": "string", "title": "Lot no."}, "kg": {"type": "number"}}),

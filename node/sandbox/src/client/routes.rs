@@ -57,6 +57,7 @@ pub(super) fn answer(
 
     let answer = match path.trim_start_matches("/v1/").split('/').collect::<Vec<_>>()[..] {
         ["record-types"] => {
+            let signed = network.signed_types(member);
             let mut types = Vec::new();
             for (name, found) in &registry.record_types {
                 let state = &*network.chain.state;
@@ -68,9 +69,11 @@ pub(super) fn answer(
                     "computed": registry.computed_fields(name),
                     "checked": registry.checked_fields(name),
                     "may_have_private": may_have_private(state, &registry, name, member)?,
+                    "requires_public_only": signed.require_public_only(Some(name), &registry),
                 }));
             }
-            json!({"record_types": types})
+            let requires_public_only = signed.require_public_only(None, &registry);
+            json!({"record_types": types, "requires_public_only": requires_public_only})
         }
         ["record-types", name] => {
             json!({"value": registry.record_types.get(&named(name)?).ok_or_else(not_found)?})

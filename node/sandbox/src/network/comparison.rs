@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use minidlt_protocol::{
     advice::RecordView,
     books::{Balance, BalanceId, BookTable},
-    comparison::{ComparingNode, Request, compare_keyed, compare_unkeyed, tags_of},
+    comparison::{ComparingNode, Request, SignedTypes, compare_keyed, compare_unkeyed, tags_of},
     detail::ErrorDetail,
     keyed::{Moment, keyed_type},
     private::PrivateRefused,
@@ -39,9 +39,23 @@ struct ServingNode<'a> {
     inbox: &'a BTreeMap<Hash, InboxEntry>,
     member: &'a Name,
     cover: Cover,
+    signed_types: SignedTypes,
 }
 
 impl Network {
+    /// Returns the types in which a member's users have signed private records.
+    pub(crate) fn signed_types(&self, member: &Name) -> SignedTypes {
+        let registry = &self.chain.registry;
+        let mut signed = SignedTypes::default();
+        for transaction in self.chain.blocks.iter().flat_map(|block| &block.transactions) {
+            signed.add(transaction, member, registry);
+        }
+        for entry in self.inbox.values() {
+            signed.add(entry.proposal.transaction(), member, registry);
+        }
+        signed
+    }
+
     pub(crate) fn compare(
         &self,
         gateway: &Gateway,
@@ -61,6 +75,7 @@ impl Network {
             inbox: &self.inbox,
             member,
             cover,
+            signed_types: self.signed_types(member),
         };
         let holders = match &asked.holders[..] {
             [] => vec![],
@@ -139,8 +154,17 @@ impl ComparingNode for ServingNode<'_> {
         })
     }
 
-    fn proposed_tags(&self, record_type: &Name) -> BTreeSet<Hash> {
+    fn proposed_tags(&self, record_type: &Name) -> BTreeMap<Hash, BTreeSet<Identity>> {
         tags_of(self.inbox.values().map(|entry| &entry.proposal), record_type)
+    }
+
+    fn signers_of(&self, id: &Hash) -> std::result::Result<Vec<Identity>, StateError> {
+        let committed = self.chain.transaction(id).into_iter();
+        Ok(committed.flat_map(|(transaction, _)| transaction.signed_by()).cloned().collect())
+    }
+
+    fn requires_public_only(&self, record_type: &Name) -> bool {
+        self.signed_types.require_public_only(Some(record_type), &self.chain.registry)
     }
 
     /// No content is ever on its way here.

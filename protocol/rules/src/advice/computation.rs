@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     edits::{Candidate, Targets},
-    keyed::{Edit, EditRefusal, Revision, SizeLimit, changes, json, references},
+    keyed::{Edit, EditRefusal, RecordId, Revision, SizeLimit, changes, json, references},
 };
 use minidlt_core::content::Content;
 
@@ -110,6 +110,28 @@ impl<T: Revisions> ComparisonContext<'_, T> {
             }
             targets = self.table.targets(&named, edit, of, self.registry, fuel)?;
         }
-        Ok(formula.evaluate(record_type, content, &targets, fuel).map_err(EditRefusal::Schema))
+
+        let value = formula.evaluate(record_type, content, &targets, fuel);
+        if value.is_ok()
+            && let Some(source) = self.unprotected_source(&targets)?
+        {
+            return Ok(Err(EditRefusal::Schema(formula.withheld(source))));
+        }
+        Ok(value.map_err(EditRefusal::Schema))
+    }
+
+    /// Finds a private target whose type has not always been private. The ledger lets a majority
+    /// add formulas that read such a type, and these would copy the target to other readers.
+    fn unprotected_source<'t>(
+        &self,
+        targets: &'t Targets,
+    ) -> Result<Option<&'t RecordId>, T::Error> {
+        for id in targets.ids() {
+            let privacy = self.registry.privacy(&id.record_type);
+            if privacy.is_none_or(|privacy| privacy.converted) && self.table.is_private(id)? {
+                return Ok(Some(id));
+            }
+        }
+        Ok(None)
     }
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::{
     detail::{ErrorDetail, pointer},
     edits::{Candidate, Targets, referenced},
-    keyed::{is_same, json},
+    keyed::{RecordId, is_same, json},
     registry::{ComputedField, RecordType},
     schema::SchemaMismatch,
 };
@@ -139,6 +139,17 @@ impl Formula {
             field: self.field.clone(),
             value: value.or(self.is_required.then_some(Value::Null)),
         })
+    }
+
+    /// Returns the refusal to copy from a record that its user has made private.
+    pub(super) fn withheld(&self, source: &RecordId) -> SchemaMismatch {
+        let cause = format!(
+            "it reads the private record {} {}, whose type has not always been private; give the \
+             value",
+            source.record_type,
+            source.name()
+        );
+        self.error(FailureKind::MissingValue, &cause, None)
     }
 
     fn error(

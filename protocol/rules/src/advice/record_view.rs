@@ -500,6 +500,10 @@ impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
         self.private.is_some()
     }
 
+    fn is_private(&self, id: &RecordId) -> Result<bool, HoldingsError> {
+        Ok(self.public().standing(id)?.is_none_or(|(_, is_cancelled)| is_cancelled))
+    }
+
     fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, HoldingsError> {
         let public = if self.holders.is_empty() { self.public().other_owners(id)? } else { vec![] };
         let private = self

@@ -30,6 +30,10 @@ pub trait Revisions {
     fn has_private(&self) -> bool {
         false
     }
+    /// Whether an id means a private record.
+    fn is_private(&self, _: &RecordId) -> Result<bool, Self::Error> {
+        Ok(false)
+    }
     /// The other organisations that have a record with the key of this one, which need not exist.
     fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, Self::Error>;
     /// Checks that an edit may name these records. `of` has the owner of its record, and the links

@@ -27,9 +27,9 @@ use crate::{
 /// Most rows of one request.
 pub const COMPARED_ROWS: usize = 1_000;
 
-/// The kind of an objection to a public row whose key a private record or proposal has.
+/// The kind of an objection to a public row whose key the organisation has signed privately.
 pub const HELD_PRIVATELY: &str = "held-privately";
-/// The kind of an objection to a public row if the node cannot tell whether one has.
+/// The kind of an objection to any other row of which its user must say that it is public.
 pub const MAY_BE_PRIVATE: &str = "may-be-private";
 
 /// One revision of a record with a key.
@@ -338,9 +338,10 @@ pub struct ComparedRow {
     /// With `compute`: the values, new or kept, of the computed fields that the row leaves open.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub computed: Vec<ComputedValue>,
-    /// Why a public row should not be published unasked. The kind is `held-privately` if a private
-    /// record or proposal has its key; without `insist`, that also refuses the row. It is
-    /// `may-be-private` if this node cannot tell.
+    /// Why a public row should not be published unasked. The kind is `held-privately` if the
+    /// caller's organisation signed a private record or proposal with its key; without `insist`,
+    /// that also refuses the row. It is `may-be-private` if the organisation has received one, if
+    /// this node cannot tell, or if the type has `requires_public_only`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disclosure: Option<Objection>,
 }

@@ -217,6 +217,11 @@ impl Targets {
         self.objection.clone().map_or(Ok(()), |error| Err(SchemaMismatch::Check(error.into())))
     }
 
+    /// The records that were found.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = &RecordId> {
+        self.found.values().map(|(id, ..)| id)
+    }
+
     pub(crate) fn is_cut_short(&self) -> bool {
         self.is_cut_short
     }

@@ -7,13 +7,13 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     advice::ViewedRecord,
     books::{Balance, BalanceId},
-    comparison::{ComparingNode, Request, compare_keyed, compare_unkeyed, tags_of},
+    comparison::{ComparingNode, Request, SignedTypes, compare_keyed, compare_unkeyed, tags_of},
     detail::ErrorDetail,
     keyed::{Moment, PrivateBalances},
     record_type,
     registry::RecordType,
     state::StateError,
-    transaction::Refusal,
+    transaction::{Refusal, open},
     types::{Hash, Identity, Name},
 };
 use minidlt_storage::vault::IndexedContents;
@@ -29,7 +29,10 @@ use super::{
 };
 use crate::{
     State,
-    routes::{catch_up::is_up_to_date, gaps::explain, prepare::with_json, private_books},
+    routes::{
+        catch_up::is_up_to_date, gaps::explain, prepare::with_json, private_books,
+        signed_types::signed_types,
+    },
     server::{
         auth::By,
         body,
@@ -59,12 +62,21 @@ pub async fn post(
         None => false,
     };
 
+    // A private type needs `public-only` whatever was signed.
+    let is_private = state.api.members.registry().privacy(&name).is_some();
+    let signed_types = if is_private {
+        SignedTypes::default()
+    } else {
+        signed_types(&state, &caller.identity.organisation).await?
+    };
+
     let question = Question {
         state: state.clone(),
         caller: caller.identity.clone(),
         record_type: name,
         query,
         has_books,
+        signed_types,
     };
     let bytes = body.bytes.clone();
     let text = state.preparations.run(&caller.identity, move || question.answer(&bytes));
@@ -79,6 +91,7 @@ struct Question {
     query: CompareQuery,
     /// Whether the type moves private books, and this node has followed their keeper up to now.
     has_books: bool,
+    signed_types: SignedTypes,
 }
 
 impl Question {
@@ -136,8 +149,11 @@ impl Question {
         let holders = request.asked.holders.clone();
         let mut selection =
             Selection::new(state, caller, record_type, holders, Some(request.has_private()))?;
-        // Only those who may read private records learn which keys are held.
-        selection.access = selection.access.or_else(|| state.private.access(caller).ok());
+        if !request.has_private() {
+            selection.include_keys(state, caller);
+        }
+        let requires_public_only =
+            self.signed_types.require_public_only(Some(record_type), request.registry);
 
         let (definition, rules) = type_named(record_type, request.registry)?;
         let own = &caller.organisation;
@@ -152,6 +168,7 @@ impl Question {
                 selection: &selection,
                 contents,
                 balances,
+                requires_public_only,
                 causes: BTreeMap::new(),
             };
             compare_keyed(request, definition, rules, view, &mut node)
@@ -165,6 +182,7 @@ struct LocalNode<'a, 'v> {
     selection: &'a Selection,
     contents: Option<&'a IndexedContents<'v>>,
     balances: Option<&'a PrivateBalances<'a>>,
+    requires_public_only: bool,
     /// Why contents are missing. Many rows may need the same one.
     causes: BTreeMap<Hash, ErrorDetail>,
 }
@@ -187,9 +205,28 @@ impl ComparingNode for LocalNode<'_, '_> {
         Ok(self.causes.get(&id).cloned())
     }
 
-    fn proposed_tags(&self, record_type: &Name) -> BTreeSet<Hash> {
+    fn proposed_tags(&self, record_type: &Name) -> BTreeMap<Hash, BTreeSet<Identity>> {
         let proposals = self.state.api.proposals.inbox.store.now().all();
         tags_of(proposals.iter().map(AsRef::as_ref), record_type)
+    }
+
+    fn signers_of(&self, id: &Hash) -> Result<Vec<Identity>, StateError> {
+        let Some(committed) = self.state.api.ledger.state().committed(id)? else {
+            return Ok(Vec::new());
+        };
+        let (signed, body) = open(committed.transaction.as_slice())
+            .map_err(|error| StateError(format!("transaction {id}: {error}")))?;
+
+        let endorsers = signed.endorsements.into_iter().map(|endorsement| endorsement.endorser);
+        Ok(endorsers.chain([body.author]).collect())
+    }
+
+    fn requires_public_only(&self, _: &Name) -> bool {
+        self.requires_public_only
+    }
+
+    fn shows_holders(&self) -> bool {
+        self.selection.access.is_some()
     }
 
     /// Forgets the content that this row lacked, so that it is not blamed for another row's

@@ -13,7 +13,7 @@ use minidlt_protocol::{
     registry::{KeyRules, Registry},
     types::{Identity, Name},
 };
-use minidlt_services::private_records::Access;
+use minidlt_services::private_records::{Access, AccessRefusal};
 use minidlt_storage::vault::IndexedContents;
 use minidlt_wire::Record;
 
@@ -33,6 +33,8 @@ pub struct Selection {
     pub holders: Vec<Name>,
     /// The caller's organisation, if it asked for private records that this node does not show it.
     denied: Option<Name>,
+    /// The caller's organisation, if its private keys are compared although it is shown no record.
+    keys_of: Option<Name>,
 }
 
 /// The names in the parameter `holders`.
@@ -78,7 +80,7 @@ impl Selection {
         };
         let denied =
             (private == Some(true) && access.is_none()).then(|| caller.organisation.clone());
-        Ok(Self { access, holders: with_own(caller, named)?, denied })
+        Ok(Self { access, holders: with_own(caller, named)?, denied, keys_of: None })
     }
 
     /// All that the caller may read here, of any type.
@@ -88,6 +90,18 @@ impl Selection {
             denied: access.is_none().then(|| caller.organisation.clone()),
             access,
             holders: Vec::new(),
+            keys_of: None,
+        }
+    }
+
+    /// Lets a comparison of public rows find the keys of the organisation's private records. That
+    /// also serves a user who may not read these, or any member could stop that user's loads by
+    /// sending one.
+    pub fn include_keys(&mut self, state: &State, caller: &Identity) {
+        match state.private.access(caller) {
+            Ok(access) => self.access = Some(access),
+            Err(AccessRefusal::Role(_)) => self.keys_of = Some(caller.organisation.clone()),
+            Err(AccessRefusal::OtherOrganisation(_)) => {}
         }
     }
 
@@ -113,6 +127,7 @@ impl Selection {
         let reader = &state.api.ledger.state();
         let registry = &*state.api.members.registry();
         let own = self.access.as_ref().map(|access| access.view().organisation);
+        let own = own.or(self.keys_of.as_ref());
         let contents = own.map(|own| state.api.vault.contents(own, reader));
         let holdings = own.zip(contents.as_ref()).map(|(own, contents)| {
             Holdings::new(reader, contents, own, registry).with_books(&state.api.vault.books)

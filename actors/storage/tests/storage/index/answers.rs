@@ -240,7 +240,7 @@ fn expected_with(
                 Operation::Private(_) => name == "private",
                 _ => name == "record",
             },
-            Attribute::RecordType => false,
+            Attribute::RecordType | Attribute::PrivateSigner => false,
             Attribute::Contract => {
                 matches!(
                     &body.operation,

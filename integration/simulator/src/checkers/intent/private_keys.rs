@@ -15,6 +15,10 @@ pub struct PrivateKeys {
     pub committed: BTreeSet<String>,
     /// Those of private proposals that wait.
     pub proposed: BTreeSet<String>,
+    /// Those of both kinds that its users have signed, and not only received.
+    pub signed: BTreeSet<String>,
+    /// Whether its users have signed a committed private record of the type.
+    pub has_signed: bool,
     /// Whether the node lacks private contents.
     pub has_losses: bool,
     /// Whether the organisation has accepted a loss. The manual warns that such rows count as new.
@@ -25,15 +29,31 @@ impl PrivateKeys {
     pub fn of(own: Org, record_type: &str, world: &World, model: &Model) -> Self {
         let mut keys = Self::default();
         for record in &model.records {
-            if record.name.record_type == record_type && record.holders().contains(&own) {
+            if record.name.record_type != record_type {
+                continue;
+            }
+
+            let mut private = record.revisions.iter().filter(|revision| revision.private.is_some());
+            let user = own.member(Role::Submitter);
+            let is_signed = private.any(|revision| user.is_among(&revision.origin.signers));
+            keys.has_signed |= is_signed;
+            if record.holders().contains(&own) {
                 keys.committed.insert(record.name.key.clone());
+                keys.signed.extend(is_signed.then(|| record.name.key.clone()));
             }
         }
 
         for entry in world.network.inbox.values() {
             let proposal = entry.proposal.transaction();
-            if entry.proposal.holders().is_some() && is_waiting(proposal, world) {
-                keys.proposed.extend(proposed_keys(proposal, own, record_type, world, model));
+            if entry.proposal.holders().is_none() || !is_waiting(proposal, world) {
+                continue;
+            }
+
+            for key in proposed_keys(proposal, own, record_type, world, model) {
+                if proposal.author.organisation == own.name() {
+                    keys.signed.insert(key.clone());
+                }
+                keys.proposed.insert(key);
             }
         }
 

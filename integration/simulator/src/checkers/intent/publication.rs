@@ -52,7 +52,8 @@ fn check_transaction(command: &Command, commit: &Commit) -> Option<Violation> {
 
         // Where no node can tell, the user's word that the rows are public is enough.
         let may_be_unknown = keys.has_losses || flags.gateway.is_some();
-        let is_permitted = flags.public_only && (flags.force || may_be_unknown);
+        let needs_force = keys.signed.contains(key) && !may_be_unknown;
+        let is_permitted = flags.public_only && (flags.force || !needs_force);
         judge(PUBLICATION);
         if is_private && !is_permitted {
             return violation(cause(command, key));

@@ -23,6 +23,8 @@ pub struct Change {
     pub name: Option<String>,
     /// The fields in which the row differs from its record.
     pub fields: Vec<FieldChange>,
+    /// The fields whose values the node has computed.
+    pub(crate) computed: Vec<String>,
 
     /// The signatures that the edit needs besides the author's.
     pub needs: Vec<NeededSigner>,
@@ -62,6 +64,7 @@ impl Change {
             edit: Edit { consent: edit.consent.or(verdict.consent), ..edit },
             name: verdict.name,
             fields: verdict.changes,
+            computed: verdict.computed.into_iter().map(|value| value.field).collect(),
             needs: verdict.needs,
             waits_for: verdict.waits_for,
 

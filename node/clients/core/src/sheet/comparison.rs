@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
-    api::rows::{ComparedRow, PrivateFields, RowStatus, Rows, SheetRow},
+    api::rows::{ComparedRow, RowStatus, Rows, SheetRow},
     keyed::FieldChange,
 };
 use serde_json::Value;
@@ -19,7 +19,7 @@ use crate::{
     host::{Host, compare_all_under},
     merge::complete,
     move_fields::locate,
-    publication::{Permission, PrivateMatches},
+    publication::{Permission, PrivateMatches, require_public},
     states::advise,
     verdict::{refused, takes_step},
 };
@@ -36,15 +36,15 @@ enum Lookup<'a> {
 }
 
 impl Sheet {
-    /// Returns the verdict on each row. In a public sheet, a verdict has `private` if its row has
-    /// the key of a private record.
+    /// Returns the verdict on each row. In a public sheet, a row with the key of a private record is
+    /// compared with that.
     pub async fn compare<H: Host>(
         &self,
         host: &H,
         rows: &[InputRow],
     ) -> Result<Vec<ComparedRow>, H::Error> {
         let private_matches = self.options.private_matches;
-        private_matches.check_type::<H::Error>(&self.record_type, self.has_private_type())?;
+        private_matches.check_type::<H::Error>(&self.record_type, &self.options.rules)?;
 
         let lookup = if self.has_private_type() { Lookup::ByKey } else { Lookup::ByHolders };
         let mut verdicts = self.fetch_verdicts(host, rows, lookup).await?;
@@ -61,6 +61,9 @@ impl Sheet {
         for (row, verdict) in rows.iter().zip(&mut verdicts) {
             if row.target.as_ref().is_none_or(|target| target.may_disclose) {
                 permission.enforce(verdict);
+            }
+            if permission.public_only && self.has_private_type() {
+                require_public(verdict);
             }
         }
         Ok(verdicts)
@@ -134,11 +137,7 @@ impl Sheet {
                 // The row means no private record, so its first verdict stands.
                 RowStatus::New => continue,
                 RowStatus::Changed if verdict.private.is_none() => continue,
-
-                RowStatus::Changed | RowStatus::Refused => verdict,
-
-                // There is nothing to send, but the survey must know that the record is private.
-                _ => ComparedRow { private: Some(PrivateFields::default()), ..verdict },
+                _ => verdict,
             };
         }
         Ok(())
@@ -149,13 +148,10 @@ impl Sheet {
             return false;
         }
 
-        match verdict.status {
-            // A node refuses to publish a private record, except by force.
-            RowStatus::Refused => true,
-            // Force alone does not say that the user means to publish.
-            RowStatus::New => self.options.force,
-            _ => false,
-        }
+        // If the organisation has only received private records, any member could have chosen their
+        // keys. Such a record does not take a row that could be public.
+        verdict.status == RowStatus::Refused
+            || (self.options.requires_public_only && verdict.disclosure.is_some())
     }
 
     /// Returns the verdict on each row, with computed values verified and refusals explained.

@@ -35,6 +35,9 @@ pub struct Options {
     /// Whether the type is not private, but the user's organisation may have private records of it.
     #[serde(skip)]
     pub is_mixed: bool,
+    /// Whether the user must say that public rows are meant to be public.
+    #[serde(skip)]
+    pub requires_public_only: bool,
     /// The type version that all rows get. With `None`, new rows get the current one, and records
     /// keep theirs.
     pub version: Option<u64>,

@@ -36,7 +36,7 @@ pub(crate) struct Target {
 
     /// Whether the user has named the record, instead of selecting it by a filter.
     pub is_named: bool,
-    /// Whether the user's values may be meant for a private record with the same key.
+    /// Whether the user's values may be meant for a private record.
     pub may_disclose: bool,
     /// The digest of the edit that the user has reviewed, if any.
     pub reviewed_edit: Option<Hash>,

@@ -3,7 +3,7 @@
 
 use std::mem;
 
-use minidlt_rules::api::rows::{COMPARED_ROWS, ComparedRow, HELD_PRIVATELY, RowStatus};
+use minidlt_rules::api::rows::{COMPARED_ROWS, ComparedRow, RowStatus};
 
 use super::{breaks::BreakHistory, keys::KeyIndex};
 use crate::{
@@ -38,8 +38,6 @@ pub(super) struct Surveyor<'a, H> {
 
     keys: KeyIndex,
     references: Vec<Reference>,
-    /// The rows of a public sheet whose records are private.
-    private_matches: Vec<NamedRow>,
 
     /// The proposals that wait for the user's organisation. They are read when a row needs them.
     inbox: Option<Inbox<'a>>,
@@ -102,7 +100,6 @@ impl<'a, H: Host> Surveyor<'a, H> {
 
             keys: KeyIndex::default(),
             references: Vec::new(),
-            private_matches: Vec::new(),
 
             inbox: None,
             candidates: Vec::new(),
@@ -178,9 +175,6 @@ impl<'a, H: Host> Surveyor<'a, H> {
             if objection.is_none() {
                 self.add_names(row, verdict);
             }
-        }
-        if !self.sheet.is_private() && verdict.private.is_some() {
-            self.private_matches.push(NamedRow::new(number, verdict));
         }
 
         if is_candidate {
@@ -380,7 +374,6 @@ impl<'a, H: Host> Surveyor<'a, H> {
         self.link_references();
         self.plan.defer_dependents();
 
-        self.check_private_matches();
         if !nets_rings {
             self.check_cycles();
         }
@@ -437,20 +430,6 @@ impl<'a, H: Host> Surveyor<'a, H> {
             } else if is_required {
                 self.refuse(source.into_error(Reason::MissingReference { target }));
             }
-        }
-    }
-
-    /// Refuses the private records in a public sheet that also has new rows. Most likely the
-    /// holders of the new rows were forgotten.
-    fn check_private_matches(&mut self) {
-        if self.plan.counts.new == 0 || self.sheet.options.force {
-            return;
-        }
-
-        let detail = "it is private, and the new rows would be public; name their holders, or load \
-                      them separately";
-        for row in mem::take(&mut self.private_matches) {
-            self.refuse(row.into_error(Reason::refused(HELD_PRIVATELY, detail)));
         }
     }
 

@@ -30,7 +30,7 @@ use crate::{
     inbox::{breaks, equal, unmatched},
     merge::fields,
     private::{edits_of, holders},
-    publication::without_own_node,
+    publication::{objection_without_key, without_own_node},
     selection::names_records,
     sheet::{Change, InputRow, Options, Sheet},
     steps::StepRun,
@@ -162,7 +162,10 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
             let batches = parties(&job, rows).await?;
             Ok(batches.iter().map(|batch| summary(batch)).collect())
         }
-        Task::ProposeAll(delivery) => propose_all(&job, rows, &delivery).await,
+        Task::ProposeAll(delivery) => {
+            check_publication(&job.sheet, &types)?;
+            propose_all(&job, rows, &delivery).await
+        }
         Task::Edit { edit, check, propose } => {
             let edit = held_edit(&job, edit);
             if check == Some(true) {
@@ -188,6 +191,19 @@ async fn require_own_node(job: &mut Job, record_type: &Name) -> Result<(), Failu
         Err(Error::Host { .. }) => Err(Failure::Refused(without_own_node(record_type))),
         Err(error) => Err(error.into()),
     }
+}
+
+/// Refuses records without a key whose user must say who gets them, and has not.
+fn check_publication(sheet: &Sheet, types: &TypeCatalog) -> Result<(), Failure> {
+    if sheet.is_private() || sheet.options.is_public_only() {
+        return Ok(());
+    }
+
+    let Some(mut refusal) = objection_without_key(types, Some(&sheet.record_type)) else {
+        return Ok(());
+    };
+    refusal.detail.push_str("; name their holders, or give the option public-only");
+    Err(Failure::Refused(refusal))
 }
 
 /// Checks that the attachments and originals fit the number of rows.

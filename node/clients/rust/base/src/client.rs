@@ -1,11 +1,11 @@
 //! The usual way into a network.
 
 use std::{
-    cell::Cell,
     path::{Path, PathBuf},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
+use minidlt_client_core::publication::objection_without_key;
 use minidlt_protocol::{
     governance::{Change, SetBook},
     private::Attachment,
@@ -38,7 +38,6 @@ use crate::{
     proposals::{UpgradeReport, UpgradeRun, upgrade_all},
     session::Session,
     signer::{Envelope, Signer},
-    submission::untyped::PrivateTypes,
     time::now,
     transport::node::NodeClient,
 };
@@ -47,16 +46,12 @@ use crate::{
 const LIFETIME_MILLIS: u64 = 3_600_000;
 /// Time for the block after a transaction's, which its receipt needs.
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long the private types are remembered, so that a record costs no further request.
-const TYPES_LIFETIME: Duration = Duration::from_secs(60);
 
 /// A user's connection to a network. If a node fails, the next one in the user's settings is asked.
 /// Once it has handled a private type or edit, it uses only nodes of the user's organisation.
 pub struct Client {
     session: Session,
     node: NodeClient,
-    /// The private types, and when they were read.
-    private_types: Cell<Option<(Instant, PrivateTypes)>>,
 }
 
 /// A transaction that is on the ledger.
@@ -77,23 +72,35 @@ impl Client {
     /// Connects with other nodes or CAs than the user's own, or with a receiver for notices.
     pub async fn of(session: Session) -> Result<Self, ClientError> {
         let node = session.clone().into_node().await?;
-        Ok(Self { session, node, private_types: Cell::new(None) })
+        Ok(Self { session, node })
     }
 
     /// Signs and submits a record, and waits until it is committed. With a type, it must match
     /// that, and the type has no key. Its empty computed fields are filled.
     ///
-    /// Without a type, a record that looks like one of a private type is refused. [`Self::commit`]
-    /// publishes it all the same.
+    /// Where private records are in use, it is refused: call [`Self::publish`] if it is meant for
+    /// all members.
     pub async fn submit(
         &self,
         record: &Value,
         record_type: Option<Name>,
     ) -> Result<Commit, ClientError> {
-        if record_type.is_none() {
-            self.check_untyped(record).await?;
+        let types = self.node.type_catalog().await?;
+        if let Some(objection) = objection_without_key(&types, record_type.as_ref()) {
+            let detail = objection.detail;
+            return Err(ClientError::Usage(format!(
+                "{detail}; if you mean that, use Client::publish"
+            )));
         }
+        self.publish(record, record_type).await
+    }
 
+    /// [Submits](Self::submit) a record that is meant for all members, permanently.
+    pub async fn publish(
+        &self,
+        record: &Value,
+        record_type: Option<Name>,
+    ) -> Result<Commit, ClientError> {
         let commit = |record: &Value| {
             let contents = vec![Content::from_json(record)];
             self.commit(Operation::Record {
@@ -116,25 +123,6 @@ impl Client {
                 return commit(&filled).await;
             }
         }
-        outcome
-    }
-
-    /// Refuses a record that looks like one of a private type. A failed lookup refuses nothing.
-    async fn check_untyped(&self, record: &Value) -> Result<(), ClientError> {
-        let is_recent = |(read_at, _): &(Instant, _)| read_at.elapsed() < TYPES_LIFETIME;
-        let (read_at, types) = match self.private_types.take().filter(is_recent) {
-            Some(recent) => recent,
-            None => (Instant::now(), PrivateTypes::fetch(&self.node).await),
-        };
-
-        let outcome = match types.lookalike(record) {
-            Some(name) => Err(ClientError::Usage(format!(
-                "this looks like a record of the private type {name}; create it with \
-                 Client::revise, or publish it permanently with Client::commit"
-            ))),
-            None => Ok(()),
-        };
-        self.private_types.set(Some((read_at, types)));
         outcome
     }
 

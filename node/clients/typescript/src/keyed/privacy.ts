@@ -113,6 +113,14 @@ export class Privacy {
     });
   }
 
+  /** Whether a record of this type, or without one, needs `publicOnly`. Any user of the organisation can change that. */
+  async requiresPublicOnly(name: string | undefined): Promise<boolean> {
+    const listed = await this.connection.json<Partial<api.RecordTypes>>(TYPES_PATH);
+    const entry = name ? listed.record_types?.find((type) => type.name === name) : listed;
+    const canTell = listed.requires_public_only !== undefined;
+    return !canTell || entry?.requires_public_only === true;
+  }
+
   /** Returns a check for each public record of a type in turn. Those of a `list` share requests. */
   recordCheck(name: string | undefined, list: readonly unknown[] = []): RecordCheck {
     if (!name) return () => Promise.resolve(undefined);

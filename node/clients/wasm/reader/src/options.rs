@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use minidlt_import::{Fields, Format, Kind, Options, text};
+use minidlt_import::{Audience, Fields, Format, Kind, Options, text};
 use serde::Deserialize;
 
 /// What the page says. The rest is found out.
@@ -29,11 +29,22 @@ pub struct ReadOptions {
     offset: Option<String>,
     /// The type's key, by which rows form records with lines.
     key: Vec<String>,
+    /// The JSON pointers to the fields that name the type's holders.
+    holder_fields: Vec<String>,
+    /// The other holders, if the person has named them.
+    holders: Option<Vec<String>>,
 }
 
 impl ReadOptions {
     /// The options, with the fields of the record type.
-    pub fn options(self, schema: Option<Fields>, allows_private: bool) -> Result<Options, String> {
+    pub fn options(self, schema: Option<Fields>, is_private: bool) -> Result<Options, String> {
+        let holder_fields = self.holder_fields.iter().map(String::as_str);
+        let audience = match self.holders {
+            Some(names) => Audience::Holders(names),
+            None if is_private => Audience::Unchecked,
+            None => Audience::Public,
+        };
+
         let of = |names: Vec<String>, kind| names.into_iter().map(move |name| (name, kind));
         let encoding = self
             .encoding
@@ -52,8 +63,8 @@ impl ReadOptions {
             map: self.map,
             dates: self.dates.map(|order| order.parse()).transpose()?,
             offset: self.offset.map(|offset| offset.parse()).transpose()?,
-            schema: schema.map(|fields| fields.with_key(self.key)),
-            allows_private,
+            schema: schema.map(|fields| fields.with_key(self.key).with_holders(holder_fields)),
+            audience,
         })
     }
 }

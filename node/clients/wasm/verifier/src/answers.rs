@@ -10,7 +10,6 @@ use minidlt_client_core::{
     inventory::entitlement,
     printable,
     privacy::is_private,
-    publication::{has_field, resembles},
     tasks::{Machine, Replies, Start},
 };
 use minidlt_core::{
@@ -49,8 +48,6 @@ pub enum Question {
     /// Is this type private, although another organisation's node denies it? Null asks for a state
     /// proof.
     Privacy { genesis: String, name: String, proof: Option<String> },
-    /// Which of these private types does a record without a type look like? Null for none.
-    Lookalike { types: KeyedTypes, record: Value },
     /// What does this receipt, disclosure or state proof prove?
     Verify { genesis: String, proof: String },
     /// What does this proof of a record prove? With `about`, it must be of that record.
@@ -124,11 +121,6 @@ impl Question {
             Self::Privacy { genesis, name, proof } => {
                 let Ok(name) = name.parse() else { return Ok(json!({ "private": false })) };
                 Ok(json!({ "private": is_private(&name, &read(&genesis)?, proof.as_deref())? }))
-            }
-            Self::Lookalike { types, record } => {
-                let has = |field: &str| has_field(&record, field);
-                let found = types.iter().find(|(_, rules)| resembles(rules, has));
-                Ok(json!({ "type": found.map(|(name, _)| name) }))
             }
             Self::Network { genesis } => {
                 let genesis = read(&genesis)?;

@@ -15,7 +15,7 @@ use minidlt_client_core::{
     move_fields::locate, move_options, sheet::InputRow, states::with_first_state,
 };
 use minidlt_config::{TypeFile, load_book};
-use minidlt_import::{Layout, Options, Place, Record, RecordError};
+use minidlt_import::{Audience, Layout, Options, Place, Record, RecordError};
 use minidlt_protocol::{
     books::{Moves, organisation_of},
     keyed::{Edit, MAX_KEYED_RECORD_BYTES, demands, matching_row, references},
@@ -125,7 +125,10 @@ impl TypeCheck {
         let file = input::open(path, self.reading.format)?.whole()?;
         let layout = look(
             &file,
-            &Options { schema: Some(fields(of.1)), ..self.reading.options(None, true)? },
+            &Options {
+                schema: Some(fields(of.1)),
+                ..self.reading.options(None, Audience::Unchecked)?
+            },
         )?;
 
         let mut count = 0_u64;

@@ -110,14 +110,14 @@ pub struct Apply {
     /// Read the edits from this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Publish a record even if your organisation holds a private one with the same key, or no node
-    /// can tell; implies --accept-keys and --public-only for new records
+    /// With --public-only, publish a record even if your organisation signed a private one with the
+    /// same key
     #[arg(long)]
     force: bool,
     /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
     #[arg(long)]
     accept_keys: bool,
-    /// Treat all records as public, also if no node can tell whether they are private
+    /// Confirm that all records are meant to be public
     #[arg(long)]
     public_only: bool,
 }
@@ -240,7 +240,7 @@ impl Apply {
 
         let options = EditOptions {
             accept_keys: self.force || self.accept_keys,
-            public_only: self.force || self.public_only,
+            public_only: self.public_only,
             force: self.force,
             ..EditOptions::default()
         };

@@ -46,6 +46,7 @@ impl Submit {
         let calculator = self.calculator(of, session).await;
         let fill =
             |records| with_computed(records, calculator.clone(), self.file.display().to_string());
+        let audience = self.audience(&session.user.identity);
         let opened = match input {
             Input::File(opened) => opened,
             Input::Stream(_) if self.check => {
@@ -62,11 +63,11 @@ impl Submit {
                 .into());
             }
             Input::Stream(pipe) => {
-                return Ok(Some((fill(pipe.records(self.allows_private())), None)));
+                return Ok(Some((fill(pipe.records(audience)), None)));
             }
         };
         let content = of.and_then(|of| of.schema.content().to_json().ok());
-        let mut options = self.reading.options(content.as_ref(), self.allows_private())?;
+        let mut options = self.reading.options(content.as_ref(), audience)?;
         options.schema.iter_mut().for_each(|fields| fields.hide(&self.hash.concat()));
         let layout = look(&opened, &options)?;
         let is_small = self.group() == 1 && self.private_to.is_empty();
@@ -100,7 +101,7 @@ impl Submit {
         if !self.check {
             return Ok(Some((records, (!opened.is_copy).then_some(seen))));
         }
-        drop(self.check_unsent(records, false, session).await?);
+        self.check_unsent(session).await?;
         self.print_check(seen, session, attached).await?;
         Ok(None)
     }

@@ -15,7 +15,7 @@ use minidlt_client::{
 };
 use minidlt_client_core::private::holders;
 use minidlt_config::user::UserSettings;
-use minidlt_import::Records;
+use minidlt_import::{Audience, Records};
 use minidlt_protocol::types::{Hash, Identity, Name};
 use openssl::sha::sha256;
 
@@ -78,19 +78,14 @@ pub struct Submit {
     pub amend: bool,
     /// Accept rows that restore an earlier revision or have a suspicious key, and propose declined
     /// or committed rows again
-    ///
-    /// Private records stay private, unless you add --public-only. Without --type, publishes rows
-    /// that resemble a private type.
     #[arg(long, help_heading = "Keyed records")]
     pub force: bool,
-    /// Treat all rows as public, also if no node can tell whether they are private; never amend a
-    /// private record, and with --force publish a row that has its key
-    #[arg(
-        long,
-        requires = "record_type",
-        conflicts_with = "private_to",
-        help_heading = "Keyed records"
-    )]
+    /// Confirm that the records are meant for all members, permanently
+    ///
+    /// Without --type, this or --private-to is needed if the network has a private type, or your
+    /// organisation has signed a private record. With --type, it is needed if that record was of the
+    /// type. A row with the key of such a record also needs --force.
+    #[arg(long, conflicts_with = "private_to", help_heading = "Privacy")]
     pub public_only: bool,
     /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
     #[arg(long, requires = "record_type", help_heading = "Keyed records")]
@@ -226,10 +221,18 @@ impl Submit {
         self.wait || self.blocks || self.receipts.is_some() || self.propose
     }
 
-    /// Whether the input may be an export of private records.
-    pub fn allows_private(&self) -> bool {
-        let may_publish = self.force && (self.public_only || self.record_type.is_none());
-        may_publish || !self.private_to.is_empty()
+    /// Who gets the records, unless their type is private.
+    pub fn audience(&self, user: &Identity) -> Audience {
+        if self.private_to.is_empty() {
+            return if self.force && self.public_only {
+                Audience::Unchecked
+            } else {
+                Audience::Public
+            };
+        }
+
+        let others = self.private_to.iter().filter(|name| **name != user.organisation);
+        Audience::Holders(others.map(ToString::to_string).collect())
     }
 
     /// Whether other people may sign the records, too.

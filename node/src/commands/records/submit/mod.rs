@@ -21,8 +21,8 @@ pub mod outcome;
 mod preview;
 mod proposal_report;
 mod propose;
+mod publication;
 mod unkeyed;
-mod untyped;
 
 use std::{fs, io, path::PathBuf};
 

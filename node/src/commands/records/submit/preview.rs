@@ -67,7 +67,8 @@ pub fn refuse(
     file: &InputFile,
     if_changed: Option<&str>,
 ) -> Result<(), ClientError> {
-    let &Objections { ref listed, differing, earlier, private, suspicious, count } = objections;
+    let &Objections { ref listed, differing, earlier, private, unstated, suspicious, count } =
+        objections;
     if count == 0 {
         return Ok(());
     }
@@ -82,13 +83,10 @@ pub fn refuse(
     let kinds = [
         (differing, changed.as_str()),
         (earlier, "as in an earlier revision (to restore it: --amend --force)"),
-        (
-            private,
-            "held privately (to keep that: --private-to; to publish only the new rows: --force; all: --force \
-             --public-only)",
-        ),
+        (private, "held privately (to publish all the same: --force --public-only)"),
+        (unstated, "not stated to be public (add --private-to, or --public-only)"),
         (suspicious, "with a suspicious key or name (if intended: --accept-keys)"),
-        (count - differing - earlier - private - suspicious, "refused"),
+        (count - differing - earlier - private - unstated - suspicious, "refused"),
     ];
     let kinds = kinds.iter().filter(|(count, _)| *count > 0);
     let kinds: Vec<String> =

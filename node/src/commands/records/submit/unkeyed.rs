@@ -50,7 +50,6 @@ pub struct UnkeyedSubmission<'a> {
 
 struct UnsignedRecords {
     records: Records,
-    is_stream: bool,
     signer: Signer,
 }
 
@@ -76,13 +75,13 @@ impl UnkeyedSubmission<'_> {
                         has a key";
             return Err(ClientError::Usage(what.into()).into());
         }
-        let is_stream = matches!(input, Input::Stream(_));
         let signs_anew = flags.out.is_some();
         let checked = flags
             .check_input(input, definition.as_ref(), &self.session, self.attached, signs_anew)
             .await?;
         let Some((mut records, survey)) = checked else { return Ok(()) };
         if flags.propose {
+            flags.check_publication(&self.session.first_alive().await?.0).await?;
             match flags
                 .propose_records(records, definition.clone(), self.attached, &mut self.session)
                 .await?
@@ -93,7 +92,7 @@ impl UnkeyedSubmission<'_> {
         }
 
         let signer = flags.signer(&self.session, Purpose::Commit).await?.with_type(definition);
-        let unsigned = UnsignedRecords { records, is_stream, signer };
+        let unsigned = UnsignedRecords { records, signer };
         match &flags.out {
             Some(out) => self.write_out(unsigned, out).await,
             None => self.send(unsigned, survey).await,
@@ -102,10 +101,9 @@ impl UnkeyedSubmission<'_> {
 
     async fn write_out(&self, unsigned: UnsignedRecords, out: &Path) -> Result<(), Failure> {
         let Session { user, nodes, .. } = &self.session;
-        let records =
-            self.flags.check_unsent(unsigned.records, unsigned.is_stream, &self.session).await?;
+        self.flags.check_unsent(&self.session).await?;
         let source = self.flags.source(
-            records,
+            unsigned.records,
             unsigned.signer,
             &user.identity,
             &mut Checkpoint::default(),
@@ -198,7 +196,7 @@ impl UnkeyedSubmission<'_> {
     /// Finds a node, and asks it what became of earlier runs.
     async fn start(
         &mut self,
-        mut unsigned: UnsignedRecords,
+        unsigned: UnsignedRecords,
         checkpoint: &mut Checkpoint,
     ) -> Result<Start, Failure> {
         let holders = self.flags.holders(&self.session.user.identity);
@@ -207,8 +205,7 @@ impl UnkeyedSubmission<'_> {
         }
         let (alive, status) = self.session.first_to_sign_for().await?;
         check_holders(&alive, &holders).await?;
-        unsigned.records =
-            self.flags.check_untyped(unsigned.records, unsigned.is_stream, Some(&alive)).await?;
+        self.flags.check_publication(&alive).await?;
 
         let mut nodes = self.session.nodes.clone();
         nodes.sort_by_key(|node| node.url() != alive.url());

@@ -642,8 +642,8 @@ class AsyncLedger:
         With `consent`, your organisation agrees to pay what the records say; with `no_consent`, it does not. Without
         either, a step or a change of the payments agrees, a dispute does not, and a remark that would agree is refused.
 
-        A public edit with the key of a private record raises `HeldPrivately`, or `MayBePrivate` if no node can tell.
-        `public_only` says that it is meant to be public. To create it despite `HeldPrivately`, also give `force`.
+        Where private records are in use, a public edit raises `MayBePrivate` unless `public_only` says that it is meant
+        to be public. One with the key of a private record that you signed raises `HeldPrivately` without `force`.
         """
         stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
         submission = await self._sign_operation({"revise": edits}, stated, attachments=attachments, endorsers=endorsers)

@@ -138,7 +138,27 @@ class AsyncPrivacy:
             return False
         return True
 
-    async def check_public(self, name: str | None) -> None:
+    async def check_public(self, name: str | None, *, public_only: bool) -> None:
+        """Refuse records without a key that must not be public, or whose user must say that they are."""
+        if name:
+            await self._check_type(name)
+        if public_only:
+            return
+
+        # The answer is not cached, because another user of the organisation can change it at any time.
+        listed: Any = await self._connection.json(route("record-types"))
+        entries = [one for one in listed.get("record_types", ()) if one["name"] == name] if name else [listed]
+        can_tell = "requires_public_only" in listed
+        if can_tell and not any(one.get("requires_public_only") for one in entries):
+            return
+
+        records = f"records of type {name}" if name else "records without a type"
+        raise ValueError(
+            f"private records are in use here, and {records} would be public: "
+            "give private_to, or public_only=True to publish them permanently"
+        )
+
+    async def _check_type(self, name: str) -> None:
         """Refuse a type that is known to be private. Only an unknown type costs a request."""
         if not name:
             return

@@ -154,7 +154,7 @@ pub(crate) async fn visibility(
         {
             return Ok(Visibility::Private);
         }
-        if listed["may_have_private"] == true {
+        if listed["may_have_private"] == true || listed["requires_public_only"] == true {
             visibility = Visibility::Mixed;
         }
     }
@@ -185,7 +185,9 @@ async fn is_provably_private(
 /// The fields of a type, for the columns of tables.
 pub fn fields(of: &RecordType) -> Fields {
     let key = of.keyed.as_ref().map(|rules| rules.key.clone()).unwrap_or_default();
-    Fields::of(&of.schema.content().to_json().unwrap_or_default()).with_key(key)
+    let holders = of.privacy().into_iter().flat_map(|privacy| privacy.pointers());
+    let schema = of.schema.content().to_json().unwrap_or_default();
+    Fields::of(&schema).with_key(key).with_holders(holders)
 }
 
 /// Returns the fields of a type for writing a table, with a row for each item of the list `lines`:

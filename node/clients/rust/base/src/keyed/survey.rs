@@ -13,7 +13,7 @@ use minidlt_client_core::{
     survey::{Counts, Finding, Plan, survey},
 };
 use minidlt_import::Place;
-use minidlt_protocol::keyed::Matching;
+use minidlt_protocol::{keyed::Matching, rows::MAY_BE_PRIVATE};
 use minidlt_wire::{ComparedRow, ProblemKind, RowStatus, limits::COMPARED_ROWS};
 use serde_json::Value;
 
@@ -36,6 +36,8 @@ pub struct Objections {
     pub earlier: u64,
     /// The number of rows that would be public, though their records are private.
     pub private: u64,
+    /// The number of other rows that would be public, although their user has not said so.
+    pub unstated: u64,
     /// The number of rows whose keys look damaged, or like other keys.
     pub suspicious: u64,
     /// The number of all objections, whatever their reason.
@@ -268,6 +270,9 @@ impl Objections {
         }
         if kind == ProblemKind::HeldPrivately.name() {
             self.private += 1;
+        }
+        if kind == MAY_BE_PRIVATE {
+            self.unstated += 1;
         }
         if kind == ProblemKind::SuspiciousKey.name() {
             self.suspicious += 1;

@@ -11,7 +11,9 @@ use std::{
     time::SystemTime,
 };
 
-use minidlt_import::{Format, Layout, Options, Place, RecordError, Records, look, stream};
+use minidlt_import::{
+    Audience, Format, Layout, Options, Place, RecordError, Records, look, stream,
+};
 
 use crate::{api::attachments::AttachmentFile, error::ClientError, notices::Notices};
 
@@ -29,8 +31,8 @@ pub struct Pipe {
 
 impl Pipe {
     /// Each record is taken as it arrives.
-    pub fn records(self, allows_private: bool) -> Records {
-        stream(self.source, &self.name, Format::JsonLines, allows_private)
+    pub fn records(self, audience: Audience) -> Records {
+        stream(self.source, &self.name, Format::JsonLines, audience)
     }
 }
 

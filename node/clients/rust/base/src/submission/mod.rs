@@ -25,7 +25,6 @@ mod source;
 mod tally;
 #[cfg(test)]
 mod tests;
-pub mod untyped;
 mod validation;
 
 pub(crate) use self::validation::SHOWN;

@@ -230,13 +230,9 @@ fn exports_cannot_undo_what_others_changed(chain: &Chain) {
         0,
         &["2 records in"],
     );
-    let doubts = ["the schema has no field \"Weight\"", "01.08.2026 is compared as text"];
-    chain.run(
-        "farmer",
-        "record list lot --where Weight:ge:300 --where made:ge:01.08.2026",
-        0,
-        &doubts,
-    );
+    let unknown = "the schema has no field \"Weight\"";
+    chain.run("farmer", "record list lot --where Weight:ge:300", 0, &[unknown]);
+    chain.run("farmer", "record list lot --where made:ge:01.08.2026", 1, &["nor a date such as"]);
     let export = chain.run(
         "farmer",
         "record list lot --where kg:ge:300 --format csv",
@@ -473,15 +469,23 @@ fn times_and_amounts_count_by_value(chain: &Chain) {
         &["2026-04-02T10:00:00Z", "100.00"],
     );
     load(&respelled, 2, "bring back revision 1");
-    let hints = ["means midnight UTC", "write true or false"];
+    for (condition, reason) in [
+        ("paid:le:2026-04-01", "lt with the day after the last"),
+        ("price:eq:9,50", "the field is a number"),
+    ] {
+        for command in ["record list", "transactions --type"] {
+            chain.run("farmer", &format!("{command} sale --where {condition}"), 1, &[reason]);
+        }
+    }
     chain.run(
         "farmer",
-        "record list sale --where paid:eq:2026-04-01 --where article:eq:Yes",
+        "record list sale --through 9999-01-01",
         0,
-        &hints,
+        &["is in the future", "100.00"],
     );
-    chain.run("farmer", "record list sale --at 9999-01-01", 0, &["is in the future", "100.00"]);
-    assert!(!chain.run("farmer", "record list sale --at 2001-01-01", 0, &[]).contains("future"));
+    assert!(
+        !chain.run("farmer", "record list sale --through 2001-01-01", 0, &[]).contains("future")
+    );
 }
 
 fn types_are_replaced_with_care(chain: &Chain) {

@@ -42,9 +42,11 @@ pub struct TransactionsQuery {
     /// marks is a JSON string, and matches only text. Otherwise, with `eq`, a number, `true`,
     /// `false` or `null` matches both the equal value and the same text. With the other operators,
     /// a number is compared with numbers and decimal text, and anything else with text, by code
-    /// points. Times with an offset are compared in UTC. With a type, its fields of
-    /// `format: decimal` are always compared by value. In a list, any item may match; the bounds on
-    /// one field must hold for one item.
+    /// points; a bound such as `5,000` or `31.03.2026` needs quotation marks. Times with an offset
+    /// are compared in UTC. With a type, a field that is a number, a decimal, a boolean, a date or a
+    /// time takes only such a VALUE; `ge` and `lt` also take the day or month that begins then.
+    /// Decimals are compared by value. In a list, any item may match; the bounds on one field must
+    /// hold for one item.
     #[serde(rename = "where")]
     #[schemars(length(max = CONDITIONS))]
     pub conditions: Option<Vec<String>>,

@@ -89,6 +89,7 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
     let text = |format| json!({"type": "string", "format": format});
     let fields = json!({
         "sold": text("date-time"),
+        "due": text("date"),
         "amount": text("decimal"),
         "kg": {"type": "number"},
         "code": {"type": "string"},
@@ -98,7 +99,8 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
     site.record(
         "sale",
         json!([
-            {"code": "07", "sold": "2026-03-01T08:30:00+02:00", "amount": "25.10", "kg": 9},
+            {"code": "07", "sold": "2026-03-01T08:30:00+02:00", "amount": "25.10", "kg": 9,
+             "due": "2026-03-01"},
             {"code": "7", "sold": "2026-03-01T07:00:00Z", "amount": "100.50", "kg": u64::MAX},
         ]),
     );
@@ -107,6 +109,8 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
         ("'2026-03-01T07:00:00Z' > sold", "07"),
         ("sold in ('2026-03-01 07:00:00', 'never')", "7"),
         ("sold between '2026-03' and '2026-03-01 07:30:00+01'", "07"),
+        ("due between '2026-03' and '2026-03-01'", "07"),
+        ("due >= datetime('2026-03-01') and due < datetime('2026-03-01', '+1 hour')", "07"),
         ("amount > '100'", "7"),
         ("amount = '25.100'", "07"),
         ("kg < '10'", "07"),
@@ -114,6 +118,13 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
     ] {
         let select = format!("select group_concat(code) as found from sale where {condition}");
         site.expect(&["sql", &select, "--format", "csv"], 0, &format!("found\n{code}\n"));
+    }
+    // The first is how JavaScript writes a `Date`.
+    for condition in
+        ["due >= '2026-03-01T00:00:00.000Z'", "due <= '31.03.2026'", "sold <= '31.03.2026'"]
+    {
+        let select = format!("select count(*) from sale where {condition}");
+        site.expect(&["sql", &select], 2, "was compared with a text in another form");
     }
     site.expect(
         &["sql", "select sum(amount) > '100' from sale"],
@@ -168,5 +179,5 @@ fn time_at_the_end_of_a_year_stays_in_it_in_each_database() {
     for time in ["2027-01-01T00:30:00+0100", "2026-12-31T23:59:59.9999999Z"] {
         site.expect(&["sql", &since(time)], 0, "n\n1\n");
     }
-    site.expect(&["sql", &since("2026-12-31T12:00:00 CET")], 0, "was compared as text");
+    site.expect(&["sql", &since("2026-12-31T12:00:00 CET")], 2, "in another form");
 }

@@ -46,3 +46,14 @@ test("missing private records are reported once, although pages repeat them", as
   await runner.run(false);
   assert.equal(runner.progress().gaps.missing, 3);
 });
+
+test("a search asks only for values that a field can have", async () => {
+  const { beginningWith, canEqual } = await bundled(`export * from "./ledger/field-values.js";`);
+  const [date, amount] = [{ kind: "date" }, { kind: "text", isDecimal: true }];
+
+  const fitting = (field) => ["2026-02-28", "2026-02-30", "12.50", "L-1"].filter((text) => canEqual(field, text));
+  assert.deepEqual([fitting(date), fitting(amount)], [["2026-02-28"], ["12.50"]]);
+
+  assert.deepEqual(beginningWith("due", date, "2026-12"), ['due:ge:"2026-12"', 'due:lt:"2027-01-01"']);
+  assert.deepEqual([beginningWith("due", date, "2026-1"), beginningWith("sum", amount, "12")], [undefined, undefined]);
+});

@@ -1,7 +1,6 @@
 //! Flags that several commands have, and how their values are read.
 
 pub mod completeness;
-pub mod conditions;
 pub mod connect;
 pub mod consent;
 pub mod export;

@@ -369,12 +369,18 @@ impl<'a> Feed<'a> {
         if !self.types.contains_key(name) {
             let key = EntryKey::RecordType(name.clone());
             let prove = async || {
-                Ok(state::entry_from_any::<RecordType>(
+                let found = state::entry_from_any::<RecordType>(
                     &self.session.nodes,
                     &key,
                     &self.session.user.genesis,
                 )
-                .await?)
+                .await?;
+
+                // A wrong condition would skip events for good, so the receiver waits instead.
+                for subscription in &self.receiver.settings.events {
+                    subscription.check_conditions(name, &found).map_err(TransientError::of)?;
+                }
+                Ok(found)
             };
             let found = self.receiver.reporter.insist(Work::Blocks, prove).await;
             let formats = Formats::of_type(&found);

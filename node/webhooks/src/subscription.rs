@@ -7,13 +7,13 @@ use minidlt_protocol::{
     books::{Transfer, organisation_of},
     keyed::Edit,
     private::PrivateRecord,
-    registry::EntryKey,
+    registry::{EntryKey, RecordType},
     transaction::Content,
     types::Name,
     values::Formats,
 };
 use minidlt_wire::{
-    conditions::{ConditionError, Filter, apply_formats, field_name, meets},
+    conditions::{ConditionError, Filter, apply_formats, apply_type, field_name, meets},
     limits::CONDITIONS,
 };
 use serde::Deserialize;
@@ -179,6 +179,18 @@ impl Subscription {
             .or(self.book.clone().map(EntryKey::Book))
     }
 
+    /// Checks its conditions against the type `name`, if it names that.
+    pub fn check_conditions(&self, name: &Name, record_type: &RecordType) -> Result<(), String> {
+        if self.filter.record_type.as_ref() != Some(name) {
+            return Ok(());
+        }
+
+        let mut conditions = self.filter.conditions.clone();
+        apply_type(&mut conditions, record_type).map_err(|ConditionError { part, why }| {
+            format!("the condition on {part} of type {name}: {why}; correct it, and restart")
+        })
+    }
+
     /// Why it will probably bring no events, by the fields of its type.
     pub fn doubts(&self, fields: &Fields) -> Vec<String> {
         let known = fields.names();
@@ -287,6 +299,20 @@ fn changes(Edit { before, content, .. }: &Edit, field: &str, formats: &Formats) 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn webhook_condition_needs_a_value_of_its_field() {
+        let schema = json!({"properties": {"due": {"type": "string", "format": "date"}}});
+        let bill = serde_json::from_value(json!({"schema": schema, "revision": 0})).unwrap();
+        let check = |condition: &str| {
+            let settings = json!({"event": "record.created", "type": "bill", "where": [condition]});
+            let subscription: Subscription = serde_json::from_value(settings).unwrap();
+            subscription.check_conditions(&"bill".parse().unwrap(), &bill)
+        };
+
+        assert_eq!(check("due:le:2026-03-31"), Ok(()));
+        assert!(check("due:le:03/31/2026").unwrap_err().contains("the field is a date"));
+    }
 
     #[test]
     fn webhook_field_has_not_changed_if_the_old_content_is_unknown() {

@@ -6,14 +6,13 @@ use minidlt_protocol::{
     governance::operations,
     registry::Registry,
     types::{Height, Identity, Name, Timestamp},
-    values::Formats,
 };
 use minidlt_storage::index::{
     TransactionPosition,
     query::{Attribute, Order, TransactionQuery},
 };
 use minidlt_wire::{
-    conditions::{Condition, ConditionError, Test, apply_formats, field_name},
+    conditions::{self, Condition, ConditionError, Test, field_name},
     limits::{CONDITIONS, DEFAULT_PAGE_TRANSACTIONS, PAGE_TRANSACTIONS},
 };
 use openssl::sha::sha256;
@@ -160,12 +159,15 @@ pub fn with_conditions<T: DeserializeOwned>(text: &str) -> Result<(T, Vec<Condit
 }
 
 /// Reads conditions by the schema of the type that their query names.
-pub fn apply_type(conditions: &mut [Condition], name: Option<&Name>, registry: &Registry) {
-    if let Some(record_type) =
-        name.and_then(|name| registry.record_types.get(name)).filter(|_| !conditions.is_empty())
-    {
-        apply_formats(conditions, &Formats::of_type(record_type));
-    }
+pub fn apply_type(
+    conditions: &mut [Condition],
+    name: Option<&Name>,
+    registry: &Registry,
+) -> Result<(), Problem> {
+    let Some(record_type) = name.and_then(|name| registry.record_types.get(name)) else {
+        return Ok(());
+    };
+    conditions::apply_type(conditions, record_type).map_err(wrong_in("where"))
 }
 
 fn check_count(conditions: &[Condition]) -> Result<(), Problem> {

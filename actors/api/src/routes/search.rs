@@ -38,7 +38,11 @@ pub async fn list(
     let parameters: Vec<(String, String)> = query(&rest)?;
     let mut asked = PagedQuery::parse(&parameters)?;
     let record_type = asked.question.record_type();
-    apply_type(&mut asked.question.conditions, record_type.as_ref(), &state.api.members.registry());
+    apply_type(
+        &mut asked.question.conditions,
+        record_type.as_ref(),
+        &state.api.members.registry(),
+    )?;
 
     let head = state.api.ledger.head();
     if let Some(begin) = asked.begin.filter(|begin| begin.height > head.height) {

@@ -6,8 +6,9 @@
 //! way and at the end. Only text, numbers, `true`, `false` and `null` can be found.
 //!
 //! What is found in a record depends on no schema, so an index outlives a change of its type. The
-//! type that a query names only changes the conditions: see [`apply_formats`].
+//! type that a query names only changes the conditions: see [`apply_type`].
 
+mod declared;
 mod scalar;
 mod syntax;
 
@@ -19,6 +20,7 @@ use minidlt_protocol::{
 };
 
 pub use self::{
+    declared::apply_type,
     scalar::Scalar,
     syntax::{ConditionError, field_name},
 };

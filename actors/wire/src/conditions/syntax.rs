@@ -75,8 +75,20 @@ fn bound(value: &str) -> Result<Scalar<'static>, ConditionError> {
         Err(error @ (ExactError::Integer(_) | ExactError::Float(_))) => {
             Amount::parse(value).map(Scalar::Number).ok_or_else(|| wrong(value, error))
         }
+        Err(ExactError::Syntax(_)) if is_local_notation(value) => Err(wrong(
+            value,
+            "this is neither a number such as 5000.50 nor a date such as 2026-03-31; to compare \
+             it as text, put it in quotation marks",
+        )),
         Ok(_) | Err(ExactError::Syntax(_)) => Ok(text(value)),
     }
+}
+
+/// Whether a text has only digits and separators, as `5,000` and `31.03.2026` do.
+fn is_local_notation(text: &str) -> bool {
+    let unsigned = text.strip_prefix('-').unwrap_or(text);
+    unsigned.contains([',', '.'])
+        && unsigned.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b',' | b'.'))
 }
 
 /// Parses a value as JSON. The inner error means that it is not JSON.

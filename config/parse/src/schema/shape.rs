@@ -190,7 +190,7 @@ fn takes_empty_text(part: &Value) -> bool {
         && part["minLength"].as_f64().is_none_or(|least| least < 1.0)
         && !matches!(
             part["format"].as_str(),
-            Some("date" | "date-time" | "time" | "email" | "uuid" | "uri")
+            Some("date" | "date-time" | "time" | "email" | "uuid" | "uri" | "decimal")
         )
         && part["pattern"].as_str().is_none_or(matches_nothing)
 }

@@ -1,15 +1,13 @@
-//! Makes columns of times and numbers compare with quoted values as they do in PostgreSQL.
+//! Makes columns of dates, times and numbers compare with quoted values by what these mean.
 //! Temporary views hide the stored ones, so the file needs nothing that other programs lack.
 
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
-    sync::{
-        Arc, LazyLock,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::{Arc, LazyLock, OnceLock},
 };
 
+use minidlt_protocol::calendar::numbers;
 use rusqlite::{Connection, Error};
 
 use crate::{
@@ -27,6 +25,7 @@ const COLUMNS: &str = "
     select p.name, case
         when p.name in ('_created', '_replaced', '_until')
             or ?1 glob 'ledger_*' and p.name in ('created', 'replaced', 'until') then 'timestamptz'
+        when ?1 glob 'ledger_*' and p.name in ('value_date', 'closed_through') then 'date'
         else (select c.kind from main.ledger_columns c join main.ledger_views v using (type) where c.name = p.name
             and ?1 in (v.name, v.name || '_history', v.name || '_private', v.name || '_private_history'))
     end from pragma_table_info(?1) p order by p.cid";
@@ -56,17 +55,28 @@ static STORED_TIME: LazyLock<String> = LazyLock::new(|| {
     )
 });
 
+const NO_TIME: &str = "a time was compared with a text in another form; write it as \
+                       '2026-01-31T08:00:00+01:00'";
+const NO_DATE: &str =
+    "a date was compared with a text in another form; write it as '2026-01-31', without a time";
+
+/// Why the rows of a query are wrong. A collation cannot fail, so it notes the reason here.
+pub type Mismatch = OnceLock<&'static str>;
+
 /// Creates the temporary views for a query. They change only the columns that `query` names,
 /// because there may be thousands. Returns whether a column of amounts became text.
-/// `has_unread_time` is set once a time is compared as text.
 pub fn add_to(
     connection: &Connection,
     query: &str,
-    has_unread_time: Arc<AtomicBool>,
+    mismatch: Arc<Mismatch>,
 ) -> Result<bool, Error> {
     let parser = Connection::open_in_memory()?;
+    let of_times = mismatch.clone();
     connection.create_collation("instant", move |a, b| {
-        stored_time(&parser, a, &has_unread_time).cmp(&stored_time(&parser, b, &has_unread_time))
+        stored_time(&parser, a, &of_times).cmp(&stored_time(&parser, b, &of_times))
+    })?;
+    connection.create_collation("calendar", move |a, b| {
+        stored_date(a, &mismatch).cmp(stored_date(b, &mismatch))
     })?;
 
     let query = query.to_ascii_lowercase();
@@ -81,6 +91,7 @@ pub fn add_to(
         let column = identifier(name);
         match kind.as_deref().filter(|_| words.contains(name.as_str()))? {
             "timestamptz" => Some(format!("{column} collate instant as {column}")),
+            "date" => Some(format!("{column} collate calendar as {column}")),
             // The first term gives the value, and the last one the affinity. A cast would round
             // integers from 2^63 on.
             "numeric" if quotes_number => Some(format!(
@@ -197,7 +208,7 @@ fn pairs(
 
 /// Converts a time to its stored form. SQLite parses it, as it does in the views. Other text is
 /// returned unchanged.
-fn stored_time<'a>(parser: &Connection, text: &'a str, is_unread: &AtomicBool) -> Cow<'a, str> {
+fn stored_time<'a>(parser: &Connection, text: &'a str, mismatch: &Mismatch) -> Cow<'a, str> {
     if matches!(
         text.as_bytes().get(10..),
         Some([b' ', _, _, b':', _, _, b':', _, _, b'.', _, _, b'0'..=b'9'])
@@ -208,9 +219,32 @@ fn stored_time<'a>(parser: &Connection, text: &'a str, is_unread: &AtomicBool) -
         .prepare_cached(&STORED_TIME)
         .and_then(|mut select| select.query_row([text], |row| row.get::<_, String>(0)));
 
-    // The beginning of a stored time, such as `2026-03`, compares correctly as text.
-    if time.is_err() && text.contains(':') {
-        is_unread.store(true, Ordering::Relaxed);
+    if time.is_err() && is_misspelt_date(text) {
+        _ = mismatch.set(NO_TIME);
     }
     time.map_or(Cow::Borrowed(text), Cow::Owned)
+}
+
+/// Returns the text by which a value compares with stored dates. A time as SQLite writes it, such
+/// as `datetime('now')`, is in UTC, and follows its date unless it is midnight. Any other time has a
+/// zone, which decides its day.
+fn stored_date<'a>(text: &'a str, mismatch: &Mismatch) -> &'a str {
+    let (date, time) = match text.split_once(' ') {
+        Some((date, time)) if !time.contains(['+', '-', 'Z']) => (date, time),
+        _ => (text, ""),
+    };
+    if is_misspelt_date(date) {
+        _ = mismatch.set(NO_DATE);
+    }
+
+    let is_midnight = time.bytes().all(|byte| matches!(byte, b'0' | b':' | b'.'));
+    if is_midnight { date } else { text }
+}
+
+/// Returns whether a text begins with a digit, but is not the beginning of a stored date. Such a
+/// beginning, as `2026-03`, compares correctly as text, and a word is meant as no date.
+fn is_misspelt_date(text: &str) -> bool {
+    let is_beginning =
+        ["0000", "0000-00", "0000-00-00"].iter().any(|form| numbers(text, form).is_some());
+    !is_beginning && text.starts_with(|first: char| first.is_ascii_digit())
 }

@@ -54,7 +54,7 @@ pub struct Answer {
 struct Findings {
     is_rounded: Arc<AtomicBool>,
     has_text: Arc<AtomicBool>,
-    has_unread_time: Arc<AtomicBool>,
+    mismatch: Arc<comparison::Mismatch>,
     private_view: Arc<OnceLock<(String, bool)>>,
     mixed_views: Arc<OnceLock<Vec<String>>>,
 }
@@ -135,7 +135,11 @@ impl LocalCopy {
 
 impl Answer {
     pub async fn next(&mut self) -> Result<Option<Vec<Value>>, MirrorError> {
-        self.rows.recv().await.transpose()
+        let row = self.rows.recv().await.transpose()?;
+        match self.findings.mismatch.get() {
+            Some(reason) => Err(MirrorError::Query((*reason).into())),
+            None => Ok(row),
+        }
     }
 
     /// If the query reads only the public records of a private type, returns the name of that view,
@@ -148,11 +152,6 @@ impl Answer {
     /// organisation has private ones, too.
     pub fn mixed_views(&self) -> &[String] {
         self.findings.mixed_views.get().map_or(&[], Vec::as_slice)
-    }
-
-    /// Whether a column of times was compared with a time in an unknown form, and so as text.
-    pub fn has_unread_time(&self) -> bool {
-        self.findings.has_unread_time.load(Ordering::Relaxed)
     }
 
     /// Whether a `sum` had more digits than a number of SQLite holds.
@@ -174,11 +173,11 @@ fn prepare(
     own: Option<&Name>,
     findings: Findings,
 ) -> Result<Omissions, Error> {
-    let Findings { is_rounded, has_text, has_unread_time, private_view, mixed_views } = findings;
+    let Findings { is_rounded, has_text, mismatch, private_view, mixed_views } = findings;
 
     sum::add_to(connection, is_rounded)?;
     arithmetic::add_to(connection, &has_text)?;
-    has_text.store(comparison::add_to(connection, select, has_unread_time)?, Ordering::Relaxed);
+    has_text.store(comparison::add_to(connection, select, mismatch)?, Ordering::Relaxed);
 
     connection.execute_batch(&format!(
         "pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"

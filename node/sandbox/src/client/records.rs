@@ -10,9 +10,8 @@ use minidlt_protocol::{
     rows::Record,
     transaction::Refusal,
     types::Name,
-    values::Formats,
 };
-use minidlt_wire::conditions::{Condition, apply_formats, meets};
+use minidlt_wire::conditions::{Condition, ConditionError, apply_type, meets};
 use serde_json::{Value, json};
 
 use crate::{
@@ -42,11 +41,9 @@ pub(super) fn list(
 
     let node = network.node_at(gateway, member)?;
     let (record_type, _) = keyed_type(name, &network.chain.registry).map_err(Refusal::from)?;
-    let parse = |text: &String| {
-        text.parse::<Condition>().map_err(|error| Error::refusal("bad-request", error))
-    };
-    let mut conditions = selection.conditions.iter().map(parse).collect::<Result<Vec<_>>>()?;
-    apply_formats(&mut conditions, &Formats::of_type(record_type));
+    let parsed = selection.conditions.iter().map(|text| text.parse().map_err(bad_condition));
+    let mut conditions = parsed.collect::<Result<Vec<Condition>>>()?;
+    apply_type(&mut conditions, record_type).map_err(bad_condition)?;
     let is_listed = |standing| {
         standing == Standing::Active || (with_cancelled && standing == Standing::Cancelled)
     };
@@ -82,6 +79,10 @@ pub(super) fn list(
     let mut gaps = if with_private { node.vault.view(member).gaps(name) } else { Gaps::default() };
     gaps.missing = gaps.missing.max(unreadable.saturating_sub(gaps.written_off));
     Ok(json!({"records": records, "gaps": gaps}))
+}
+
+fn bad_condition(ConditionError { part, why }: ConditionError) -> Error {
+    Error::refusal("bad-request", format!("where={part}: {why}"))
 }
 
 /// Returns the keys, without owners, of the type's committed contents that a node has.

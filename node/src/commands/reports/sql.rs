@@ -140,12 +140,6 @@ impl SqlCommand {
             let headings = answer.columns.iter().map(|name| (name.clone(), false)).collect();
             self.table.write(headings, async || Ok(answer.next().await?)).await?;
             report.finish();
-            if answer.has_unread_time() {
-                say::warn(
-                    "a time in an unknown form was compared as text, so rows may be missing; write \
-                     it as '2026-01-31T08:00:00+01:00'",
-                );
-            }
             if answer.is_rounded() {
                 say::warn(
                     "a sum has more than 15 digits, and was rounded; decimal_sum(x) gives all of \

@@ -27,7 +27,6 @@ use crate::{
     failure::{Failure, Interruption},
     flags::{
         completeness::Completeness,
-        conditions::comma,
         connect::ConnectNode,
         export, names,
         time::{Given, given_time, time},
@@ -158,7 +157,6 @@ impl Transactions {
     /// Fetches the matching transactions page by page, and prints or exports them.
     async fn find(self) -> Result<(), Failure> {
         let format = self.format()?;
-        self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
         let session = self.connect.session()?;
         let own = session.user.identity.organisation.clone();
         let home = session.user.home().clone();

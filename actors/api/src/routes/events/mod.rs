@@ -159,7 +159,11 @@ pub async fn get(
     {
         return Err(no_type(name));
     }
-    apply_type(&mut conditions, query.revisions.as_ref().or(query.record_type.as_ref()), &registry);
+    apply_type(
+        &mut conditions,
+        query.revisions.as_ref().or(query.record_type.as_ref()),
+        &registry,
+    )?;
     let subject = subject(query, conditions)?;
 
     let place = place(&state, &caller.identity)?;

@@ -121,7 +121,8 @@ impl Search {
         // A condition that cannot be written only leaves the search wider.
         let mut conditions: Vec<_> =
             conditions.iter().filter_map(|text| text.parse().ok()).collect();
-        apply_type(&mut conditions, Some(record_type), duties.registry);
+        // These conditions may be those of an earlier version, which the current schema would refuse.
+        _ = apply_type(&mut conditions, Some(record_type), duties.registry);
         let query = RecordQuery {
             record_type: record_type.clone(),
             as_of: self.as_of,

@@ -60,7 +60,7 @@ pub async fn of_type(
     )?;
     let pages: Pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
     let registry = state.api.members.registry();
-    apply_type(&mut conditions, Some(&record_type), &registry);
+    apply_type(&mut conditions, Some(&record_type), &registry)?;
     let names = Names::widen(&mut conditions, type_named(&record_type, &registry)?.1, &registry);
     let as_of = pages.as_of;
     let reading = state.clone();

@@ -65,5 +65,5 @@ function dayOf(text: string): readonly [string, string] | undefined {
   const first = new Date(/^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00` : NaN);
   if (Number.isNaN(first.getTime())) return undefined;
   const next = new Date(new Date(first).setHours(24));
-  return [first.toISOString(), next.getUTCFullYear() > 9999 ? LAST : next.toISOString()];
+  return [first.toISOString(), next.getUTCFullYear() > 9999 ? "9999-12-31T23:59:60Z" : next.toISOString()];
 }

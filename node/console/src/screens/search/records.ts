@@ -3,8 +3,8 @@
 import { type api, writeJson } from "minidlt/browser";
 
 import { isObject, textOf } from "../../formats/json.js";
+import { beginningWith, canEqual } from "../../ledger/field-values.js";
 import { pagesOf, recordPages } from "../../ledger/lookups.js";
-import { between } from "../../ledger/queries.js";
 import { getIfThere } from "../../ledger/requests.js";
 import type { RecordType } from "../../registry/record-types.js";
 import type { Hit, Question } from "./hits.js";
@@ -24,10 +24,10 @@ export function byKey(text: string, type: RecordType, organisations: readonly st
   const typed = owner ? text.slice(0, -owner.length - 1) : text;
   // Most keys are in capitals, and most people type none.
   const keys = [...new Set([typed, typed.toUpperCase()])];
-  const conditions = [
-    ...keys.map((key) => between(field, key)),
-    ...(/^-?\d+$/.test(typed) ? [[`${field}:eq:${typed}`]] : []),
-  ];
+  const conditions = keys
+    .map((key) => beginningWith(field, fieldOf(type, field), key))
+    .filter((one) => one !== undefined);
+  if (/^-?\d+$/.test(typed) || conditions.length === 0) conditions.push([equals(field, typed)]);
   const hitOf = (record: api.KeyedRecord): Hit => ({ is: "record", record, type, isExact: keys.includes(record.key) });
   return conditions.map((where) => ({
     about,
@@ -48,10 +48,11 @@ async function byName(name: string, type: RecordType, signal: AbortSignal) {
 
 /** By the whole value of a field that the type has an index for. */
 export function byIndex(text: string, type: RecordType): readonly Question[] {
-  const fields = new Set([...Object.keys(type.keyed?.references ?? {}), ...(type.indexes ?? [])]);
-  if (!type.keyed) return [...fields].map((field) => byNodeIndex(text, field, type.name));
-  return [...fields].map((field) => ({
-    about: `${type.title} by ${type.fields.find(({ path }) => path === field)?.title ?? field}`,
+  const indexed = new Set([...Object.keys(type.keyed?.references ?? {}), ...(type.indexes ?? [])]);
+  const fields = [...indexed].filter((field) => canEqual(fieldOf(type, field), text));
+  if (!type.keyed) return fields.map((field) => byNodeIndex(text, field, type.name));
+  return fields.map((field) => ({
+    about: `${type.title} by ${fieldOf(type, field)?.title ?? field}`,
     ask: recordPages(type.name, { where: equals(field, text), limit: FOUND }, (record): Hit => {
       return { is: "record", record, type, field: field.split(".")[0]! };
     }),
@@ -66,6 +67,10 @@ export function byNodeIndex(text: string, field: string, type?: string): Questio
   };
   const pick = ({ transactions }: api.FoundTransactions) => ({ hits: transactions.map(hitsOf) });
   return { about: `the records by ${field}`, ask: pagesOf("/v1/transactions", query, pick) };
+}
+
+function fieldOf({ fields }: RecordType, name: string) {
+  return fields.find(({ path }) => path === name);
 }
 
 /** Without quotation marks, a number matches the same text, too. */

@@ -26,7 +26,6 @@ use crate::{
     failure::{Failure, Interruption},
     flags::{
         completeness::{Completeness, GapReport},
-        conditions::{comma, hint},
         connect::ConnectNode,
         export,
         values::count,
@@ -144,30 +143,21 @@ impl Pages {
     }
 }
 
-/// Returns a warning if a condition will probably not find what the user means. `known` lists the
-/// fields of the schema.
+/// Returns a warning if a condition names none of the fields of the schema, which `known` lists.
 pub fn doubt(condition: &str, known: &[String]) -> Option<String> {
     let field = condition.split(':').next()?;
-    let value = condition.rsplit(':').next()?;
     let is_known = |name: &String| {
         condition.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '.']))
     };
-    let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit()).then_some(part.len());
-    match value.split(['.', '/']).map(digits).collect::<Vec<_>>()[..] {
-        _ if !known.is_empty() && !known.iter().any(is_known) => {
-            Some(format!("the schema has no field {field:?}; it has {}", known.join(", ")))
-        }
-        [Some(1 | 2), Some(1 | 2), Some(4)] => {
-            Some(format!("{value} is compared as text; write a date as 2026-01-31"))
-        }
-        _ => None,
+    if known.is_empty() || known.iter().any(is_known) {
+        return None;
     }
+    Some(format!("the schema has no field {field:?}; it has {}", known.join(", ")))
 }
 
 impl List {
     /// Builds the queries from the flags, and prints or exports the matching records.
     pub fn run(self) -> Result<(), Failure> {
-        self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
         block_on(async {
             let RecordQuery { height, time } = self.view.moment();
             let conditions = Some(self.conditions.clone());
@@ -267,7 +257,6 @@ impl List {
             if self.view.json { Default::default() } else { pages.node.type_catalog().await? };
         if records.is_empty() {
             say::note(format_args!("no {} found", self.record_type));
-            self.conditions.iter().filter_map(|condition| hint(condition)).for_each(say::note);
         }
 
         while !records.is_empty() {

@@ -2,6 +2,7 @@
 
 import type { api } from "minidlt/browser";
 
+import { beginningWith } from "../../../ledger/field-values.js";
 import { between, withQuery } from "../../../ledger/queries.js";
 import { get } from "../../../ledger/requests.js";
 import type { RecordType } from "../../../registry/record-types.js";
@@ -37,7 +38,9 @@ function searchesFor({ keyed, fields }: RecordType, start: string): readonly (re
   const [last = "", field = ""] = [parts.at(-1), key[parts.length - 1]];
   const whole = parts.slice(0, -1).map((part, at) => `${key[at]}:eq:${part}`);
   if (last === "") return [whole];
-  if (fields.find(({ path }) => path === field)?.kind !== "number") return [[...whole, ...between(field, last)]];
+  const declared = fields.find(({ path }) => path === field);
+  // The caller sorts out what the node cannot.
+  if (declared?.kind !== "number") return [[...whole, ...(beginningWith(field, declared, last) ?? [])]];
   if (!/^[1-9]\d{0,11}$/.test(last)) return [[...whole, `${field}:eq:${last}`]];
   // 12 is the beginning of 12, of 120 to 129, of 1200 to 1299, and so on.
   const scales = Array.from({ length: DIGITS + 1 }, (_, digits) => 10n ** BigInt(digits));

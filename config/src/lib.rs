@@ -29,6 +29,7 @@ mod mail;
 pub mod network;
 mod origins;
 pub mod pkcs8;
+mod pointers;
 mod private;
 mod pruning;
 pub mod raw;

@@ -7,12 +7,14 @@ use std::{collections::BTreeMap, path::Path};
 
 use minidlt_parse::{
     exact,
-    schema::{Fields, Type, with_order},
+    schema::{Fields, PathStep, Type, with_order},
 };
 use minidlt_protocol::{
     genesis::TypeDefinition,
     record_type::Schema,
-    registry::{Book, Check, ComputedField, KeyRules, Move, Policy, Privacy, States},
+    registry::{
+        Book, Check, ComputedField, KeyRules, Move, Policy, Privacy, States, pointer_steps,
+    },
     transaction::Content,
     types::{Name, RulesVersion},
 };
@@ -24,6 +26,7 @@ use crate::{
     computed,
     error::{ConfigError, Origin, Problem, one_line},
     files::{parse_yaml, read_file, read_text},
+    pointers::{check_move_value, check_party},
 };
 
 /// An encoded schema has at most 32 KiB. As text, it may also have much white space.
@@ -113,12 +116,7 @@ fn check_move(stated: &Move, fields: &Fields) -> Result<(), String> {
         .chain(stated.each.as_deref())
         .chain(stated.date.as_deref())
     {
-        stated
-            .fields(value)
-            .iter()
-            .map(|field| fields.check_path(field))
-            .reduce(Result::or)
-            .transpose()?;
+        check_move_value(value, stated.each.as_deref(), fields)?;
     }
     check_presence_tests(stated, fields)?;
 
@@ -131,6 +129,15 @@ fn check_move(stated: &Move, fields: &Fields) -> Result<(), String> {
         ));
     }
     Ok(())
+}
+
+/// Checks the field of the states, or one of a step.
+fn check_top_level(field: &str, fields: &Fields) -> Result<(), String> {
+    let result = fields.check_exact_path(&[PathStep::Member(field)]);
+    if result.is_err() && fields.check_path(field).is_ok() {
+        return Err(format!("{field:?} is within another field; name one at the top level"));
+    }
+    result
 }
 
 /// Refuses a move whose condition only tests the presence of a text field that may be empty. An
@@ -365,6 +372,12 @@ impl TypeFile {
         let named = self.named_fields().into_iter();
         let mut results: Vec<_> =
             named.map(|(list, field)| (list, fields.check_path(&field))).collect();
+        for field in self.state_fields() {
+            results.push(("states", check_top_level(field, &fields)));
+        }
+        for (list, pointer) in self.party_pointers() {
+            results.push((list, check_party(pointer, &fields)));
+        }
         results.push(("schema", fields.check_units()));
         let moves = self.keyed.iter().flat_map(|rules| &rules.moves);
         results.extend(moves.map(|stated| ("moves", check_move(stated, &fields))));
@@ -406,6 +419,10 @@ impl TypeFile {
         let is_unlisted = |field: &str| fields.check_path(field).is_err();
 
         let mut named: Vec<_> = self.named_fields().into_iter().map(|(_, field)| field).collect();
+        named.extend(self.state_fields().into_iter().cloned());
+        for (_, pointer) in self.party_pointers() {
+            named.extend(pointer_steps(pointer).next().map(String::from));
+        }
         for stated in self.keyed.iter().flat_map(|rules| &rules.moves) {
             for value in stated.values().into_iter().flatten().chain(stated.date.as_deref()) {
                 // With `each`, a value may be a field of the item or of the record.
@@ -421,19 +438,15 @@ impl TypeFile {
         top_level.filter(|field| is_unlisted(field)).map(String::from).collect()
     }
 
-    /// Returns each field that the type names, with the key of the type file under which it
-    /// appears.
+    /// Returns each field that the type names as queries do, with the key of the type file under
+    /// which it appears.
     fn named_fields(&self) -> Vec<(&'static str, String)> {
         let mut named: Vec<_> =
             self.indexes.iter().map(|field| ("indexes", field.clone())).collect();
-        if let Some(KeyRules { key, fixed, references, states, .. }) = &self.keyed {
+        if let Some(KeyRules { key, fixed, references, .. }) = &self.keyed {
             named.extend(key.iter().map(|field| ("key", field.clone())));
             named.extend(fixed.iter().map(|field| ("fixed", field.clone())));
             named.extend(references.keys().map(|field| ("references", field.clone())));
-            if let Some(States { field, steps, .. }) = states {
-                let of_steps = steps.iter().flat_map(|step| &step.fields);
-                named.extend(of_steps.chain([field]).map(|field| ("states", field.clone())));
-            }
         }
 
         let steps =
@@ -441,22 +454,26 @@ impl TypeFile {
         let checks = self.checks.iter().chain(steps.flat_map(|step| &step.checks));
         let checks = checks.filter(|check| ComputedField::of(check).is_none());
         named.extend(checks.filter_map(|check| Some(("checks", check.field.clone()?))));
+        named
+    }
 
+    /// Returns the field of the states, and those of the steps.
+    fn state_fields(&self) -> Vec<&String> {
+        let Some(states) = self.keyed.as_ref().and_then(|rules| rules.states.as_ref()) else {
+            return Vec::new();
+        };
+        states.steps.iter().flat_map(|step| &step.fields).chain([&states.field]).collect()
+    }
+
+    /// Returns the pointers of its policies and holders, each with its key in the type file.
+    fn party_pointers(&self) -> Vec<(&'static str, &str)> {
         let policies = self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies));
         let holders =
             self.keyed.iter().flat_map(|rules| &rules.private).flat_map(Privacy::pointers);
-        let pointers =
-            policies.flat_map(Policy::pointers).map(|pointer| ("organisation_in", pointer));
-        for (list, pointer) in pointers.chain(holders.map(|pointer| ("private", pointer))) {
-            named.extend(
-                pointer
-                    .split('/')
-                    .nth(1)
-                    .map(|step| (list, step.replace("~1", "/").replace("~0", "~"))),
-            );
-        }
 
-        named
+        let signers =
+            policies.flat_map(Policy::pointers).map(|pointer| ("organisation_in", pointer));
+        signers.chain(holders.map(|pointer| ("private", pointer))).collect()
     }
 
     /// Checks that the schema allows each state that a record can enter. A forbidden state could
@@ -625,6 +642,37 @@ mod tests {
         ] {
             let said = load(&format!("{{schema: s.json, {more}}}")).unwrap_err();
             assert!(said.contains(expected) && said.contains("type.yaml"), "{said}");
+        }
+    }
+
+    #[test]
+    fn path_is_checked_as_the_rules_read_it() {
+        let party = json!({"properties": {"name": {}}});
+        let fields = json!({"id": {}, "buyer": party, "agents": {"items": party}, "e.mail": {}});
+        let mistake = |more: &str| {
+            let path = Path::new("deal.yaml");
+            let text = format!("{{schema: {}, key: [id], {more}}}", json!({"properties": fields}));
+            let mistakes = TypeFile::parse(path, &text).unwrap().mistakes(path);
+            mistakes.first().map(ToString::to_string).unwrap_or_default()
+        };
+
+        for good in [
+            "private: {holders: [/buyer/name, /agents/0/name, /e.mail]}",
+            "fixed: [buyer.name, agents.name]",
+            "moves: [{book: b, asset: EUR, each: /agents, from: /buyer/name, to: /name, amount: 1}]",
+        ] {
+            assert_eq!(mistake(good), "", "{good}");
+        }
+        for (bad, expected) in [
+            ("private: {holders: [/buyer.name]}", "write /buyer/name"),
+            ("private: {holders: [/buyer/nme]}", "\"buyer\" has name"),
+            ("private: {holders: [/agents/name]}", "\"agents\" is a list"),
+            ("policy: {organisation_in: /buyer.name, role: peer}", "write /buyer/name"),
+            ("moves: [{book: b, asset: EUR, to: /buyer.name, amount: 1}]", "write /buyer/name"),
+            ("moves: [{book: b, asset: EUR, to: /agents/0/name, amount: 1}]", "is a list"),
+            ("states: {field: buyer.name, first: [new], steps: []}", "at the top level"),
+        ] {
+            assert!(mistake(bad).contains(expected), "{bad}: {}", mistake(bad));
         }
     }
 

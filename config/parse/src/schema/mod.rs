@@ -16,6 +16,7 @@ use serde_json::Value;
 
 pub use self::{
     order::with_order,
+    paths::PathStep,
     shape::{Moment, Shape, Type},
 };
 use self::{

@@ -12,6 +12,14 @@ use super::{
 /// Most names of fields that a refusal offers.
 const OFFERED: usize = 30;
 
+/// A step on the way to a value.
+#[derive(Debug, Clone, Copy)]
+pub enum PathStep<'a> {
+    Member(&'a str),
+    /// Into a list.
+    Item,
+}
+
 impl Fields {
     /// Refuses a field, named as in queries, that the schema does not know. Where it names no
     /// fields, any may be.
@@ -22,6 +30,31 @@ impl Fields {
             return Ok(());
         }
         check_steps(&document, object, field.split('.'), field)
+    }
+
+    /// Refuses steps that lead to no field. Unlike in [`Self::check_path`], a dot is a part of a
+    /// name, and a name never enters a list.
+    pub fn check_exact_path(&self, steps: &[PathStep<'_>]) -> Result<(), String> {
+        let document = Document::new(&self.schema);
+        let mut place = in_place(&document, vec![document.root]);
+        let mut names = Vec::new();
+        for step in steps {
+            let PathStep::Member(name) = *step else {
+                place = in_place(&document, place.iter().flat_map(|part| items(part)).collect());
+                continue;
+            };
+
+            let whose = names.last().map_or("it".to_owned(), |outer| format!("{outer:?}"));
+            names.push(name);
+            let is_list = place.iter().any(|part| items(part).next().is_some());
+            if is_list && members(&place).is_empty() {
+                return Err(format!("{whose} is a list, and has no field {name:?}"));
+            }
+
+            let Some(inner) = member(&place, name, &names.join("."), &whose)? else { break };
+            place = in_place(&document, inner);
+        }
+        Ok(())
     }
 
     /// Refuses a pointer in `x-unit` that names no field of an enclosing object, or lacks its
@@ -77,21 +110,30 @@ fn check_steps<'a, 's>(
 ) -> Result<(), String> {
     let mut whose = "it".to_owned();
     for name in steps {
-        let known = members(&object);
-        if known.is_empty() || object.iter().any(|part| part.get("patternProperties").is_some()) {
-            return Ok(());
-        }
-        if !known.contains(name) {
-            let offered = known.into_iter().take(OFFERED).collect::<Vec<_>>().join(", ");
-            return Err(format!("the schema has no field {field:?}; {whose} has {offered}"));
-        }
-        object = possible(
-            document,
-            object.iter().filter_map(|part| part["properties"].get(name)).collect(),
-        );
+        let Some(inner) = member(&object, name, field, &whose)? else { break };
+        object = possible(document, inner);
         whose = format!("{name:?}");
     }
     Ok(())
+}
+
+/// Returns the schemas of an object's member, or `None` if the object may have any members. `field`
+/// and `whose` name the member and the object in a refusal.
+fn member<'a>(
+    object: &[&'a Value],
+    name: &str,
+    field: &str,
+    whose: &str,
+) -> Result<Option<Vec<&'a Value>>, String> {
+    let known = members(object);
+    if known.is_empty() || object.iter().any(|part| part.get("patternProperties").is_some()) {
+        return Ok(None);
+    }
+    if !known.contains(name) {
+        let offered = known.into_iter().take(OFFERED).collect::<Vec<_>>().join(", ");
+        return Err(format!("the schema has no field {field:?}; {whose} has {offered}"));
+    }
+    Ok(Some(object.iter().filter_map(|part| part["properties"].get(name)).collect()))
 }
 
 fn members<'a>(object: &[&'a Value]) -> BTreeSet<&'a str> {
@@ -103,28 +145,42 @@ fn members<'a>(object: &[&'a Value]) -> BTreeSet<&'a str> {
 }
 
 /// All parts that may apply to a value of these schemas, or to its items.
-fn possible<'a>(document: &Document<'a>, mut open: Vec<&'a Value>) -> Vec<&'a Value> {
+fn possible<'a>(document: &Document<'a>, schemas: Vec<&'a Value>) -> Vec<&'a Value> {
+    reachable(document, schemas, true)
+}
+
+/// All parts that may apply to a value of these schemas itself.
+fn in_place<'a>(document: &Document<'a>, schemas: Vec<&'a Value>) -> Vec<&'a Value> {
+    reachable(document, schemas, false)
+}
+
+fn reachable<'a>(
+    document: &Document<'a>,
+    mut open: Vec<&'a Value>,
+    with_items: bool,
+) -> Vec<&'a Value> {
     let mut all = Vec::new();
     let mut seen = BTreeSet::new();
     while let Some(part) = open.pop() {
-        if seen.insert(ptr::from_ref(part)) {
-            all.push(part);
-            open.extend(document.included(part));
-            open.extend(
-                alternatives(part)
-                    .flatten()
-                    .chain(part["prefixItems"].as_array().into_iter().flatten()),
-            );
-            open.extend(
-                ["then", "else", "items"].into_iter().filter_map(|keyword| part.get(keyword)),
-            );
-            open.extend(
-                part["dependentSchemas"]
-                    .as_object()
-                    .into_iter()
-                    .flat_map(|schemas| schemas.values()),
-            );
+        if !seen.insert(ptr::from_ref(part)) {
+            continue;
+        }
+
+        all.push(part);
+        open.extend(document.included(part));
+        open.extend(alternatives(part).flatten());
+        open.extend(["then", "else"].into_iter().filter_map(|keyword| part.get(keyword)));
+        open.extend(
+            part["dependentSchemas"].as_object().into_iter().flat_map(|schemas| schemas.values()),
+        );
+        if with_items {
+            open.extend(items(part));
         }
     }
     all
+}
+
+/// The schemas that one part has for the items of a list.
+fn items(part: &Value) -> impl Iterator<Item = &Value> {
+    part["prefixItems"].as_array().into_iter().flatten().chain(part.get("items"))
 }

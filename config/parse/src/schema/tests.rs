@@ -62,6 +62,7 @@ fn shapes_follow_references_and_alternatives() {
         (json!({"anyOf": [{"$ref": "#day"}, {"const": ""}]}), true),
         (json!({"pattern": "^L-"}), false),
         (json!({"minLength": 1}), false),
+        (json!({"type": "string", "format": "decimal"}), false),
         (json!({"enum": ["a"]}), false),
         (json!({"$ref": "#day"}), false),
         (json!({"type": ["number", "boolean"]}), false),

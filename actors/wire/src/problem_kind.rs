@@ -75,7 +75,8 @@ kinds! {
         =>
             "Add one of `fields` to the setting `indexes`, try another node, or search fewer \
              blocks.",
-    /// Several organisations have a record with this key, and the caller's has none.
+    /// Several organisations have a record with this key, and the caller's has none. Or the name
+    /// is both `KEY@OWNER` and one of the caller's own keys.
     AmbiguousKey("ambiguous-key", 409, "The key names several records") =>
         "Name the owner, as in `KEY@OWNER`, or the holders.",
     /// A backup with this name already exists.

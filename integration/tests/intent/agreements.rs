@@ -126,6 +126,11 @@ fn key_cannot_pose_as_an_owner(office: &Office) {
     office.run(ALDER, &format!("{pay} B-1@Cedar"), 1, &["there is no such record"]);
     office.run(ALDER, &format!("{pay} B-1@Cedar@Birch --check"), 0, &["pays 4,000"]);
     office.run(ALDER, &format!("{pay} --where id:eq:B-1@Birch"), 0, &["0 records"]);
+
+    // Its owner may mean the key, so there the name has two readings.
+    for command in ["record show bill", "record proof bill --out none.proof", pay] {
+        office.run(BIRCH, &format!("{command} B-1@Cedar"), 1, &["write B-1@Cedar@Birch"]);
+    }
 }
 
 fn field_with_a_dot_does_not_pass_a_filter(office: &Office) {

@@ -29,7 +29,7 @@ use minidlt_wire::{
 use super::{
     contents::key_and_owner,
     private_books::BookAccess,
-    records::{ambiguous, cursor::Pages, selection::Selection},
+    records::{ambiguous, check_one_reading, cursor::Pages, selection::Selection},
     wait,
 };
 use crate::{
@@ -410,9 +410,11 @@ fn whole_name(
     };
 
     let selection = Selection::new(state, caller, &of, vec![], None)?;
-    match selection
-        .read(state, moment, |view, _| Ok(view.identify(&of, &asset, &caller.organisation)?))?
-    {
+    let found = selection.read(state, moment, |view, _| {
+        check_one_reading(view, &of, &asset, &caller.organisation)?;
+        Ok(view.identify(&of, &asset, &caller.organisation)?)
+    })?;
+    match found {
         Lookup::Found(id, _) => Ok(id.name()),
         Lookup::Missing => Ok(asset),
         Lookup::Ambiguous(ids) => Err(ambiguous(&of, &asset, &ids)),

@@ -14,7 +14,7 @@ use minidlt_core::{
 };
 use minidlt_rules::{
     api::rows::{ComparedRow, PrivateFields, Rows, SheetRow},
-    keyed::{Edit, EditConsent, RecordId},
+    keyed::{Edit, EditConsent, RecordId, split_owner},
     private::{PrivateEdit, PrivateRecord},
     private_keyed::TagSecret,
     registry::KeyRules,
@@ -98,8 +98,8 @@ fn id_of(change: &Change, rules: &KeyRules) -> Option<RecordId> {
     if rules.common {
         return Some(RecordId { record_type, key: name.clone(), owner: None });
     }
-    let (key, owner) = name.rsplit_once('@')?;
-    Some(RecordId { record_type, key: key.into(), owner: Some(owner.parse().ok()?) })
+    let (key, owner) = split_owner(name)?;
+    Some(RecordId { record_type, key: key.into(), owner: Some(owner) })
 }
 
 pub(crate) fn check_holders<E>(changes: &[Change]) -> Result<(), E> {

@@ -111,6 +111,8 @@ impl Selection {
 pub(crate) struct Resolver<'a, H, C> {
     pub host: &'a H,
     pub sheet: &'a Sheet,
+    /// The user's organisation.
+    pub organisation: &'a Name,
     /// Each is `FIELD:OP:VALUE`.
     pub conditions: &'a [String],
     pub criteria: C,
@@ -293,6 +295,10 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
             && namesakes.values().any(has_text_as_key)
             && self.is_organisation(owner).await?
         {
+            let is_own = |record: &&Record| !record.cancelled && record.owner == *self.organisation;
+            if let Some(record) = namesakes.values().filter(is_own).find(|it| has_text_as_key(it)) {
+                return Err(two_readings(record));
+            }
             namesakes.retain(|_, record| !has_text_as_key(record));
         }
 
@@ -500,6 +506,15 @@ fn ambiguity(candidates: &[Record]) -> Reason {
     let detail =
         format!("{count} records have this key: {names}; write KEY@OWNER, or name the holders");
     Reason::refused("ambiguous-key", detail)
+}
+
+/// Refuses the key of one of the user's own records, because it also reads as `KEY@OWNER`.
+fn two_readings<E>(Record { key, owner, .. }: &Record) -> Error<E> {
+    let detail = format!(
+        "{key} has two readings: as KEY@OWNER, and as the key of your own record; for that record, \
+         write {key}@{owner}"
+    );
+    Error::refused("ambiguous-key", detail)
 }
 
 fn error_of(name: String, reason: Reason) -> RowError {

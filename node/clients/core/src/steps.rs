@@ -119,7 +119,8 @@ impl StepRun {
     ) -> Result<StepOutcome<T>, H::Error> {
         self.configure_load(host, &mut sheet.options, organisation).await?;
         let criteria = Selector::new::<H::Error>(self, &sheet, organisation)?;
-        let resolver = Resolver { host, sheet: &sheet, conditions: &self.conditions, criteria };
+        let resolver =
+            Resolver { host, sheet: &sheet, organisation, conditions: &self.conditions, criteria };
         let mut runner = Runner::new(host, &sheet, organisation, self.check);
 
         loop {

@@ -136,7 +136,13 @@ impl UpgradeRun {
         let conditions = BTreeSet::new();
         let criteria =
             Selector { run: self, sheet: &sheet, version, organisation: own, conditions };
-        let resolver = Resolver { host, sheet: &sheet, conditions: &self.conditions, criteria };
+        let resolver = Resolver {
+            host,
+            sheet: &sheet,
+            organisation: own,
+            conditions: &self.conditions,
+            criteria,
+        };
         let selection = resolver.select(&BTreeSet::new()).await?;
 
         let mut report = UpgradeReport { version, ..UpgradeReport::default() };

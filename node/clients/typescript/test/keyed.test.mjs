@@ -357,6 +357,16 @@ describe("records with a key", () => {
     await assert.rejects(proof.verify(), /it is about lot-\d+ E-2@Org01, .* not about lot-\d+ E-1$/);
   });
 
+  test("are proven if their key is a mail address", async () => {
+    const number = "ben@farm.example";
+    await (await ledger.revise([edits.create(LOT, { number, kg: 5 })])).receipt();
+    assert.equal((await (await lots.prove(number)).verify()).record.key, number);
+
+    // The verifier cannot know whether farm.example has become a member.
+    await assert.rejects((await lots.prove("eva@farm.example")).verify(), /write eva@farm\.example@OWNER/);
+    assert.equal((await (await lots.prove("eva@farm.example@Org01")).verify()).record, null);
+  });
+
   test("are private to their holders", async () => {
     const own = ledger.records(SHIPMENT, { privateTo: ["Org03"] });
     const start = (await ledger.status()).height + 1;

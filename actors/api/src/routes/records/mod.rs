@@ -63,6 +63,22 @@ pub fn ambiguous(record_type: &Name, name: &str, ids: &[RecordId]) -> Problem {
     Problem::new(ProblemKind::AmbiguousKey, detail)
 }
 
+/// Refuses a name that is both `KEY@OWNER` and the key of one of the caller's own records.
+pub fn check_one_reading(
+    view: &View<'_>,
+    record_type: &Name,
+    name: &str,
+    own: &Name,
+) -> Result<(), Problem> {
+    let Some(id) = view.other_reading(record_type, name, own)? else { return Ok(()) };
+    let detail = format!(
+        "{name} has two readings: as KEY@OWNER, and as the key of your own {record_type}; for that \
+         record, write {}",
+        id.name()
+    );
+    Err(Problem::new(ProblemKind::AmbiguousKey, detail))
+}
+
 /// Returns the requested moment (by default the head's), and the height of the last block that can
 /// affect the answer.
 fn moment(
@@ -160,6 +176,7 @@ impl Target {
         let (RecordType { schema, .. }, rules) = type_named(record_type, view.registry)?;
         let (key, _) = split_name(name, rules, view.registry);
         check_key(key).map_err(|why| wrong("key", name, format_args!("it {why}")))?;
+        check_one_reading(view, record_type, name, own)?;
 
         match view.identify(record_type, name, own)? {
             Lookup::Found(id, held) => Ok(Some((id, *held))),

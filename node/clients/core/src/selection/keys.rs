@@ -1,7 +1,7 @@
 //! Reads the keys and conditions that a user has typed for a run.
 
 use minidlt_core::types::Name;
-use minidlt_rules::{api::rows::Record, registry::KeyRules};
+use minidlt_rules::{api::rows::Record, keyed::split_owner, registry::KeyRules};
 
 use crate::{
     error::{Error, Result},
@@ -133,8 +133,8 @@ impl Reading {
 
     /// Reads a text as `KEY@OWNER`, if it has that form.
     fn with_owner(text: &str, rules: &KeyRules) -> Option<Self> {
-        let (key, owner) = text.rsplit_once('@')?;
-        Some(Self::of_key(key, Some(owner.parse().ok()?), rules))
+        let (key, owner) = split_owner(text)?;
+        Some(Self::of_key(key, Some(owner), rules))
     }
 
     pub fn fits(&self, record: &Record) -> bool {

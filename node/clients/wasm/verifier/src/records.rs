@@ -5,7 +5,10 @@ use minidlt_proofs::{
     genesis::Genesis,
     record_proof::{ProvenPrivacy, ProvenRecord, RecordProof},
 };
-use minidlt_rules::{api::rows::Record, keyed::RecordId};
+use minidlt_rules::{
+    api::rows::Record,
+    keyed::{RecordId, split_owner},
+};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -26,14 +29,14 @@ pub struct RecordName {
 impl RecordName {
     /// Whether a proof of this record, or of its absence, answers the question.
     fn is_answered(&self, id: &RecordId, is_there: bool) -> bool {
-        // A key may have an `@` of its own. But any name after it may be that of a member who
-        // joined after the genesis.
-        let names_owner =
-            self.name.rsplit_once('@').is_some_and(|(_, owner)| owner.parse::<Name>().is_ok());
+        // Any name after an `@` may be that of a member who joined after the genesis. So such a key
+        // finds only one's own record.
+        let may_name_owner = split_owner(&self.name).is_some();
+        let is_own = id.owner.as_ref() == Some(&self.own);
         // That others lack a key says nothing of one's own record.
-        let by_key = id.key == self.name
-            && !names_owner
-            && (is_there || id.owner.as_ref() == Some(&self.own));
+        let is_meant = if may_name_owner { is_there && is_own } else { is_there || is_own };
+
+        let by_key = id.key == self.name && is_meant;
         id.record_type.as_str() == self.record_type && (id.name() == self.name || by_key)
     }
 }
@@ -49,6 +52,11 @@ pub fn verify(
     let is_answered =
         |about: &&RecordName| ids.iter().any(|id| about.is_answered(id, revision.is_some()));
     if let Some(RecordName { record_type, name, .. }) = about.filter(|about| !is_answered(about)) {
+        if split_owner(name).is_some() && ids.iter().all(|id| id.key == *name) {
+            let reason = format!("{name} may be a key, or KEY@OWNER; write {name}@OWNER");
+            return Err(reason.into());
+        }
+
         let found: Vec<_> = ids.iter().map(RecordId::to_string).collect();
         return Err(
             format!("it is about {}, not about {record_type} {name}", found.join(", ")).into()

@@ -9,7 +9,10 @@ mod step;
 mod upgrade;
 
 use minidlt_client_core::{audience::listed, catalog::TypeCatalog};
-use minidlt_protocol::{keyed::check_key, types::Name};
+use minidlt_protocol::{
+    keyed::{check_key, split_owner},
+    types::Name,
+};
 use minidlt_wire::Record;
 use serde_json::json;
 
@@ -53,7 +56,7 @@ struct Target {
 
 /// Refuses what could not be a part of a path. The node judges the rest.
 pub fn key(text: &str) -> Result<String, String> {
-    let key = text.rsplit_once('@').map_or(text, |(key, _)| key);
+    let key = split_owner(text).map_or(text, |(key, _)| key);
     check_key(text)
         .or_else(|_| check_key(key))
         .map(|()| text.into())

@@ -2,11 +2,13 @@
 
 use std::fs;
 
+use minidlt_client::time::now;
 use minidlt_integration::{Cluster, Mode, commands::expect};
+use minidlt_protocol::day::Day;
 
 #[test]
 #[ignore = "full"]
-fn date_is_explained_and_never_read_as_1970() {
+fn date_means_its_whole_day_and_is_never_read_as_1970() {
     let cluster = Cluster::start(1, Mode::Bft);
     let write = |name: &str, text: &str| {
         fs::write(cluster.directory.path().join(name), text).expect("written")
@@ -21,22 +23,32 @@ fn date_is_explained_and_never_read_as_1970() {
     run("book set cash --from book.yaml", 0, &[]);
     run("record-type set bill --from bill.yaml", 0, &[]);
 
-    let start = "means the start of that day, 2099-12-31T00:00:00Z";
-    let end = "means the end of that day, 2099-12-31T23:59:59.999Z";
-    for (command, note) in [
-        ("record list bill --at", start),
-        ("transactions --until", start),
-        ("export records --out records.jsonl --until", start),
-        ("balance list cash --at", end),
-        ("balance history cash --asset EUR --until", end),
+    let yesterday = Day::of(now()).previous().expect("it is after 1970");
+    write("bills.csv", "id,due\nB-0,2026-03-20\n");
+    run("submit bills.csv --type bill --wait", 0, &[]);
+    let today = Day::of(now());
+    for command in ["record list bill", "transactions --type bill --json"] {
+        run(&format!("{command} --through {today}"), 0, &["B-0"]);
+        assert!(!run(&format!("{command} --through {yesterday}"), 0, &[]).contains("B-0"));
+    }
+    run(&format!("export records --out today.jsonl --through {today}"), 0, &["1 record"]);
+
+    let refusal = (2, "write --through 2099-12-31 to include that day");
+    run("statement --type bill --out none --until 2099-12-31", refusal.0, &[refusal.1]);
+    for (command, (code, reason)) in [
+        ("record list bill --at", refusal),
+        ("transactions --until", refusal),
+        ("export records --out records.jsonl --until", refusal),
+        ("balance list cash --at", (0, "")),
+        ("balance history cash --asset EUR --until", (0, "")),
     ] {
-        run(&format!("{command} 2099-12-31"), 0, &[note]);
+        run(&format!("{command} 2099-12-31"), code, &[reason]);
         // There it is a height.
         let (code, reason) =
             if command.ends_with("--at") { (1, "block 20991231") } else { (2, "1970") };
         run(&format!("{command} 20991231"), code, &[reason]);
     }
-    assert!(!run("record list bill --at 2099-12-31T00:00:00Z", 0, &[]).contains("that day"));
+    run("record list bill --at 2099-12-31T00:00:00Z", 0, &["B-0"]);
 
     for query in [
         "transactions?since",

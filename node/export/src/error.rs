@@ -55,8 +55,8 @@ pub enum ExportError {
     Hidden { height: Height, own: Name, url: String, other: String },
     #[error(
         "{url} is catching up or indexing, and has only reached block {indexed}: it cannot resolve \
-         --since and --until yet. Try again later, use another --node, or specify heights with \
-         --from and --to"
+         the period yet. Try again later, use another --node, or specify heights with --from and \
+         --to"
     )]
     NotIndexed { url: String, indexed: Height },
     #[error("--to {to}: the chain ends with block {head}")]

@@ -1,5 +1,5 @@
-//! Flags that take a time. A date is the end of its day for balances, and its start for all else,
-//! so commands say which moment they took.
+//! Flags that take a time. A date means its whole day in UTC. A flag that would take only its start
+//! for the end of a period refuses it.
 
 use minidlt_protocol::{
     calendar::{is_date, parse_time},
@@ -7,8 +7,6 @@ use minidlt_protocol::{
     types::{Height, Timestamp},
 };
 use minidlt_wire::RecordQuery;
-
-use crate::say;
 
 /// No chain is so long, and no time so early, in seconds or milliseconds.
 const FIRST_TIME: u64 = 1_000_000_000;
@@ -20,25 +18,38 @@ pub struct Given<T> {
     pub text: String,
 }
 
-impl<T> Given<T> {
-    /// For a date, says that `flag` means its start.
-    pub fn note_start_of_day(&self, flag: &str) {
-        let day = &self.text;
-        if is_date(day) {
-            say::note(format_args!(
-                "{flag} {day} means the start of that day, {day}T00:00:00Z; to include the day, \
-                 write {day}T23:59:59.999Z"
-            ));
-        }
-    }
+/// The end of a period of blocks.
+#[derive(Debug, clap::Args)]
+pub struct PeriodEnd {
+    /// Last day of the period, in UTC
+    #[arg(long, value_name = "DAY", conflicts_with = "until", help_heading = "Filters")]
+    through: Option<Day>,
+    /// End at this block time: 2026-12-22T10:00:00Z, or milliseconds since 1970
+    #[arg(long, value_name = "TIME", value_parser = end, help_heading = "Filters")]
+    until: Option<Timestamp>,
+}
 
-    /// For a date, says that `flag` means its end.
-    pub fn note_end_of_day(&self, flag: &str) {
-        let day = &self.text;
-        if is_date(day) {
-            say::note(format_args!("{flag} {day} means the end of that day, {day}T23:59:59.999Z"));
-        }
+impl PeriodEnd {
+    /// The last time that the period includes.
+    pub fn last(&self) -> Option<Timestamp> {
+        self.until.or(self.through.map(end_of))
     }
+}
+
+/// Refuses a date without a time. Scripts may rely on its meaning the start of that day, and people
+/// take it for the whole day.
+pub fn refuse_day(text: &str) -> Result<(), String> {
+    if !is_date(text) {
+        return Ok(());
+    }
+    Err(format!(
+        "write --through {text} to include that day, or the time {text}T00:00:00Z to leave it out"
+    ))
+}
+
+fn end(text: &str) -> Result<Timestamp, String> {
+    refuse_day(text)?;
+    time(text)
 }
 
 /// Returns the last millisecond of a day in UTC.
@@ -68,4 +79,10 @@ pub fn moment(text: &str) -> Result<Given<RecordQuery>, String> {
         _ => RecordQuery { height: None, time: Some(parse_time(text)?) },
     };
     Ok(Given { value, text: text.into() })
+}
+
+/// Parses a height, or a time that is more than a date.
+pub fn exact_moment(text: &str) -> Result<RecordQuery, String> {
+    refuse_day(text)?;
+    Ok(moment(text)?.value)
 }

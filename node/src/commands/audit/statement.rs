@@ -13,7 +13,7 @@ use minidlt_wire::{ProblemKind, RecordStatementQuery, StatementQuery};
 use crate::{
     commands::records::record,
     failure::Failure,
-    flags::{connect::ConnectNode, printable::Printable},
+    flags::{connect::ConnectNode, printable::Printable, time::refuse_day},
     progress::Meter,
     say::{self, one_line},
 };
@@ -38,8 +38,8 @@ pub struct StatementCommand {
     /// Last day of the period, in UTC [default: up to the latest block]
     #[arg(long, value_name = "DAY", conflicts_with = "until")]
     through: Option<Day>,
-    /// End of the period, exclusive: 2027-04-01 includes all of March
-    #[arg(long, value_name = "TIME", value_parser = bound)]
+    /// End just before this time, such as 2027-04-01T00:00:00+01:00
+    #[arg(long, value_name = "TIME", value_parser = end)]
     until: Option<Timestamp>,
     /// Include the records that concern this organisation [default: your own]
     #[arg(long, value_name = "NAME")]
@@ -142,6 +142,11 @@ pub fn bound(text: &str) -> Result<Timestamp, String> {
         Ok(_) => Err("expected a date with its dashes, such as 2027-01-01".into()),
         Err(_) => parse_time(text),
     }
+}
+
+fn end(text: &str) -> Result<Timestamp, String> {
+    refuse_day(text)?;
+    bound(text)
 }
 
 /// What a statement proves in one line, and below it what it does not.

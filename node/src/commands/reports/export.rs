@@ -18,7 +18,7 @@ use crate::{
         connect::ConnectNode,
         export,
         names::{Names, trimmed},
-        time::{Given, given_time, time},
+        time::{PeriodEnd, time},
     },
     progress::Meter,
     say,
@@ -55,6 +55,7 @@ pub struct ExportCommand {
         long,
         value_name = "HEIGHT",
         value_parser = clap::value_parser!(u64).range(1..),
+        conflicts_with_all = ["through", "until"],
         help_heading = "Filters"
     )]
     to: Option<u64>,
@@ -68,15 +69,8 @@ pub struct ExportCommand {
         help_heading = "Filters"
     )]
     since: Option<Timestamp>,
-    /// End at this time, in the same format as --since; a date means the start of that day
-    #[arg(
-        long,
-        value_name = "TIME",
-        value_parser = given_time,
-        conflicts_with = "to",
-        help_heading = "Filters"
-    )]
-    until: Option<Given<Timestamp>>,
+    #[command(flatten)]
+    end: PeriodEnd,
     /// Export only records of this type
     #[arg(long = "type", value_name = "NAME", help_heading = "Filters")]
     record_type: Option<Name>,
@@ -122,21 +116,18 @@ impl ExportCommand {
         if self.lines.is_some() && (format == Format::Jsonl || !self.columns.is_empty()) {
             return Err(Failure::usage(NotExported::Lines));
         }
-        self.until.iter().for_each(|until| until.note_start_of_day("--until"));
         block_on(self.export(format))
     }
 
     async fn export(self, format: Format) -> Result<(), Failure> {
         let session = self.connect.session()?;
-        let end = self.until.as_ref().map(|until| until.value);
+        let end = self.end.last();
         let mut interrupts = Interrupts::listen()?;
         let mut progress = Meter::new("blocks");
         let exporting = async {
             let (node, status) = session.first_alive().await?;
             let (since, until) = blocks_between(&node, self.since, end, status.height).await?;
-            if let Some(lack) =
-                lag(&node, &status).filter(|_| self.to.is_none() && self.until.is_none())
-            {
+            if let Some(lack) = lag(&node, &status).filter(|_| self.to.is_none() && end.is_none()) {
                 say::warn(format_args!("{lack}: export the rest later, or use another --node"));
             }
             let record_type = match &self.record_type {

@@ -29,7 +29,7 @@ use crate::{
         completeness::Completeness,
         connect::ConnectNode,
         export, names,
-        time::{Given, given_time, time},
+        time::{PeriodEnd, time},
         values::count,
     },
     lines::{edits_of, edits_told},
@@ -79,9 +79,8 @@ pub struct Transactions {
     /// since 1970
     #[arg(long, value_name = "TIME", value_parser = time, help_heading = "Filters")]
     since: Option<Timestamp>,
-    /// End at this block time, in the same format as --since; a date means the start of that day
-    #[arg(long, value_name = "TIME", value_parser = given_time, help_heading = "Filters")]
-    until: Option<Given<Timestamp>>,
+    #[command(flatten)]
+    end: PeriodEnd,
     /// Show the newest first
     #[arg(long, help_heading = "Output")]
     newest: bool,
@@ -121,7 +120,6 @@ impl Transactions {
             let what = "--columns: JSON lines always include all fields; add --format csv or xlsx";
             return Err(ClientError::Usage(what.into()).into());
         }
-        self.until.iter().for_each(|until| until.note_start_of_day("--until"));
 
         block_on(async {
             // Signals are caught only for an export. Printing stalls while nobody reads the output,
@@ -148,7 +146,7 @@ impl Transactions {
             from: self.from.map(Height::new),
             to: self.to.map(Height::new),
             since: self.since,
-            until: self.until.as_ref().map(|until| until.value),
+            until: self.end.last(),
             order: self.newest.then_some(Order::Desc),
             ..TransactionsQuery::default()
         }

@@ -30,4 +30,8 @@ def listed(names: Iterable[str]) -> str:
 
 def millis(time: datetime | None) -> str | None:
     """Write a time, without floats, which would miss a block by a millisecond."""
-    return None if time is None else str((time.astimezone(UTC) - moment(0)) // timedelta(milliseconds=1))
+    if time is None:
+        return None
+    if not isinstance(time, datetime):
+        raise TypeError(f"{time!r} is no datetime; for a whole day, write its last moment, with a time zone")
+    return str((time.astimezone(UTC) - moment(0)) // timedelta(milliseconds=1))

@@ -8,7 +8,10 @@ use minidlt_client::{
     proofs::records,
     time::{now, rfc3339},
 };
-use minidlt_protocol::keyed::{Document, terms_of};
+use minidlt_protocol::{
+    day::Day,
+    keyed::{Document, terms_of},
+};
 use minidlt_wire::{
     HistoricRecord, OneRecordQuery, Record, RecordHistory, RecordProofQuery, RecordQuery,
     RevisionsQuery,
@@ -23,7 +26,7 @@ use crate::{
         connect::ConnectNode,
         printable::Printable,
         proof::{ProofFlags, Shows},
-        time::{Given, moment},
+        time::{end_of, exact_moment},
     },
     lines::document,
     say::{self, one_line},
@@ -44,10 +47,12 @@ pub struct Show {
 
 #[derive(Debug, clap::Args)]
 pub struct View {
-    /// Show the state after this block, or at this time: 2026-12-22 (start of day, UTC) or
-    /// 2026-12-22T10:00:00Z
-    #[arg(long, value_name = "TIME|HEIGHT", value_parser = moment)]
-    at: Option<Given<RecordQuery>>,
+    /// Show the state after this block, or at this time, such as 2026-12-22T10:00:00Z
+    #[arg(long, value_name = "TIME|HEIGHT", value_parser = exact_moment)]
+    at: Option<RecordQuery>,
+    /// Show the state at the end of this day, in UTC
+    #[arg(long, value_name = "DAY", conflicts_with = "at")]
+    through: Option<Day>,
     /// Print each record and its metadata as one line of JSON
     #[arg(long)]
     pub json: bool,
@@ -56,11 +61,10 @@ pub struct View {
 impl View {
     /// The moment to ask about. Warns if it has not come yet.
     pub fn moment(&self) -> RecordQuery {
-        self.at.iter().for_each(|at| at.note_start_of_day("--at"));
-        let at = self.at.as_ref().map(|at| at.value).unwrap_or_default();
+        let at = self.at.unwrap_or(RecordQuery { height: None, time: self.through.map(end_of) });
         if let Some(time) = at.time.filter(|time| *time > now()) {
             say::warn(format_args!(
-                "--at {} is in the future; this is the current state, which may change until then",
+                "{} is in the future; this is the current state, which may change until then",
                 rfc3339(time)
             ));
         }

@@ -134,7 +134,6 @@ impl List {
         let Self { report, account, asset, at, value_date, outstanding, zero } = self;
         let node = report.connect.session()?.for_book(&report.book).await?.into_node().await?;
         let height = at.as_ref().and_then(|at| at.value.height);
-        at.iter().for_each(|at| at.note_end_of_day("--at"));
         let at = at.filter(|_| height.is_none()).map(|at| at.text);
         let query = BalancesQuery {
             account,
@@ -210,8 +209,7 @@ impl History {
         let node = session.into_node().await?;
         let book = node.current_book(&report.book).await?;
 
-        if let Some(until) = &until {
-            until.note_end_of_day("--until");
+        if until.is_some() {
             warn_of_booking_time(book.as_ref(), control);
         }
         let last_day = through.resolve(book.as_ref(), control);

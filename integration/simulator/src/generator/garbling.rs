@@ -24,6 +24,7 @@ impl Generator {
         if !is_private {
             variants = self.variants("revise/0", Self::in_edit, model);
             variants.extend(self.mix_ups(&row, model));
+            variants.push(patches("revise/0/content", [("rate", json!("1,250.00"))]));
         } else if matches!(row.change, RowChange::Create(_)) && self.chance(30) {
             rows[0].record.key.push('b');
             rows.push(row);

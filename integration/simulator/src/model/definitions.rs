@@ -306,6 +306,7 @@ impl RecordType {
                 "type": "string",
                 "format": "date",
             }, "day": {"type": "string", "format": "date"}, "kind": text,
+            "rate": {"type": "string", "format": "decimal"},
             "lines": {"type": "array", "items": {"properties": {"to": text, "amount": number}}},
         });
         // A title stands for all texts that only people read.

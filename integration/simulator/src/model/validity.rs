@@ -15,6 +15,9 @@ use super::{
 
 pub type Flaw = Option<&'static str>;
 
+/// The first version of the rules that checks `format: decimal`.
+const RULES_WITH_DECIMALS: u32 = 7;
+
 fn first<const N: usize>(rules: [(bool, &'static str); N]) -> Flaw {
     rules.into_iter().find_map(|(is_broken, flaw)| is_broken.then_some(flaw))
 }
@@ -258,7 +261,10 @@ impl Model {
                 .find(|field| is_missing(field));
             first_missing.is_some_and(|field| !comes_later(field))
         };
+        let has_new_bad_rate = content["rate"] != edit["before"]["rate"]
+            && content["rate"].as_str().is_some_and(|rate| rate.contains(','));
         first([
+            (has_new_bad_rate && self.rules >= RULES_WITH_DECIMALS, "a decimal has a comma"),
             (is_new && current.keyed.private.is_some(), "a private type gets a public record"),
             (
                 is_new && edit["owner"].as_str().is_some_and(|owner| owner != author.as_str()),

@@ -13,6 +13,7 @@
 //! | [`fork`] | `fork.json`: the proof that the chain forked |
 //! | [`restore`] | makes a data directory from a copy of a ledger |
 //! | [`succession`] | hands a ledger over to the network that continues it after a recovery |
+//! | `rocks` | opens each RocksDB, unless that would delete the only copy of something |
 //! | [`disk`] | measures all of it, and the room that is left |
 
 #![forbid(unsafe_code)]
@@ -31,6 +32,7 @@ mod own_files;
 pub mod panics;
 pub mod proposals;
 pub mod restore;
+mod rocks;
 pub mod succession;
 pub mod vault;
 pub mod vote_log;

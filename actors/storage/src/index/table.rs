@@ -41,8 +41,8 @@ use minidlt_protocol::{
     types::{Hash, Height, Timestamp},
 };
 use rocksdb::{
-    Cache, DB, DBCompressionType, DBRawIterator, Direction, ErrorKind, IteratorMode, MergeOperands,
-    Options, ReadOptions, WriteBatch,
+    Cache, DB, DBCompressionType, DBRawIterator, Direction, IteratorMode, MergeOperands, Options,
+    ReadOptions, WriteBatch,
 };
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -51,7 +51,10 @@ use super::{
     query::{Attribute, PRIVATE},
     subject::Subject,
 };
-use crate::ledger::{ManifestError, NEW_TABLES_PER_COMPACTION, check_list_of_files, table_options};
+use crate::{
+    ledger::{NEW_TABLES_PER_COMPACTION, table_options},
+    rocks::{self, StoreError},
+};
 
 const LAYOUT: u32 = 9;
 
@@ -192,9 +195,9 @@ impl Table {
 
     fn begin(directory: &Path) -> Result<Self, IndexError> {
         let path = || directory.to_owned();
-        let db = open_sound(directory).map_err(|trouble| match trouble {
-            ManifestError::Damaged(reason) => IndexError::Damaged { path: path(), reason },
-            ManifestError::Io(reason) => IndexError::Unusable { path: path(), reason },
+        let db = rocks::open_derived(directory, &options()).map_err(|trouble| match trouble {
+            StoreError::Damaged(reason) => IndexError::Damaged { path: path(), reason },
+            StoreError::Io(reason) => IndexError::Unusable { path: path(), reason },
         })?;
         let mut table = Self { db, path: path(), noted: Once::new(), had_private: false };
         if table.get(LAYOUT_KEY)?.is_none_or(|layout| layout != LAYOUT.to_be_bytes()) {
@@ -215,9 +218,9 @@ impl Table {
     }
 
     fn unusable(&self, error: rocksdb::Error) -> IndexError {
-        match classify(&error) {
-            ManifestError::Damaged(reason) => self.damaged(reason),
-            ManifestError::Io(reason) => IndexError::Unusable { path: self.path.clone(), reason },
+        match StoreError::from(error) {
+            StoreError::Damaged(reason) => self.damaged(reason),
+            StoreError::Io(reason) => IndexError::Unusable { path: self.path.clone(), reason },
         }
     }
 
@@ -459,22 +462,6 @@ fn block_key(height: Height) -> [u8; 9] {
 /// The beginning of all keys for the places of a trait. No name contains a zero byte.
 pub fn trait_key(kind: Attribute, name: &str) -> Vec<u8> {
     [&[TRAITS, kind.byte()], name.as_bytes(), &[0]].concat()
-}
-
-fn open_sound(directory: &Path) -> Result<DB, ManifestError> {
-    check_list_of_files(directory)?;
-    DB::open(&options(), directory).map_err(|error| classify(&error))
-}
-
-/// Converts an error of RocksDB. Missing files are damage, like wrong content. Other errors of the
-/// system may be temporary.
-fn classify(error: &rocksdb::Error) -> ManifestError {
-    let reason = error.to_string();
-    match error.kind() {
-        ErrorKind::Corruption => ManifestError::Damaged(reason),
-        _ if reason.contains("No such file or directory") => ManifestError::Damaged(reason),
-        _ => ManifestError::Io(reason),
-    }
 }
 
 /// Appends places to a row. Places that are added again, after a crash or a failure, change

@@ -9,7 +9,7 @@
 //! |---|---|
 //! | [`schema`], [`blocks`], [`history`] | the column families; how blocks and the history of the state lie in them |
 //! | [`database`], [`state`], [`state_cache`], [`tag_cache`] | the open database; the state in it, as contracts and proofs read it |
-//! | [`open`](mod@open), with [`mark`], [`wal`] and [`manifest`] | opens a ledger, or refuses a damaged one |
+//! | [`open`](mod@open), with [`mark`] and [`wal`] | opens a ledger, or refuses a damaged one |
 //! | [`writer`], [`reader`] | commit blocks; read them, their receipts and all proofs |
 //! | [`pruner`], [`replaced_pages`], [`pruned`] | drop the pages of old versions of the state; read these versions without them |
 //! | [`recent`] | the latest blocks in memory |
@@ -19,7 +19,6 @@ mod blocks;
 mod copy;
 mod database;
 mod history;
-mod manifest;
 mod mark;
 pub(crate) mod open;
 mod pruned;
@@ -39,11 +38,7 @@ pub use self::{
     blocks::{Outline, Piece, Pieces},
     copy::{CopyError, copy_as, describe_copy, renew_filters},
     history::{ChangePosition, events_of},
-    manifest::ManifestError,
-    open::{
-        OpenError, Settings, check_list_of_files, is_in_use, mend, network_of, open, open_copy,
-        peek,
-    },
+    open::{OpenError, Settings, is_in_use, mend, network_of, open, open_copy, peek},
     pruner::{PruneError, Pruner, PrunerHandle},
     schema::{MAX_OPEN_FILES, NEW_TABLES_PER_COMPACTION, table_options},
     writer::{CommitError, Writer, thread_time},

@@ -26,7 +26,6 @@ use tokio::sync::watch;
 
 use super::{
     database::{Database, handle},
-    manifest,
     mark::{self, Mark},
     reader::Reader,
     schema::{self, Family, SCHEMAS, height_key, meta, seal, unseal},
@@ -36,6 +35,7 @@ use super::{
 use crate::{
     contracts::{CompiledModules, Compiler},
     observer::Observer,
+    rocks::{self, CURRENT_FILE, StoreError},
 };
 
 /// The location of a ledger, and the network and node that it belongs to.
@@ -104,8 +104,9 @@ pub enum OpenError {
     #[error("{}: cannot be read: {reason}", path.display())]
     Unreadable { path: PathBuf, reason: String },
     #[error(
-        "{}: damaged: {reason}. Where other nodes hold its chain, move this directory away, but \
-         not the signer's log beside it, and start again",
+        "{}: damaged: {reason}. Put back an intact copy. Or, where other nodes or an archive hold \
+         its chain, move this directory away, but not the signer's log beside it, and start again \
+         or restore the archive",
         path.display()
     )]
     Damaged { path: PathBuf, reason: String },
@@ -125,9 +126,6 @@ pub enum OpenError {
 
 /// The file that is locked while a process uses the ledger.
 pub(super) const LOCK_FILE: &str = "in-use.lock";
-/// RocksDB's file with the name of its manifest. If it is missing, RocksDB creates an empty
-/// database.
-pub(crate) const CURRENT_FILE: &str = "CURRENT";
 
 /// Opens the ledger. Creates it at genesis if there is none. Only one process at a time can open
 /// it.
@@ -144,11 +142,23 @@ pub(super) fn open_with(
     let lock = prepare(&directory)?;
     check_families(&directory)?;
     let mark = cut_torn_write(&directory)?;
-    let mark = mark.map_or_else(|| make_mark(&directory), Ok)?;
-    let db = DB::open_cf_descriptors(options, &directory, schema::families())
-        .map_err(|error| refused(&directory, &error))?;
+    check_has_log(&directory, mark.as_ref())?;
 
     let lineage = Lineage::shared(genesis);
+    let mut options = options.clone();
+    options.set_track_and_verify_wals_in_manifest(schema::tracks_logs(lineage.founding().rules));
+
+    let mut stored = None;
+    let accept = |db: &DB| {
+        if stored_schema(&directory, db)?.is_some() {
+            stored = Some(stored_head(&directory, db, &lineage, &node)?);
+        }
+        Ok(())
+    };
+    let failed = |error| unfit_store(&directory, error);
+    let db = rocks::open(&directory, &options, schema::families, failed, accept)?;
+    let mark = mark.map_or_else(|| make_mark(&directory), Ok)?;
+
     let cannot = |path: &Path, error: io::Error| OpenError::CannotMake {
         path: path.to_owned(),
         reason: error.to_string(),
@@ -158,8 +168,8 @@ pub(super) fn open_with(
         .transpose()?;
 
     let database = Database::new(db, Some(mark), lineage, node, Some(lock));
-    let head = match stored_schema(&directory, &database.db)? {
-        Some(()) => stored_head(&directory, &database)?,
+    let head = match stored {
+        Some(head) => head,
         None => make_genesis(&directory, &database)?,
     };
     let registry = registry_at(&directory, &database, &head)?;
@@ -215,8 +225,8 @@ fn reader_of(
     let node =
         read_meta(directory, &db, meta::NODE)?.ok_or_else(|| missing(directory, meta::NODE))?;
     let lineage = Lineage::shared(genesis);
+    let head = stored_head(directory, &db, &lineage, &node)?;
     let database = Database::new(db, None, lineage, node, lock);
-    let head = stored_head(directory, &database)?;
 
     let (_, tip) = watch::channel(registry_at(directory, &database, &head)?);
     let (_, head) = watch::channel(head);
@@ -259,6 +269,7 @@ pub(super) fn open_read_only(directory: &Path) -> Result<(DB, Option<Lock>), Ope
 fn read_only(directory: &Path, mut options: Options) -> Result<DB, OpenError> {
     options.create_if_missing(false);
     options.create_missing_column_families(false);
+    let options = rocks::to_read(&options);
     let db = DB::open_cf_descriptors_read_only(&options, directory, schema::families(), false)
         .map_err(|error| refused(directory, &error))?;
     stored_schema(directory, &db)?.ok_or_else(|| OpenError::Missing(directory.to_owned()))?;
@@ -302,10 +313,31 @@ pub(super) fn open_to_write(directory: &Path) -> Result<DB, OpenError> {
     let mut options = schema::database_options();
     options.create_if_missing(false);
     options.create_missing_column_families(false);
-    let db = DB::open_cf_descriptors(&options, directory, schema::families())
-        .map_err(|error| refused(directory, &error))?;
-    stored_schema(directory, &db)?.ok_or_else(|| OpenError::Missing(directory.to_owned()))?;
-    Ok(db)
+
+    let accept = |db: &DB| {
+        stored_schema(directory, db)?.ok_or_else(|| OpenError::Missing(directory.to_owned()))
+    };
+    let failed = |error| unfit_store(directory, error);
+    rocks::open(directory, &options, schema::families, failed, accept)
+}
+
+fn unfit_store(directory: &Path, error: StoreError) -> OpenError {
+    let path = directory.to_owned();
+    match error {
+        StoreError::Io(reason) => OpenError::Unreadable { path, reason },
+        StoreError::Damaged(reason) => OpenError::Damaged { path, reason },
+    }
+}
+
+/// Refuses a ledger whose log is gone: its column families end at different blocks. A backup needs
+/// no log, and gets a mark only after its first one.
+fn check_has_log(directory: &Path, mark: Option<&Mark>) -> Result<(), OpenError> {
+    let was_written = mark.is_some() && directory.join(CURRENT_FILE).exists();
+    if was_written && !rocks::has_log(directory).map_err(|error| unfit_store(directory, error))? {
+        let reason = "its files *.log are missing, which have its latest blocks".into();
+        return Err(OpenError::Damaged { path: directory.to_owned(), reason });
+    }
+    Ok(())
 }
 
 /// Converts a RocksDB error. Corruption means that the files are damaged; any other cause may be
@@ -345,6 +377,7 @@ pub fn mend(directory: &Path) -> Result<(), OpenError> {
 /// Checks the log of a ledger that must not be changed. A torn last write is an error, because it
 /// cannot be cut off.
 fn check_log(directory: &Path, mark: Option<&Mark>) -> Result<(), OpenError> {
+    check_has_log(directory, mark)?;
     match wal::torn_end(directory, mark).map_err(|trouble| unfit_log(directory, trouble))? {
         None => Ok(()),
         Some((file, at)) => Err(OpenError::Unreadable {
@@ -413,34 +446,8 @@ fn prepare(directory: &Path) -> Result<Lock, OpenError> {
     }
 }
 
-/// Checks the files that RocksDB reads first. Tables without the file that names their manifest are
-/// damage: RocksDB would delete them. A process that was killed while it created a ledger leaves no
-/// tables.
 fn check_current(directory: &Path) -> Result<(), OpenError> {
-    let path = || directory.to_owned();
-    let unreadable = |reason: String| OpenError::Unreadable { path: path(), reason };
-    if directory.join(CURRENT_FILE).exists() {
-        return manifest::check(directory, CURRENT_FILE).map_err(|trouble| match trouble {
-            manifest::ManifestError::Io(reason) => unreadable(reason),
-            manifest::ManifestError::Damaged(reason) => OpenError::Damaged { path: path(), reason },
-        });
-    }
-
-    for entry in fs::read_dir(directory).map_err(|error| unreadable(error.to_string()))? {
-        let entry = entry.map_err(|error| unreadable(error.to_string()))?;
-        if entry.path().extension().is_some_and(|extension| extension == "sst") {
-            return Err(OpenError::Damaged {
-                path: path(),
-                reason: format!("its file {CURRENT_FILE} is missing"),
-            });
-        }
-    }
-    Ok(())
-}
-
-/// Checks whether RocksDB can safely read the manifest of a database.
-pub fn check_list_of_files(directory: &Path) -> Result<(), manifest::ManifestError> {
-    manifest::check(directory, CURRENT_FILE)
+    rocks::check_manifest(directory).map_err(|error| unfit_store(directory, error))
 }
 
 /// Checks the column families, since RocksDB can only open all of them together. An unknown one was
@@ -456,7 +463,8 @@ fn check_families(directory: &Path) -> Result<(), OpenError> {
     if Family::ALL.iter().any(|family| !names.iter().any(|name| name == family.name())) {
         // Either an older version made it, which its schema shows, or a process was killed while it
         // created the ledger.
-        let db = DB::open_cf_for_read_only(&schema::database_options(), directory, &names, false);
+        let options = rocks::to_read(&schema::database_options());
+        let db = DB::open_cf_for_read_only(&options, directory, &names, false);
         stored_schema(directory, &db.map_err(|error| refused(directory, &error))?)?;
     }
 
@@ -511,28 +519,35 @@ where
 }
 
 /// Reads the head, after checking that the ledger belongs to this network and this node.
-fn stored_head(directory: &Path, database: &Database) -> Result<Head, OpenError> {
+fn stored_head(
+    directory: &Path,
+    db: &DB,
+    lineage: &Lineage,
+    node: &Identity,
+) -> Result<Head, OpenError> {
     let path = directory.to_owned();
+    if let Some(family) = Family::ALL.iter().find(|family| db.cf_handle(family.name()).is_none()) {
+        let reason = format!("its manifest lacks the family {}", family.name());
+        return Err(OpenError::Damaged { path, reason });
+    }
+
     let missing = |key: &[u8]| missing(directory, key);
-    let found =
-        read_meta(directory, &database.db, meta::NETWORK)?.ok_or_else(|| missing(meta::NETWORK))?;
-    let expected = database.lineage.network();
+    let found = read_meta(directory, db, meta::NETWORK)?.ok_or_else(|| missing(meta::NETWORK))?;
+    let expected = lineage.network();
     if found != expected {
-        return Err(match database.lineage.genesis().of_network(&found) {
+        return Err(match lineage.genesis().of_network(&found) {
             Some(_) => OpenError::NetworkBefore { path, found },
             None => OpenError::OtherNetwork { path, found, expected },
         });
     }
 
-    let found =
-        read_meta(directory, &database.db, meta::NODE)?.ok_or_else(|| missing(meta::NODE))?;
-    if found != database.node {
-        return Err(OpenError::OtherNode { path, found, expected: database.node.clone() });
+    let found = read_meta(directory, db, meta::NODE)?.ok_or_else(|| missing(meta::NODE))?;
+    if found != *node {
+        return Err(OpenError::OtherNode { path, found, expected: node.clone() });
     }
 
-    let head: Head =
-        read_meta(directory, &database.db, meta::HEAD)?.ok_or_else(|| missing(meta::HEAD))?;
-    let indexed = database.get(Family::Hashes, head.hash.as_bytes());
+    let head: Head = read_meta(directory, db, meta::HEAD)?.ok_or_else(|| missing(meta::HEAD))?;
+    let indexed = db.get_pinned_cf(handle(db, Family::Hashes), head.hash.as_bytes());
     let indexed = indexed.map_err(|error| refused(directory, &error))?;
     if head.height != Height::GENESIS && indexed.as_deref() != Some(&height_key(head.height)[..]) {
         let reason = format!("its head {} is not indexed", head.height);

@@ -203,6 +203,14 @@ pub fn database_options() -> Options {
     options
 }
 
+/// Whether the manifest lists the logs of a ledger that began with these rules. There are several
+/// logs, and a missing one would leave a hole in some families. But release 0.6.0 crashes when it
+/// reads such a manifest, so only a ledger that it can never open has one.
+pub const fn tracks_logs(founding: RulesVersion) -> bool {
+    const SCHEMA_OF_0_6_0: u32 = 11;
+    schema_of(founding) > SCHEMA_OF_0_6_0
+}
+
 pub fn families() -> Vec<ColumnFamilyDescriptor> {
     let cache = Cache::new_lru_cache(BLOCK_CACHE_BYTES);
     let descriptor =

@@ -25,15 +25,6 @@
 //! As many zeros can also be real data. If such a record has a flipped bit elsewhere, it cannot be
 //! distinguished from a torn write, and is cut off. This loses only the last block, which the vote
 //! log or another node still has.
-//!
-//! ```text
-//! file   := block*                                    32 KiB each, the last may be shorter
-//! block  := record* zero-padding                      padding if no head of a record fits
-//! record := checksum(4) length(2) kind(1) bytes       numbers are little-endian
-//! checksum: of kind and bytes, CRC-32C (RFC 3720, B.4), rotated right by 15 bits, plus 0xa282ead8
-//! ```
-//!
-//! The format is defined in `db/log_format.h` of RocksDB's source.
 
 use std::{
     fs::{self, File},
@@ -42,13 +33,10 @@ use std::{
 };
 
 use super::mark::{MARK_BYTES, Mark};
+use crate::rocks::record::{BLOCK_BYTES, HEAD_BYTES, KINDS, crc32c, head_at, masked, record_at};
 
-const BLOCK_BYTES: usize = 32 << 10;
-const HEAD_BYTES: usize = 7;
 /// The smallest unit that a disk writes as a whole, in bytes.
 const SECTOR_BYTES: usize = 512;
-/// The kinds of records: a whole write, or its first, a middle or its last part.
-const KINDS: std::ops::RangeInclusive<u8> = 1..=4;
 /// The kinds after which more parts follow.
 const PARTS: std::ops::RangeInclusive<u8> = 2..=3;
 /// How far a write's own mark can reach from the beginning of the write. Before the mark are the
@@ -200,71 +188,11 @@ fn is_zero(bytes: &[u8]) -> bool {
     bytes.iter().all(|byte| *byte == 0)
 }
 
-/// The length and the kind in the head of the record at `at`.
-fn head_at(log: &[u8], at: usize) -> Option<(usize, u8)> {
-    match log.get(at..at + HEAD_BYTES)? {
-        [_, _, _, _, low, high, kind] => {
-            Some((usize::from(u16::from_le_bytes([*low, *high])), *kind))
-        }
-        _ => None,
-    }
-}
-
-/// The kind and the end of the record at `at`. `None` if it is not valid.
-fn record_at(log: &[u8], at: usize) -> Option<(u8, usize)> {
-    let (length, kind) = head_at(log, at)?;
-    let end = at + HEAD_BYTES + length;
-    if !KINDS.contains(&kind) || HEAD_BYTES + length > BLOCK_BYTES - at % BLOCK_BYTES {
-        return None;
-    }
-    let (sum, rest) = log.get(at..end)?.split_first_chunk::<4>()?;
-    let covered = &rest[2..];
-    (masked(crc32c(covered)) == u32::from_le_bytes(*sum)).then_some((kind, end))
-}
-
-fn masked(crc: u32) -> u32 {
-    crc.rotate_right(15).wrapping_add(0xa282_ead8)
-}
-
-/// The Castagnoli polynomial with reversed bits.
-const POLYNOMIAL: u32 = 0x82f6_3b78;
-const TABLE: [u32; 256] = table();
-
-const fn table() -> [u32; 256] {
-    let mut table = [0; 256];
-    let mut byte = 0;
-    while byte < 256 {
-        let mut crc = byte as u32;
-        let mut bit = 0;
-        while bit < 8 {
-            crc = if crc & 1 == 1 { (crc >> 1) ^ POLYNOMIAL } else { crc >> 1 };
-            bit += 1;
-        }
-        table[byte] = crc;
-        byte += 1;
-    }
-    table
-}
-
-fn crc32c(bytes: &[u8]) -> u32 {
-    !bytes
-        .iter()
-        .fold(!0, |crc, byte| (crc >> 8) ^ TABLE[((crc ^ u32::from(*byte)) & 0xff) as usize])
-}
-
 #[cfg(test)]
 mod tests {
     use std::ops::Range;
 
     use super::*;
-
-    #[test]
-    fn crc32c_has_the_values_of_the_rfc() {
-        // RFC 3720, B.4.
-        assert_eq!(crc32c(&[0; 32]), 0x8a91_36aa);
-        assert_eq!(crc32c(&[0xff; 32]), 0x62a8_ab43);
-        assert_eq!(crc32c(&(0..32).collect::<Vec<u8>>()), 0x46dd_794e);
-    }
 
     fn record(kind: u8, bytes: &[u8]) -> Vec<u8> {
         let covered = [&[kind], bytes].concat();

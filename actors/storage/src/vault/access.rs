@@ -6,12 +6,10 @@ use minidlt_protocol::{
     private::{ContentId, PrivateContent, PrivateContents, PrivateRecord},
     types::{Hash, Name, Timestamp},
 };
-use rocksdb::WriteBatch;
 
 use super::{
-    Erasure, Vault, VaultError, cipher,
-    disk_space::DiskSpace,
-    rows::{self, ENTRY, Entry, Form, HELD, LACKING, Rows as _, SEALED},
+    Vault, VaultError, cipher,
+    rows::{self, ENTRY, Entry, Form, SEALED},
 };
 
 /// The private records on the ledger as a member of this organisation sees them.
@@ -92,28 +90,6 @@ impl Vault {
             all.push(content);
         }
         Ok((!all.is_empty()).then_some(PrivateContents(all)))
-    }
-
-    /// Forgets something that is damaged. It is fetched again, if this organisation holds it.
-    pub(super) fn lose(
-        &self,
-        room: &mut DiskSpace,
-        id: &ContentId,
-        reason: &str,
-    ) -> Result<(), VaultError> {
-        log::warn!(
-            transaction:% = id.record,
-            error = reason;
-            "something of private record {} is lost: {reason}",
-            id.record
-        );
-        let term = self.read(HELD, id)?;
-        let mut batch = WriteBatch::default();
-        let mut doomed = Erasure::default();
-        self.doom(room, &mut batch, id, &mut doomed)?;
-        term.into_iter()
-            .for_each(|until| batch.put_term(&mut room.next_expiry, LACKING, id, until));
-        self.forget(room, batch, doomed)
     }
 
     /// Decrypts a content. `None` if it is not here, and a reason if it is damaged.

@@ -27,11 +27,11 @@ use rocksdb::WriteBatch;
 use thiserror::Error;
 
 use super::{
-    OVERHEAD_BYTES, Vault, VaultError,
+    Erasure, OVERHEAD_BYTES, Vault, VaultError,
     cipher::{self, TAG_BYTES},
     disk_space::MAX_WAITING_BYTES,
     keys::Key,
-    rows::{self, ENTRY, Entry, Form, LACKING, PROPOSED, Rows as _, WAITING},
+    rows::{self, DAMAGED, ENTRY, Entry, Form, LACKING, PROPOSED, Rows as _, WAITING},
 };
 use crate::own_files::own_files;
 
@@ -252,7 +252,28 @@ impl Vault {
         Ok(true)
     }
 
-    /// Forgets a damaged attachment, unless it was forgotten or fetched again meanwhile.
+    /// Whether the file of an attachment of this size can be decrypted to its end.
+    pub(super) fn opens_file(
+        &self,
+        id: &ContentId,
+        key: &Key,
+        bytes: u64,
+    ) -> Result<bool, VaultError> {
+        let failed = |error| self.failed(format!("{}: {error}", self.file_of(id).display()));
+        let file = match File::open(self.file_of(id)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+            file => file.map_err(failed)?,
+        };
+
+        for number in 0..bytes.div_ceil(PIECE_BYTES as u64) {
+            if read_piece(&file, id, key, bytes, number).map_err(failed)?.is_err() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Sets a damaged attachment aside, unless it was forgotten or fetched again meanwhile.
     fn lose_attachment(
         &self,
         id: &ContentId,
@@ -293,7 +314,11 @@ impl Vault {
 
         for path in files {
             let id = path.file_name().and_then(|name| id_of(name.to_str()?));
-            if !id.map_or(Ok(false), |id| self.holds(&id))? {
+            let is_known = match id {
+                Some(id) => self.holds(&id)? || self.has(DAMAGED, &id)?,
+                None => false,
+            };
+            if !is_known {
                 self.remove(&path)?;
             }
         }
@@ -306,6 +331,24 @@ fn id_of(name: &str) -> Option<ContentId> {
     let (record, root) = name.split_once('-')?;
     let hash = |text: &str| text.parse::<Hash>().ok();
     Some(ContentId { record: hash(record)?, root: hash(root)? })
+}
+
+/// Decrypts a piece of an attachment that has so many `bytes`. The inner error is damage.
+fn read_piece(
+    file: &File,
+    id: &ContentId,
+    key: &Key,
+    bytes: u64,
+    number: u64,
+) -> io::Result<Result<Vec<u8>, String>> {
+    let size = (bytes - number * PIECE_BYTES as u64).min(PIECE_BYTES as u64) as usize;
+    let mut sealed = vec![0; size + TAG_BYTES];
+
+    match file.read_exact_at(&mut sealed, number * (PIECE_BYTES + TAG_BYTES) as u64) {
+        Ok(()) => Ok(cipher::open_part(id, key, number, &sealed).map_err(str::to_owned)),
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(Err(error.to_string())),
+        Err(error) => Err(error),
+    }
 }
 
 fn create(path: &Path) -> io::Result<File> {
@@ -417,7 +460,10 @@ impl IncomingAttachment {
             None => batch.put_waiting(&mut room.next_expiry, &id, *expires),
         }
         batch.put_row(ENTRY, &id, &entry);
-        vault.write(batch, true)
+
+        let mut replaced = Erasure::default();
+        room.drop_damaged(&id, &mut batch, &mut replaced);
+        vault.forget(&mut room, batch, replaced)
     }
 }
 
@@ -444,21 +490,10 @@ impl StoredFile {
             return Ok(None);
         }
 
-        let size = (self.bytes - number * PIECE_BYTES as u64).min(PIECE_BYTES as u64) as usize;
-        let mut sealed = vec![0; size + TAG_BYTES];
-        let read = self.file.read_exact_at(&mut sealed, number * (PIECE_BYTES + TAG_BYTES) as u64);
-        let opened = match read {
-            Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => {
-                return Err(self
-                    .vault
-                    .failed(format!("{}: {error}", self.vault.file_of(&self.id).display())));
-            }
-            read => read.map_err(|error| error.to_string()),
-        };
-
-        let opened = opened.and_then(|()| {
-            cipher::open_part(&self.id, &self.key, number, &sealed).map_err(str::to_owned)
-        });
+        let opened = read_piece(&self.file, &self.id, &self.key, self.bytes, number);
+        let opened = opened.map_err(|error| {
+            self.vault.failed(format!("{}: {error}", self.vault.file_of(&self.id).display()))
+        })?;
         match opened {
             Ok(piece) => Ok(Some(piece)),
             Err(reason) => {

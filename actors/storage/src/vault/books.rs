@@ -27,6 +27,7 @@ use super::{
     sorted_set::{self, SortedSet},
     wrapping::Wrapping,
 };
+use crate::rocks;
 
 /// The name in the data directory, and the names in there.
 const DIRECTORY: &str = "private.books";
@@ -212,7 +213,7 @@ impl Files {
         };
         let mut options = database::options(OPEN_FILES, BOOKS_CACHE_BYTES);
         options.set_compression_type(DBCompressionType::None);
-        let db = DB::open(&options, path.join(ROWS)).map_err(io::Error::other)?;
+        let db = rocks::open_derived(&path.join(ROWS), &options).map_err(io::Error::other)?;
         let files = Self {
             db,
             balances: SortedSet::open_wrapped(path, wrapping.clone()).map_err(io::Error::other)?,

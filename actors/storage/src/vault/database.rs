@@ -23,6 +23,7 @@ pub fn options(max_open_files: usize, cache_bytes: usize) -> Options {
     options.set_max_bytes_for_level_base(8 * WRITE_BUFFER_BYTES as u64);
     open_files::bound(&mut options, max_open_files);
     options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
+    options.set_track_and_verify_wals_in_manifest(true);
     options.set_keep_log_file_num(2);
     options.set_stats_dump_period_sec(0);
     options

@@ -8,9 +8,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_protocol::types::{Name, Timestamp};
+use minidlt_protocol::{
+    private::ContentId,
+    types::{Name, Timestamp},
+};
 
-use super::{keys::Free, rows::Entry};
+use super::{
+    keys::{Free, Slot},
+    rows::Entry,
+};
 
 /// How much this node keeps for others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,6 +41,8 @@ const WARN_EVERY: Duration = Duration::from_secs(3600);
 /// The free space, and each organisation's use of the disk.
 pub struct DiskSpace {
     pub free: Free,
+    /// The places of the keys of [damaged](super::damaged) contents.
+    pub damaged: BTreeMap<ContentId, Slot>,
     limits: Limits,
     /// The most bytes that the attachments now arriving will still take.
     pub arriving: u64,
@@ -64,6 +72,7 @@ impl DiskSpace {
     pub fn new(limits: Limits) -> Self {
         Self {
             free: Free::default(),
+            damaged: BTreeMap::new(),
             limits,
             arriving: 0,
             taken: BTreeMap::new(),

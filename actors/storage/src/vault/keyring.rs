@@ -3,7 +3,7 @@
 //!
 //! Within seconds, a new revision and the one that it replaces are read to compare, endorse,
 //! decide, index and audit it. So they stay decrypted, but never longer than their keys exist:
-//! every purge, expiry and loss destroys its keys here. Who may see a content is decided before it
+//! every purge and expiry destroys its keys here. Who may see a content is decided before it
 //! is read.
 
 use std::{
@@ -81,6 +81,16 @@ impl Keyring {
 
     pub fn put(&self, keys: &[(Slot, Key)]) -> io::Result<()> {
         self.file.put(keys)
+    }
+
+    /// See [`Keys::note`].
+    pub fn note(&self, number: u64) -> io::Result<()> {
+        self.file.note(number)
+    }
+
+    /// Drops a content from memory, and keeps its key.
+    pub fn unload(&self, slot: Slot) {
+        self.evict(|other| *other == slot);
     }
 
     /// See [`Keys::free`].

@@ -1,13 +1,24 @@
 //! The keys of the contents, each in a place of its own in one file. A key is destroyed where it
 //! lies, by zeros over it. After that, nobody can read its content, wherever copies of the
 //! encrypted content may be.
+//!
+//! ```text
+//! file := key(32)* note?
+//! note := number(8) checksum(8)
+//! ```
+//!
+//! The vault notes the number of its last write. Earlier releases take a note for a torn key: they
+//! ignore it, or write a key over it.
 
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, BufReader, Read as _},
     os::unix::fs::{FileExt as _, OpenOptionsExt as _},
     path::Path,
+    sync::{Mutex, MutexGuard, PoisonError},
 };
+
+use openssl::sha::sha256;
 
 use super::wrapping::Wrapping;
 
@@ -19,6 +30,7 @@ const NONE: Key = [0; KEY_BYTES];
 /// Bytes that are read at once when the free places are looked for.
 const READ_BYTES: usize = 64 << 10;
 const COPIED_AT_ONCE: usize = 1 << 16;
+const NOTE_BYTES: usize = 16;
 
 /// The number of a key's place.
 pub type Slot = u32;
@@ -26,6 +38,9 @@ pub type Slot = u32;
 pub struct Keys {
     file: File,
     wrapping: Wrapping,
+    /// The last number that was noted. It is locked during each write, because a new key takes the
+    /// place of the note.
+    note: Mutex<Option<u64>>,
 }
 
 /// The places without a content.
@@ -45,7 +60,7 @@ impl Keys {
             .truncate(false)
             .mode(MODE)
             .open(path)?;
-        Ok(Self { file, wrapping })
+        Ok(Self { file, wrapping, note: Mutex::default() })
     }
 
     /// Destroys all keys of a file, and removes it.
@@ -63,7 +78,46 @@ impl Keys {
                 .map(|slot| Ok((slot, self.get(slot)?.unwrap_or(NONE))));
             other.put(&keys.collect::<io::Result<Vec<_>>>()?)?;
         }
+        if let Some(number) = self.noted()? {
+            other.note(number)?;
+        }
         other.file.sync_all()
+    }
+
+    /// Notes a number after the last key, if there is any key. It is not synced: after a power
+    /// failure, the file may have an earlier number, or none.
+    pub fn note(&self, number: u64) -> io::Result<()> {
+        let mut note = self.lock_note();
+        *note = Some(number);
+        self.write_note(number)
+    }
+
+    /// `None` if the file has no note, or a damaged one.
+    pub fn noted(&self) -> io::Result<Option<u64>> {
+        let mut note = [0; NOTE_BYTES];
+        match self.file.read_exact_at(&mut note, self.end_of_keys()?) {
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
+            read => read?,
+        }
+
+        let number = note.first_chunk().copied().map(u64::from_be_bytes);
+        Ok(number.filter(|number| encode_note(*number) == note))
+    }
+
+    fn write_note(&self, number: u64) -> io::Result<()> {
+        match self.end_of_keys()? {
+            0 => Ok(()),
+            end => self.file.write_all_at(&encode_note(number), end),
+        }
+    }
+
+    fn lock_note(&self) -> MutexGuard<'_, Option<u64>> {
+        self.note.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn end_of_keys(&self) -> io::Result<u64> {
+        let bytes = self.file.metadata()?.len();
+        Ok(bytes - bytes % KEY_BYTES as u64)
     }
 
     /// Finds the free places, and destroys keys that are left there. `owned` are the others, in
@@ -100,10 +154,15 @@ impl Keys {
     pub fn put(&self, keys: &[(Slot, Key)]) -> io::Result<()> {
         let mut keys = keys.to_vec();
         keys.sort_unstable_by_key(|(slot, _)| *slot);
+
+        let note = self.lock_note();
         for adjacent in keys.chunk_by(|a, b| b.0 - a.0 == 1) {
             let wrapped = adjacent.iter().map(|(slot, key)| self.wrapping.wrap(*slot, *key));
             let bytes = wrapped.collect::<Result<Vec<_>, _>>()?.concat();
             self.file.write_all_at(&bytes, place(adjacent[0].0))?;
+        }
+        if let Some(number) = *note {
+            self.write_note(number)?;
         }
         self.file.sync_data()
     }
@@ -137,6 +196,11 @@ impl Free {
     pub fn give_back(&mut self, slots: Vec<Slot>) {
         self.between.extend(slots);
     }
+}
+
+fn encode_note(number: u64) -> Vec<u8> {
+    let number = number.to_be_bytes();
+    [number.as_slice(), &sha256(&number)[..NOTE_BYTES - number.len()]].concat()
 }
 
 fn place(slot: Slot) -> u64 {

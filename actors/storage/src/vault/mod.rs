@@ -10,8 +10,11 @@
 //! holder, the content is *held*, or *lacking* if it is not here. A content may have a *term*, a
 //! retention period after which it is forgotten.
 //!
-//! A damaged or lost content becomes lacking again, and is fetched from other holders. Losing the
-//! end of the database's log does no harm, either: the ledger is searched again from that point.
+//! A [damaged] content becomes lacking again, and is fetched from other holders.
+//!
+//! A start destroys each key that has no row, or a purge could miss a key. So the rows must not be
+//! older than the keys: after each synced write, the key file notes its sequence number, and a
+//! database that ends before that number is refused.
 //!
 //! An attachment passes through the same states as its content. It has its own [`ContentId`], in
 //! which its leaf in the record's tree replaces the root. The documents of a public transaction are
@@ -24,6 +27,7 @@ mod bulk;
 mod check;
 mod cipher;
 mod completion;
+mod damaged;
 mod database;
 mod disk_space;
 mod extracts;
@@ -69,13 +73,13 @@ use tokio::sync::watch;
 use self::{
     disk_space::DiskSpace,
     keyring::Keyring,
-    keys::{Keys, Slot},
+    keys::{KEY_BYTES, Keys, Slot},
     rewrap::KeyFile,
     rows::{ENTRY, Entry, Form, HELD, LACKING, PROPOSED, REACHED, Rows as _, SEALED, WAITING},
 };
 use crate::{
     fatal,
-    ledger::{ManifestError, check_list_of_files, open::CURRENT_FILE},
+    rocks::{self, CURRENT_FILE, StoreError},
 };
 
 pub use minidlt_protocol::custody::Event;
@@ -108,6 +112,11 @@ const ATTACHMENT_BYTES: u64 = 64;
 pub const MIN_FREE_BYTES: u64 = 1 << 30;
 /// Most contents that are forgotten in one write.
 const FORGOTTEN_AT_ONCE: usize = 4_096;
+
+/// What to do about a database that is refused.
+const REPLACE_IT: &str = "Nothing was changed. Put back an intact copy; or move all private* away \
+                          and keep them, run minidlt restore with --private-key if you have an \
+                          archive, and start again to fetch the rest from other holders";
 
 /// The contents of private records cannot be read or written.
 #[derive(Debug, Error)]
@@ -158,6 +167,8 @@ pub struct Vault {
     passed: Mutex<PassedChecks>,
     pub books: books::BookStore,
     db: DB,
+    /// Locked during each write, so that a number is noted only once its write is synced.
+    writing: Mutex<()>,
     keys: Keyring,
     network: Hash,
     limits: Limits,
@@ -241,16 +252,18 @@ impl Vault {
         let path = data_dir.join(DIRECTORY);
         let attachments = data_dir.join(ATTACHMENTS);
         let failed = |reason: String| VaultError { path: path.clone(), reason };
-        let keys = open_keys(&key_file)
-            .and_then(Keyring::new)
-            .map_err(|error| failed(format!("its keys: {error}")))?;
+        let of_keys = |error: io::Error| failed(format!("its keys: {error}"));
+        let (key_path, keys) = open_keys(&key_file).map_err(of_keys)?;
+        let noted = keys.noted().map_err(of_keys)?.unwrap_or_default();
+        let keys = Keyring::new(keys).map_err(of_keys)?;
 
         let options = database::options(MAX_OPEN_FILES, CACHE_BYTES);
-        check_list_of_files(&path).map_err(|trouble| match trouble {
-            ManifestError::Io(reason) => failed(reason),
-            ManifestError::Damaged(reason) => failed(format!("damaged: {reason}")),
-        })?;
-        let db = DB::open(&options, &path).map_err(|error| failed(error.to_string()))?;
+        let unfit = |error: StoreError| match error {
+            StoreError::Io(reason) => failed(reason),
+            StoreError::Damaged(reason) => failed(format!("damaged: {reason}. {REPLACE_IT}")),
+        };
+        let accept = |db: &DB| check_not_older(db, noted, &key_path).map_err(failed);
+        let db = rocks::open(&path, &options, Vec::new, unfit, accept)?;
 
         let room = Mutex::new(DiskSpace::new(limits));
         let min_free_bytes = MIN_FREE_BYTES;
@@ -266,6 +279,7 @@ impl Vault {
             passed: Mutex::default(),
             books,
             db,
+            writing: Mutex::default(),
             keys,
             network,
             limits,
@@ -277,7 +291,7 @@ impl Vault {
         };
 
         vault.forget_other_networks()?;
-        vault.take_stock()?;
+        vault.take_stock(&key_path)?;
         Ok(vault)
     }
 
@@ -300,13 +314,8 @@ impl Vault {
 
     /// Destroys the keys that the last run left to be destroyed, and works out the room in use and
     /// the free key slots. The rows decide which slots are free, because the key file may be
-    /// damaged or older than the rows.
-    fn take_stock(&self) -> Result<(), VaultError> {
-        let doomed = self.doomed()?;
-        if !doomed.is_empty() {
-            self.destroy(&doomed)?;
-        }
-
+    /// damaged.
+    fn take_stock(&self, key_file: &Path) -> Result<(), VaultError> {
         let mut room = self.change();
         let mut owned = Vec::new();
         for row in self.rows(ENTRY) {
@@ -325,8 +334,35 @@ impl Vault {
         }
 
         owned.sort_unstable();
+        self.check_has_keys(&owned, key_file)?;
+        let doomed = self.doomed()?;
+        if !doomed.is_empty() {
+            self.destroy(&doomed)?;
+        }
+
+        owned.extend(self.review_damaged(&mut room, &owned)?);
+        owned.sort_unstable();
         room.free = self.keys.free(&owned).map_err(|error| self.failed(error))?;
+        // The key file of an earlier release has no number. The log may have unsynced writes.
+        self.db.flush_wal(true).map_err(|error| self.failed(error))?;
+        self.note_last_write()?;
         self.remove_strange_files()
+    }
+
+    /// Refuses a key file that ends before one of the `owned` places, which are in order. No crash
+    /// leaves that, because a key is on disk before its row.
+    fn check_has_keys(&self, owned: &[Slot], key_file: &Path) -> Result<(), VaultError> {
+        let needed = owned.last().map_or(0, |last| (u64::from(*last) + 1) * KEY_BYTES as u64);
+        if fs::metadata(key_file).map_err(|error| self.failed(error))?.len() >= needed {
+            return Ok(());
+        }
+
+        let file = minidlt_config::typed(key_file);
+        Err(self.failed(format!(
+            "{file} is cut short, or an older copy: it lacks the keys of later records. Put back \
+             the newest copy. If that is lost, run 'truncate --size {needed} {file}' and start \
+             again to fetch those records from other holders"
+        )))
     }
 
     /// Whether the disk has room for `bytes` more, besides the attachments that are arriving and
@@ -595,7 +631,11 @@ impl Vault {
         if !keys.is_empty() {
             self.keys.put(&keys).map_err(|error| self.failed(error))?;
         }
-        self.write(batch, true)?;
+        let mut replaced = Erasure::default();
+        for new in fresh {
+            room.drop_damaged(&new.id, &mut batch, &mut replaced);
+        }
+        self.forget(room, batch, replaced)?;
 
         let epoch = self.keys.epoch();
         fresh
@@ -834,6 +874,10 @@ impl Vault {
             }
         }
 
+        if room.drop_damaged(id, batch, doomed) {
+            doomed.files.push(self.file_of(id));
+        }
+
         [ENTRY, SEALED, WAITING, PROPOSED, HELD, LACKING]
             .iter()
             .for_each(|kind| batch.delete_row(*kind, id));
@@ -866,10 +910,25 @@ impl Vault {
     }
 }
 
+/// Refuses a database that ends before the write that its key file has noted.
+fn check_not_older(db: &DB, noted: u64, key_file: &Path) -> Result<(), String> {
+    let last = db.latest_sequence_number();
+    if last >= noted {
+        return Ok(());
+    }
+
+    Err(format!(
+        "damaged, or an older copy: it ends with write {last}, and its keys have noted write \
+         {noted}. {REPLACE_IT}. If it has the only copy of some records, start with what is left: \
+         keep a copy of all private*, and run 'truncate --size /{KEY_BYTES} {}'",
+        minidlt_config::typed(key_file)
+    ))
+}
+
 /// Opens the key file. Contents and keys are useless without each other. But if either is missing,
 /// the other is not removed: the missing one may only be misplaced, and perhaps no other node has
 /// the records.
-fn open_keys(file: &KeyFile<'_>) -> io::Result<Keys> {
+fn open_keys(file: &KeyFile<'_>) -> io::Result<(PathBuf, Keys)> {
     let data_dir = file.directory;
     fs::create_dir_all(data_dir)?;
     fs::create_dir_all(data_dir.join(ATTACHMENTS))?;
@@ -907,5 +966,5 @@ fn open_keys(file: &KeyFile<'_>) -> io::Result<Keys> {
 
     let keys = Keys::open(&path, file.wrapping())?;
     File::open(data_dir)?.sync_all()?;
-    Ok(keys)
+    Ok((path, keys))
 }

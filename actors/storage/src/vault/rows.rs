@@ -8,6 +8,7 @@
 //! | `q`, id | when it came; only a proposal needs it, and this node has not endorsed it |
 //! | `h`, id | the end of its term, if it has one: it is held |
 //! | `l`, id | the same: it should be held, and must be fetched |
+//! | `b`, id | [`Entry`]: it is lacking, because what is here cannot be decrypted |
 //! | `e`, time (8 bytes), id | nothing; it is forgotten at this time, if one of the rows above still says so |
 //! | `s`, id of the record, organisation | nothing; the organisation became a holder later |
 //! | `u`, id of the record, organisation | nothing; it says so, and may not fetch the content |
@@ -20,7 +21,7 @@
 //! | `arrivals` | how many members had moved to this host when the search began |
 //! | `reached` | the network, and the height and hash of the last block that was searched for private records |
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::PoisonError};
 
 use minidlt_protocol::{
     codec,
@@ -32,7 +33,7 @@ use minidlt_protocol::{
 use rocksdb::{IterateBounds, IteratorMode, PrefixRange, ReadOptions, WriteBatch, WriteOptions};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use super::{Vault, VaultError, keys::Slot};
+use super::{Erasure, Vault, VaultError, keys::Slot};
 
 pub const ENTRY: u8 = b'c';
 pub const SEALED: u8 = b'v';
@@ -40,6 +41,7 @@ pub const WAITING: u8 = b'w';
 pub const PROPOSED: u8 = b'q';
 pub const HELD: u8 = b'h';
 pub const LACKING: u8 = b'l';
+pub const DAMAGED: u8 = b'b';
 pub const EXPIRY: u8 = b'e';
 pub const DOOMED: u8 = b'd';
 pub const WRITTEN_OFF: u8 = b'x';
@@ -237,8 +239,15 @@ impl Vault {
 
     /// Stops waiting for something of a member that has moved away.
     pub fn give_up(&self, id: &ContentId) -> Result<(), VaultError> {
-        let _alone = self.change();
+        let mut room = self.change();
         let mut batch = WriteBatch::default();
+        if room.damaged.contains_key(id) {
+            // No purge would find it without its row among the lacking ones.
+            let mut doomed = Erasure::default();
+            self.doom(&mut room, &mut batch, id, &mut doomed)?;
+            return self.forget(&mut room, batch, doomed);
+        }
+
         batch.delete_row(LACKING, id);
         self.write(batch, false)
     }
@@ -319,6 +328,14 @@ impl Vault {
     pub(super) fn write(&self, batch: WriteBatch, synced: bool) -> Result<(), VaultError> {
         let mut options = WriteOptions::default();
         options.set_sync(synced);
-        self.db.write_opt(batch, &options).map_err(|error| self.failed(error))
+
+        let _alone = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        self.db.write_opt(batch, &options).map_err(|error| self.failed(error))?;
+        if synced { self.note_last_write() } else { Ok(()) }
+    }
+
+    /// Notes the last write in the key file. That write must be on disk.
+    pub(super) fn note_last_write(&self) -> Result<(), VaultError> {
+        self.keys.note(self.db.latest_sequence_number()).map_err(|error| self.failed(error))
     }
 }

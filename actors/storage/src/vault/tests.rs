@@ -4,7 +4,7 @@ use minidlt_protocol::{private::Attachment, transaction::Content};
 use serde_json::json;
 use tempfile::{TempDir, tempdir};
 
-use super::{keys::KEY_BYTES, *};
+use super::*;
 
 const SECRET: &str = "27.18 for the broker";
 const NETWORK: Hash = Hash::ZERO;
@@ -49,6 +49,11 @@ fn is_somewhere(directory: &Path, bytes: &[u8]) -> bool {
             fs::read(path).unwrap().windows(bytes.len()).any(|window| window == bytes)
         }
     })
+}
+
+fn has_keys(directory: &TempDir) -> bool {
+    let file = fs::read(directory.path().join(KEYS_FILE)).unwrap();
+    file.as_chunks::<KEY_BYTES>().0.iter().any(|key| *key != [0; KEY_BYTES])
 }
 
 fn fetched(New { id, by, content, .. }: &New) -> FetchedContent {
@@ -101,7 +106,7 @@ fn vault_keeps_contents_encrypted_until_they_expire() {
     assert_eq!(vault.keep_fetched(&[fetched(&all[1])]).unwrap(), 0, "nobody lacks it");
     assert!(lacking(&vault).is_empty());
     let bytes = fs::metadata(directory.path().join(KEYS_FILE)).unwrap().len();
-    assert_eq!(bytes, 3 * KEY_BYTES as u64, "the place of a destroyed key is used again");
+    assert_eq!(bytes / KEY_BYTES as u64, 3, "the place of a destroyed key is used again");
 }
 
 #[test]
@@ -305,6 +310,109 @@ fn vault_without_its_keys_or_with_damage_fetches_again() {
     assert_eq!(vault.reached().unwrap().0, Height::default(), "so the ledger is searched again");
 }
 
+fn flip(path: &Path, at: usize) {
+    let mut bytes = fs::read(path).unwrap();
+    bytes[at] ^= 1;
+    fs::write(path, bytes).unwrap();
+}
+
+/// A closed vault that holds the contents 1 to `count`, each from a write of its own.
+fn closed_vault(count: u8) -> TempDir {
+    let (directory, vault) = vault();
+    for number in 1..=count {
+        vault.keep(&[new(number, 100)]).unwrap();
+        let events = [held(&new(number, 100), None)];
+        vault.follow(Height::new(number.into()), &Hash::ZERO, &events).unwrap();
+    }
+    directory
+}
+
+fn count_readable(vault: &Vault) -> usize {
+    (1..=9).filter(|number| vault.get(&new(*number, 100).id).unwrap().is_some()).count()
+}
+
+#[test]
+fn vault_that_is_older_than_its_keys_is_refused_until_the_operator_accepts_that() {
+    let directory = closed_vault(9);
+    let keys = directory.path().join(KEYS_FILE);
+    let files = fs::read_dir(directory.path().join(DIRECTORY)).unwrap();
+    let mut paths = files.map(|entry| entry.unwrap().path());
+    let log = paths.find(|path| path.extension().is_some_and(|end| end == "log")).unwrap();
+    let sound = [&log, &keys].map(|path| fs::read(path).unwrap());
+
+    flip(&log, sound[0].len() / 2);
+    let refused = Vault::open(directory.path(), "Org01".parse().unwrap(), NETWORK, LIMITS);
+    let refused = refused.map(drop).unwrap_err().to_string();
+    assert!(refused.contains("an older copy") && refused.contains("--size /32"), "{refused}");
+
+    flip(&log, sound[0].len() / 2);
+    assert!([&log, &keys].map(|path| fs::read(path).unwrap()) == sound, "nothing was changed");
+
+    flip(&log, sound[0].len() / 2);
+    fs::write(&keys, &sound[1][..9 * KEY_BYTES]).unwrap();
+    assert!((1..9).contains(&count_readable(&open(&directory))));
+}
+
+#[test]
+fn key_file_that_is_older_than_the_vault_is_refused_until_the_operator_accepts_that() {
+    let directory = closed_vault(3);
+    let keys = File::options().write(true).open(directory.path().join(KEYS_FILE)).unwrap();
+
+    keys.set_len(2 * KEY_BYTES as u64).unwrap();
+    let refused = Vault::open(directory.path(), "Org01".parse().unwrap(), NETWORK, LIMITS);
+    let refused = refused.map(drop).unwrap_err().to_string();
+    assert!(refused.contains("truncate --size 96 "), "{refused}");
+
+    keys.set_len(96).unwrap();
+    let vault = open(&directory);
+    assert_eq!((count_readable(&vault), lacking(&vault).len()), (2, 1));
+}
+
+#[test]
+fn vault_opens_with_an_earlier_note_or_without_a_valid_one() {
+    let directory = closed_vault(1);
+    let path = directory.path().join(KEYS_FILE);
+    let noted = || Keys::open(&path, wrapping::Wrapping::default()).unwrap().noted().unwrap();
+    let earlier = fs::read(&path).unwrap();
+    open(&directory).follow(Height::new(2), &Hash::ZERO, &[held(&new(2, 100), None)]).unwrap();
+    let last = noted();
+
+    // After a crash between the two writes, from an earlier release, and with a flipped bit.
+    let mut flipped = earlier.clone();
+    flipped[KEY_BYTES] ^= 1;
+    for keys in [&earlier[..], &earlier[..KEY_BYTES], &flipped[..]] {
+        fs::write(&path, keys).unwrap();
+        assert!(noted() < last);
+        assert_eq!(count_readable(&open(&directory)), 1);
+        assert_eq!(noted(), last);
+    }
+}
+
+#[test]
+fn damaged_content_stays_until_it_is_replaced_or_purged() {
+    let directory = closed_vault(3);
+    let keys = directory.path().join(KEYS_FILE);
+    let flip_all = || (0..3).for_each(|slot| flip(&keys, slot * KEY_BYTES));
+
+    flip_all();
+    assert_eq!(count_readable(&open(&directory)), 0);
+    assert_eq!(lacking(&open(&directory)).len(), 3);
+    flip_all();
+    let vault = open(&directory);
+    assert_eq!((count_readable(&vault), lacking(&vault)), (3, vec![]));
+    drop(vault);
+
+    flip_all();
+    let vault = open(&directory);
+    assert_eq!(count_readable(&vault), 0);
+    assert_eq!(vault.keep_fetched(&[fetched(&new(1, 100))]).unwrap(), 1);
+    let purge = Event::Purged(new(2, 100).id.record);
+    vault.follow(Height::new(4), &Hash::ZERO, &[purge]).unwrap();
+    vault.give_up(&new(3, 100).id).unwrap();
+    assert_eq!([0, 1, 2].map(|slot| vault.keys.get(slot).unwrap()), [None; 3]);
+    assert_eq!(count_readable(&vault), 1);
+}
+
 /// RocksDB would read such a list of files for ever.
 #[test]
 fn vault_with_a_record_of_another_kind_in_its_manifest_is_refused() {
@@ -449,10 +557,7 @@ fn attachment_lives_and_ends_with_its_record() {
     assert!(lacking(&vault).is_empty());
     vault.follow(Height::new(2), &Hash::ZERO, &[Event::Purged(late.id.record)]).unwrap();
     assert_eq!((read(&vault, &late), files(&directory)), (None, 0));
-    assert!(
-        vault.keys.free(&[]).is_ok()
-            && fs::read(directory.path().join(KEYS_FILE)).unwrap().iter().all(|b| *b == 0)
-    );
+    assert!(!has_keys(&directory));
 }
 
 #[test]
@@ -485,13 +590,24 @@ fn attachment_that_is_cut_off_or_changed_leaves_nothing() {
     vault.follow(Height::new(1), &Hash::ZERO, &[held(&one, None)]).unwrap();
     let path =
         fs::read_dir(directory.path().join(ATTACHMENTS)).unwrap().next().unwrap().unwrap().path();
-    let mut sealed = fs::read(&path).unwrap();
-    sealed[3] ^= 1;
-    fs::write(&path, sealed).unwrap();
+    flip(&path, 3);
     assert_eq!(read(&vault, &one), None);
-    assert_eq!((lacking(&vault), files(&directory)), (vec![one.id.record], 0));
+    assert_eq!(lacking(&vault), [one.id.record]);
+
+    // Until then, the intact file brings it back.
+    drop(vault);
+    drop(open(&directory));
+    flip(&path, 3);
+    let vault = Arc::new(open(&directory));
+    assert_eq!((read(&vault, &one).as_ref(), lacking(&vault)), (Some(&file), vec![]));
+
+    flip(&path, 3);
+    assert_eq!(read(&vault, &one), None);
     receive(&vault, &one, &file).unwrap();
-    assert_eq!(read(&vault, &one), Some(file));
+    assert_eq!((read(&vault, &one), files(&directory)), (Some(file), 1));
+
+    vault.follow(Height::new(2), &Hash::ZERO, &[Event::Purged(one.id.record)]).unwrap();
+    assert!(!has_keys(&directory), "the key of the damaged file is gone, too");
 }
 
 #[test]

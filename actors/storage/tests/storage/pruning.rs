@@ -183,7 +183,8 @@ fn prune(reader: &Reader, to: u64) {
 type StoredPair = (Box<[u8]>, Box<[u8]>);
 
 fn rows(directory: &Path, family: &str) -> Vec<StoredPair> {
-    let options = Options::default();
+    let mut options = Options::default();
+    options.set_track_and_verify_wals_in_manifest(true);
     // A compaction in the open ledger may remove a file meanwhile. Once it is open here, that does
     // no harm.
     let open =

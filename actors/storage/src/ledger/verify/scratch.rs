@@ -31,9 +31,10 @@ use rocksdb::{
 use tempfile::TempDir;
 
 use super::{
-    super::{ManifestError, check_list_of_files, database::Database, table_options},
+    super::{database::Database, table_options},
     Options, ScratchSpace, VerifyError,
 };
+use crate::rocks::{self, StoreError};
 
 const DIRECTORY: &str = "verified-state";
 /// The table file while it is written.
@@ -206,12 +207,6 @@ impl RecordReader for Scratch {
 impl Disk {
     fn open(space: &ScratchSpace) -> Result<Self, VerifyError> {
         let (path, _temporary) = space.directory(DIRECTORY)?;
-        check_list_of_files(&path).map_err(|trouble| match trouble {
-            ManifestError::Io(reason) => VerifyError::scratch(&path, reason),
-            ManifestError::Damaged(reason) => {
-                VerifyError::checkpoint(&path, format_args!("damaged: {reason}"))
-            }
-        })?;
         let mut options = rocksdb::Options::default();
         let mut table = table_options(&Cache::new_lru_cache(CACHE_BYTES));
         table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
@@ -221,7 +216,10 @@ impl Disk {
         options.set_keep_log_file_num(1);
         // Most of it is hashes.
         options.set_compression_type(DBCompressionType::None);
-        let db = DB::open(&options, &path).map_err(|error| failed(&path, &error))?;
+        let db = rocks::open_derived(&path, &options).map_err(|error| match error {
+            StoreError::Io(reason) => VerifyError::scratch(&path, reason),
+            damage @ StoreError::Damaged(_) => VerifyError::checkpoint(&path, damage),
+        })?;
         Ok(Self { db, options, path, failure: OnceLock::new(), _temporary })
     }
 

@@ -28,7 +28,7 @@ use super::{
     segment::{Entries, Segment, damaged, frame, split},
 };
 use crate::{
-    ledger::{ManifestError, check_list_of_files},
+    rocks::{self, StoreError},
     vault::{
         database,
         keys::{Keys, Slot},
@@ -97,14 +97,13 @@ impl Weighter<Slot, Arc<Entries>> for Memory {
 
 impl Store {
     pub fn open(path: &Path, keys: Keys) -> io::Result<Self> {
-        check_list_of_files(path).map_err(|error| match error {
-            ManifestError::Io(reason) => io::Error::other(reason),
-            ManifestError::Damaged(reason) => damaged(&reason),
-        })?;
         let mut options = database::options(MAX_OPEN_FILES, BLOCK_CACHE_BYTES);
         options.set_compression_type(DBCompressionType::None);
         options.set_merge_operator_associative("append", append);
-        let db = DB::open(&options, path).map_err(failed)?;
+        let db = rocks::open_derived(path, &options).map_err(|error| match error {
+            StoreError::Io(reason) => io::Error::other(reason),
+            StoreError::Damaged(reason) => damaged(&reason),
+        })?;
         let mut segments = Segments::new();
         let mut owned = Vec::new();
         for row in db.iterator(IteratorMode::From(&[START], Direction::Forward)) {

@@ -161,14 +161,10 @@ impl From<ConfigError> for Failure {
     }
 }
 
-/// The operator has to correct what stops a node from starting, except an address that the machine
-/// may get later.
+/// A service manager starts a node again after exit code 1, and not after 2.
 impl From<StartError> for Failure {
     fn from(error: StartError) -> Self {
-        match error {
-            StartError::NoAddress { .. } => Self::failed(error),
-            _ => Self::usage(error),
-        }
+        if error.is_temporary() { Self::failed(error) } else { Self::usage(error) }
     }
 }
 

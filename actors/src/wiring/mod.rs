@@ -96,6 +96,9 @@ pub enum StartError {
     Mailbox(#[from] actix::MailboxError),
 }
 
+/// How the C library words `ENOSPC` and `EDQUOT`.
+const DISK_FULL: [&str; 2] = ["No space left on device", "Disk quota exceeded"];
+
 impl StartError {
     /// Why the node cannot listen at the address in this setting.
     pub fn port(key: &'static str, address: SocketAddr, reason: io::Error) -> Self {
@@ -103,6 +106,15 @@ impl StartError {
             io::ErrorKind::AddrNotAvailable => Self::NoAddress { key, address },
             _ => Self::Port { key, address, reason },
         }
+    }
+
+    /// Whether a later start may succeed without a change to the node's files or settings.
+    pub fn is_temporary(&self) -> bool {
+        // RocksDB reports an error of the system only as text.
+        let text = self.to_string();
+        let is_disk_full = DISK_FULL.iter().any(|cause| text.contains(cause));
+
+        is_disk_full || matches!(self, Self::NoAddress { .. })
     }
 }
 

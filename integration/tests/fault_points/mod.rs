@@ -5,7 +5,7 @@
 //! | fault at the change | behaviour of the node |
 //! |---|---|
 //! | the process is killed, also with a torn write or the loss of all data that was not synced | starts again normally |
-//! | I/O error during the start | reports the reason in one line, exit code 2 |
+//! | I/O error during the start | reports the reason in one line, exit code 2, or 1 if the disk is full |
 //! | I/O error in a log on which promises depend | reports the reason in one line, exit code 1 |
 //! | other I/O error | as above, or continues: in the index, in RocksDB's text log, at the last flush, when a file is removed |
 //!
@@ -234,7 +234,8 @@ fn end(
     match code {
         // No exit code means that a signal ended the process. `stop_node` returns -1 for that.
         None | Some(-1) if fault.kills() => End::Killed,
-        Some(2) if !fault.kills() => {
+        Some(code @ (1 | 2)) if !fault.kills() && lines("stopping: ") == 0 => {
+            assert_eq!(code == 1, fault == Fault::Full, "only a full disk is tried again: {place}");
             assert_eq!(
                 (lines("minidlt: "), lines("serves its API")),
                 (1, 0),
@@ -259,6 +260,25 @@ fn verified(cluster: &Cluster, node: usize) -> usize {
     let words: Vec<&str> = said.split_whitespace().collect();
     assert!(matches!(words[..], ["ok:", _, "blocks,", _, "transactions,", "head", _]), "{said}");
     words[3].parse().expect("a number")
+}
+
+#[test]
+#[ignore = "full"]
+fn node_on_a_full_disk_is_started_again_once_there_is_room() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let mut disk = match Disk::under(&cluster.node(0).join("data")) {
+        Ok(disk) => disk,
+        Err(why) => return not_run("a full disk at the start", &why),
+    };
+
+    for file in ["ledger/MANIFEST", "index/MANIFEST", "private/MANIFEST"] {
+        disk.only = Some(["write", file]);
+        let output =
+            disk.program(Some((1, Fault::Full))).arg("start").arg(cluster.node(0)).output();
+        let output = output.expect("it runs");
+        assert_eq!(output.status.code(), Some(1), "{file}: {output:?}");
+    }
+    cluster.start_all();
 }
 
 #[test]

@@ -26,8 +26,8 @@ use crate::{build_kind, console, failure::Failure, flags::settings::NodeFlags, l
 /// reloads the certificate.
 ///
 /// Exits with 0 after Ctrl-C or SIGTERM. Exits with 1 if a later attempt may succeed, because the
-/// listen address is not available or the certificate is not yet valid. Exits with 2 on any other
-/// startup error.
+/// disk is full, the listen address is not available or the certificate is not yet valid. Exits
+/// with 2 on any other startup error.
 #[derive(Debug, Args)]
 pub struct Start {
     /// The node directory, such as network/node0

@@ -241,6 +241,12 @@ fn mirror_has_private_balances_only_where_it_has_all_movements() {
         site.query(to, "update ledger_private_postings set amount = '9' where account = 'Org02'");
         mirror("trader", to, &["--verify"], 1, "differs in amount");
         mirror("trader", to, &["--once", "--redo-from", "0"], 0, "has all blocks");
+
+        let first = "(select id from ledger_extracts order by height limit 1)";
+        site.query(to, &format!("delete from ledger_private_postings where extract_id in {first}"));
+        site.query(to, &format!("delete from ledger_private_extracts where id in {first}"));
+        mirror("trader", to, &["--verify"], 1, "ledger_private_extracts, id ");
+        mirror("trader", to, &["--once", "--redo-from", "0"], 0, "has all blocks");
     }
     site.both_give(movements, after_purge);
     let long = "10.000000000000000001";

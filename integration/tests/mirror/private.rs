@@ -241,6 +241,33 @@ fn mirror_check_tells_a_deleted_private_record_from_one_that_is_not_fetched_yet(
 
 #[test]
 #[ignore = "full"]
+fn repair_replaces_a_private_record_only_once_a_node_has_sent_it() {
+    let mut site = with_memos();
+    let select = "select content ->> 'text' from ledger_private";
+    for to in [POSTGRES, SQLITE] {
+        site.mirror(to, "--once --private", 0, "has all blocks");
+        site.query(to, "update ledger_private set content = '{}'");
+        site.query(to, "insert into ledger_private (id, content) values ('stray', '{}')");
+        site.mirror(to, "--verify --private", 1, "--private --redo-from");
+        let said = site.mirror(to, "--once --private --redo-from 1", 2, "no block names");
+        assert_eq!(site.query(to, "select count(*) from ledger_private"), "2");
+
+        site.query(to, said.split_once("again: ").unwrap().1);
+        site.mirror(to, "--once --private --redo-from 1", 0, "has all blocks");
+    }
+    site.both_give(select, "private");
+
+    assert_eq!(site.cluster.stop_node(0), 0);
+    site.cluster.lose_private_records(0);
+    site.cluster.start_all();
+    for to in [POSTGRES, SQLITE] {
+        site.mirror(to, "--once --private --complete --redo-from 0", 0, "has all blocks");
+    }
+    site.both_give(select, "private");
+}
+
+#[test]
+#[ignore = "full"]
 fn mirror_hides_a_restored_file_with_private_records() {
     let site = with_memos();
     let file = site.cluster.directory.path().join(SQLITE);

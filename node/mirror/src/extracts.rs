@@ -45,6 +45,8 @@ pub struct Extracts {
     read: BTreeSet<String>,
     /// The latest replacement of each restated extract.
     replacements: BTreeMap<(Accounts, Hash), ContentId>,
+    /// The copy's movements already follow the restatements up to this block.
+    pub restated_up_to: Height,
 }
 
 impl Extracts {
@@ -54,6 +56,7 @@ impl Extracts {
             partial: BTreeSet::new(),
             read: BTreeSet::new(),
             replacements: BTreeMap::new(),
+            restated_up_to: Height::GENESIS,
         };
         let all = database
             .query("select distinct book, organisation, keeper, readers from ledger_extracts")
@@ -64,20 +67,21 @@ impl Extracts {
     }
 
     /// Records the replacements of all restatements from this block on. Returns the restated
-    /// accounts.
+    /// accounts, each with the block of its last restatement.
     async fn read_restatements(
         &mut self,
         database: &Database,
         height: u64,
-    ) -> Result<BTreeSet<Accounts>, MirrorError> {
+    ) -> Result<BTreeMap<Accounts, Height>, MirrorError> {
         let select = format!(
-            "select t.id, e.keeper, cast(t.details as text) from ledger_extracts e cross join ledger_transactions t
+            "select t.id, e.keeper, cast(t.details as text), e.height
+             from ledger_extracts e cross join ledger_transactions t
              where e.height >= {height} and e.root = '{}' and t.height = e.height and t.position = e.position
              order by e.height, e.position",
             Hash::ZERO
         );
 
-        let mut restated = BTreeSet::new();
+        let mut restated = BTreeMap::new();
         for row in &database.query(&select).await? {
             let Ok(Operation::Decide(decision)) = serde_json::from_value(database.cell(row, 2)?)
             else {
@@ -93,7 +97,7 @@ impl Extracts {
                 self.replacements
                     .insert((accounts.clone(), lost), ContentId { record, root: private.root });
             }
-            restated.insert(accounts);
+            restated.insert(accounts, Height::new(database.cell(row, 3)?));
         }
         Ok(restated)
     }
@@ -111,9 +115,12 @@ impl Extracts {
             return Ok(false);
         };
 
-        for (book, organisation) in
-            self.read_restatements(database, database.cell(first, 0)?).await?
-        {
+        let restated = self.read_restatements(database, database.cell(first, 0)?).await?;
+        for ((book, organisation), height) in restated {
+            if height <= self.restated_up_to {
+                continue;
+            }
+
             let [book, organisation] = [book, organisation].map(|name| literal(name.as_str()));
             delete(database, &format!("e.book = {book} and e.organisation = {organisation}"))
                 .await?;
@@ -238,6 +245,14 @@ async fn delete(database: &Database, condition: &str) -> Result<(), MirrorError>
     let extracts = format!("(select e.id from ledger_extracts e where {condition})");
     for (table, id) in [(PRIVATE_POSTINGS, "extract_id"), (PRIVATE_EXTRACTS, "id")] {
         database.delete(&format!("delete from {} where {id} in {extracts}", table.name)).await?;
+    }
+    Ok(())
+}
+
+/// Deletes the copy of one extract, within the transaction that replaces it.
+pub async fn delete_one(database: &Database, extract: &Hash) -> Result<(), MirrorError> {
+    for (table, id) in [(PRIVATE_POSTINGS, "extract_id"), (PRIVATE_EXTRACTS, "id")] {
+        database.delete(&format!("delete from {} where {id} = '{extract}'", table.name)).await?;
     }
     Ok(())
 }

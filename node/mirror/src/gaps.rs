@@ -89,16 +89,16 @@ pub async fn add_records(database: &Database, own: &Name, from: u64) -> Result<(
     database.execute(&insert_record_gaps(&records, from)).await
 }
 
-/// The SQL condition that the copy admits to lacking the commitment `c`. It is always true where
-/// the gaps cannot be read, as at some subscribers and standbys.
-pub async fn is_listed(database: &Database) -> Result<String, MirrorError> {
+/// The SQL condition that the copy admits to lacking the content with this `id`. It is always true
+/// where the gaps cannot be read, as at some subscribers and standbys.
+pub async fn is_listed(database: &Database, id: &str) -> Result<String, MirrorError> {
     let may_be_unlogged = source(database).await? != GAPS;
     let is_hidden =
         may_be_unlogged && !database.query("select 1 where pg_is_in_recovery()").await?.is_empty();
     if is_hidden || !database.has(GAPS).await? {
         return Ok("true".into());
     }
-    Ok(format!("exists (select 1 from {GAPS} g where g.id = c.id)"))
+    Ok(format!("exists (select 1 from {GAPS} g where g.id = {id})"))
 }
 
 /// The SQL condition that a gap stands for a restatement, whose row has a root of zeros.
@@ -205,7 +205,7 @@ pub async fn note_write_offs(database: &Database, session: &Session) -> Result<(
     Ok(())
 }
 
-fn is_among(ids: &[Hash]) -> String {
+pub fn is_among(ids: &[Hash]) -> String {
     format!("id in ('{}')", ids.iter().map(Hash::to_string).collect::<Vec<_>>().join("', '"))
 }
 

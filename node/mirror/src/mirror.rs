@@ -20,7 +20,7 @@ use crate::{
     feed::{Delivery, Feed, FeedEvent},
     holding::PrivateStorage,
     layout::{self, CHAIN},
-    private::Contents,
+    private::{Contents, check_organisation},
     query::LocalCopy,
     registry,
     views::Views,
@@ -50,6 +50,8 @@ pub struct Mirror {
     target: Target,
     private: Option<PrivateStorage>,
     redo_from: Option<Height>,
+    /// The last block of the copy before a repair, until all private contents were asked for again.
+    repair: Option<Height>,
     writer: Option<Writer>,
     next_try: Instant,
     coverage: Coverage,
@@ -74,10 +76,20 @@ impl Mirror {
     pub fn new(session: Session, target: Target, private: Option<PrivateStorage>) -> Self {
         let next_try = Instant::now();
         let coverage = Coverage::default();
-        Self { session, target, private, redo_from: None, writer: None, next_try, coverage }
+        Self {
+            session,
+            target,
+            private,
+            redo_from: None,
+            repair: None,
+            writer: None,
+            next_try,
+            coverage,
+        }
     }
 
     /// Makes the next [`Self::advance`] delete the rows from this block on, and copy them again.
+    /// Private contents stay until a node has sent them again.
     pub fn redo_from(&mut self, height: Height) {
         self.redo_from = Some(height);
         self.writer = None;
@@ -101,6 +113,9 @@ impl Mirror {
         };
 
         let advanced = writer.advance(&self.session, &mut self.coverage, progress).await;
+        if !writer.contents.as_ref().is_some_and(Contents::is_repairing) {
+            self.repair = None;
+        }
         match advanced {
             Err(MirrorError::Database { .. }) => self.next_try = Instant::now() + PAUSE,
             _ => self.writer = Some(writer),
@@ -147,6 +162,9 @@ impl Mirror {
         // Delete expired records now, so that they go even if a later step fails on every attempt.
         if let Some(contents) = &mut contents {
             contents.expire(&database).await?;
+            if let Some(last) = self.repair {
+                contents.repair(last);
+            }
         }
 
         let after = match layout::position(&database).await? {
@@ -168,13 +186,20 @@ impl Mirror {
     async fn delete_blocks_to_redo(&mut self, database: &Database) -> Result<(), MirrorError> {
         if let Some(height) = self.redo_from {
             self.session.first_answering().await?;
+            // Once the blocks are gone, nothing shows whose records the copy has.
+            if database.has(layout::PRIVATE.name).await? {
+                check_organisation(database, &self.session.user.identity.organisation).await?;
+            }
+
+            let last = database.value("select max(height) from ledger_blocks").await?;
             layout::delete_from(database, height).await?;
+            self.repair = Some(Height::new(last.unwrap_or_default()));
             self.redo_from = None;
         }
 
         if let Some(height) = layout::fourth::first_block_beyond_layout(database).await? {
             self.session.first_answering().await?;
-            layout::delete_blocks_from(database, height).await?;
+            layout::delete_with_movements(database, height).await?;
             self.session.notices.note(format_args!(
                 "the blocks from {height} on are copied again, once: an earlier release wrote them \
                  without knowing their rules"

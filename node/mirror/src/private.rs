@@ -29,8 +29,8 @@ use crate::{
     gaps,
     holding::{Holding, PAGE, PrivateStorage},
     layout::{
-        EXTRACTS, GAPS, HOLDERS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP,
-        PRIVATE_LINKS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES,
+        COMMITMENTS, EXTRACTS, GAPS, HOLDERS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS,
+        PRIVATE_KEYS_STEP, PRIVATE_LINKS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES,
     },
     private_keys::{KeyedType, RecordVersions, TYPE_COLUMNS, backfill},
     purges::{self, is_held},
@@ -78,6 +78,8 @@ pub struct Contents {
     partial_books: Vec<Name>,
     /// Whether deleted rows may still be readable in the database's files.
     has_remains: bool,
+    /// Whether it may have contents that the chain does not name, such as those of a replaced one.
+    may_have_strays: bool,
 }
 
 /// The progress in requesting the missing contents of one kind: records or extracts.
@@ -92,6 +94,8 @@ struct Search {
     pause: Duration,
     /// The number of contents that were still missing after the last complete pass.
     lacking: u64,
+    /// Whether this pass also requests the contents that the copy has.
+    replaces: bool,
 }
 
 impl Search {
@@ -102,6 +106,7 @@ impl Search {
             lack: None,
             pause: FIRST_PAUSE,
             lacking: 0,
+            replaces: false,
         }
     }
 
@@ -144,6 +149,7 @@ impl Search {
             self.pause = FIRST_PAUSE;
         }
         self.due = None;
+        self.replaces = false;
         self.lacking = lacking;
         (lacking > before).then_some(lacking)
     }
@@ -151,7 +157,7 @@ impl Search {
 
 /// Refuses a copy with another organisation's private records, because which of them are purged or
 /// missing depends on the organisation. A sample of the records shows it.
-async fn check_organisation(database: &Database, own: &Name) -> Result<(), MirrorError> {
+pub async fn check_organisation(database: &Database, own: &Name) -> Result<(), MirrorError> {
     let select = format!(
         "select 1 from (select id from ledger_private limit {PAGE}) p
          join ledger_commitments c on c.id = p.id
@@ -165,6 +171,32 @@ async fn check_organisation(database: &Database, own: &Name) -> Result<(), Mirro
     Err(database.fault(Fault::Unfit(format!(
         "it has private records that {own} does not hold; use a user of the organisation that \
          copied them, or name another database, schema or file"
+    ))))
+}
+
+/// Refuses a copy with contents that no block names. They may be the last copies of what the chain
+/// has lost, and their movements would falsify balances. The copy must have all blocks.
+async fn check_no_strays(database: &Database) -> Result<(), MirrorError> {
+    let mut deletions = Vec::new();
+    for (table, id, names) in [
+        (PRIVATE, "id", COMMITMENTS),
+        (PRIVATE_POSTINGS, "extract_id", EXTRACTS),
+        (PRIVATE_EXTRACTS, "id", EXTRACTS),
+    ] {
+        let table = table.name;
+        let strays = format!("select {id} from {table} except select id from {}", names.name);
+        if !database.query(&format!("{strays} limit 1")).await?.is_empty() {
+            deletions.push(format!("delete from {table} where {id} in ({strays});"));
+        }
+    }
+
+    if deletions.is_empty() {
+        return Ok(());
+    }
+    Err(database.fault(Fault::Unfit(format!(
+        "it has private contents that no block names, and perhaps their last copies; save what you \
+         need, run this SQL, and start the same command again: {}",
+        deletions.join(" ")
     ))))
 }
 
@@ -237,7 +269,20 @@ impl Contents {
             refutations_at: None,
             partial_books: Vec::new(),
             has_remains: true,
+            may_have_strays: keeping == PrivateStorage::Database,
         }))
+    }
+
+    /// Asks for all contents again, and replaces each one that arrives. `last` is the block up to
+    /// which they were copied.
+    pub fn repair(&mut self, last: Height) {
+        self.records.replaces = self.fetches;
+        self.movements.replaces = self.fetches;
+        self.extracts.restated_up_to = last;
+    }
+
+    pub fn is_repairing(&self) -> bool {
+        self.records.replaces || self.movements.replaces
     }
 
     pub fn keeping(&self) -> PrivateStorage {
@@ -354,7 +399,8 @@ impl Contents {
     ) -> Result<(), MirrorError> {
         let mut from = rows.first().map_or(Ok(0), |first| database.cell(first, 0))?;
         if self.extracts.restate(database, rows).await? {
-            self.movements = Search::new(self.fetches);
+            self.movements =
+                Search { replaces: self.movements.replaces, ..Search::new(self.fetches) };
             self.stalled.clear();
             self.is_backfilling = true;
             from = 0;
@@ -391,6 +437,11 @@ impl Contents {
         session: &Session,
         progress: &mut dyn Progress,
     ) -> Result<(), MirrorError> {
+        if self.may_have_strays {
+            check_no_strays(database).await?;
+            self.may_have_strays = false;
+        }
+
         self.needs_write_offs |= self.records.retry();
         if self.movements.retry() {
             self.stalled.clear();
@@ -422,16 +473,24 @@ impl Contents {
         session: &Session,
     ) -> Result<(), MirrorError> {
         let missing = "not exists (select 1 from ledger_private p where p.id = c.id)";
-        let page = holdings(database, session, self.records.asked, missing).await?;
+        let wanted = if self.records.replaces { "true" } else { missing };
+        let page = holdings(database, session, self.records.asked, wanted).await?;
         let (rows, failure) = rows(session, &page).await;
+        let fetched: Vec<_> = rows.keys().copied().collect();
 
         database.begin().await?;
+        let mut stored = BTreeSet::new();
+        if self.records.replaces {
+            stored = stored_of(database, PRIVATE, &page).await?;
+            self.delete(database, &gaps::is_among(&fetched)).await?;
+        }
         database.insert(PRIVATE, &rows.values().cloned().collect::<Vec<_>>()).await?;
-        gaps::close(database, &rows.keys().copied().collect::<Vec<_>>()).await?;
+        gaps::close(database, &fetched).await?;
         database.execute("commit").await?;
         failure.map_or(Ok(()), |error| Err(self.records.fail(error)))?;
 
-        let lacks = page.iter().filter(|holding| !rows.contains_key(&holding.id)).count();
+        stored.extend(fetched);
+        let lacks = page.iter().filter(|holding| !stored.contains(&holding.id)).count();
         // Storage in memory serves a query, which reports only the gaps that concern it.
         if let Some(lacking) = self.records.advance(&page, lacks)
             && self.keeping == PrivateStorage::Database
@@ -453,8 +512,13 @@ impl Contents {
         database: &Database,
         session: &Session,
     ) -> Result<(), MirrorError> {
-        let (page, accounts) =
-            self.extracts.page(database, self.movements.asked, &format!("not {IS_COPIED}")).await?;
+        let replaces = self.movements.replaces;
+        let wanted = if replaces { "true".into() } else { format!("not {IS_COPIED}") };
+        let (page, accounts) = self.extracts.page(database, self.movements.asked, &wanted).await?;
+        let mut stored = BTreeSet::new();
+        if replaces {
+            stored = stored_of(database, PRIVATE_EXTRACTS, &page).await?;
+        }
 
         let mut found = BTreeMap::new();
         let mut lacks = 0;
@@ -468,7 +532,8 @@ impl Contents {
                 .fetch(session, (&page, &accounts), &mut found)
                 .await
                 .map_err(|error| self.movements.fail(error))?;
-            if found.len() == page.len() || left == 0 {
+            let is_here = |one: &Holding| found.contains_key(&one.id) || stored.contains(&one.id);
+            if page.iter().all(is_here) || left == 0 {
                 break;
             }
             sleep(EXTRACT_WAITS.1).await;
@@ -487,18 +552,22 @@ impl Contents {
             let rows = match found.get(&holding.id) {
                 _ if self.stalled.contains(&accounts) => None,
                 Some(content) => extracts::rows(database, (holding, &accounts), content).await?,
+                None if stored.contains(&holding.id) => None,
                 None if may_have_marks => {
                     extracts::is_marked(database, holding.place, &accounts).await?.then(Vec::new)
                 }
                 None => None,
             };
             if let Some(rows) = rows {
+                if replaces {
+                    extracts::delete_one(database, &holding.id).await?;
+                }
                 database.insert(PRIVATE_POSTINGS, &rows).await?;
                 database
                     .insert(PRIVATE_EXTRACTS, &[Cells::default().plain(holding.id).row()])
                     .await?;
                 copied.push(holding.id);
-            } else {
+            } else if !stored.contains(&holding.id) {
                 self.stalled.insert(accounts);
                 lacks += 1;
             }
@@ -523,6 +592,17 @@ impl Contents {
         }
         Ok(())
     }
+}
+
+/// The holdings of a page that have a row in this table.
+async fn stored_of(
+    database: &Database,
+    table: Table,
+    page: &[Holding],
+) -> Result<BTreeSet<Hash>, MirrorError> {
+    let ids: Vec<_> = page.iter().map(|holding| holding.id).collect();
+    let select = format!("select id from {} where {}", table.name, gaps::is_among(&ids));
+    database.query(&select).await?.iter().map(|row| database.cell(row, 0)).collect()
 }
 
 /// Says that a reader's copy lacks the other accounts of a book.

@@ -15,17 +15,18 @@ use crate::{
     extracts::{self, Extracts},
     feed::{Delivery, Feed, FeedEvent},
     gaps,
-    layout::{self, BLOCKS, CHAIN, IS_COPIED, PRIVATE, PRIVATE_POSTINGS},
+    layout::{self, BLOCKS, CHAIN, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_POSTINGS},
     private::{holdings, rows},
     purges::is_held,
     purges::{KEPT, kept},
-    row::{Place, SqlRow},
+    row::{Place, SqlRow, time_text},
     table::Table,
 };
 
 /// Limit: most differences that are named. Then the check ends.
 const MOST_NAMED: usize = 20;
-/// A private record may be there for so long after its term.
+/// A private record may be there for so long after its term, and an extract may take so long to
+/// arrive.
 const GRACE_MILLIS: u64 = 60_000;
 /// A position after all transactions of a block.
 const END: usize = i32::MAX as usize;
@@ -186,7 +187,7 @@ impl Check<'_> {
 
         // A mirror lists each record as a gap until it has fetched it. Any other must be there.
         let is_excused =
-            if may_hide_rows { "true".into() } else { gaps::is_listed(database).await? };
+            if may_hide_rows { "true".into() } else { gaps::is_listed(database, "c.id").await? };
         let is_expected = format!(
             "(exists (select 1 from ledger_private p where p.id = c.id) or not {is_excused})"
         );
@@ -230,6 +231,8 @@ impl Check<'_> {
         )
         .await?;
 
+        self.removed_extracts(&wanted).await?;
+
         let missing = format!("select count(*) from ({wanted} and not {IS_COPIED}) m");
         self.verdict.unchecked += database.value(&missing).await?.unwrap_or(0);
 
@@ -249,6 +252,26 @@ impl Check<'_> {
                 self.compare(PRIVATE_POSTINGS, rows, &format!("extract_id = '{}'", holding.id))
                     .await?;
             }
+        }
+        Ok(())
+    }
+
+    /// Reports the `wanted` extracts that the copy neither has nor lists as gaps. A running mirror
+    /// asks for a new one before it lists it, and copies those of the same accounts in order.
+    async fn removed_extracts(&mut self, wanted: &str) -> Result<(), MirrorError> {
+        let is_listed = gaps::is_listed(self.database, "e.id").await?;
+        let due = Timestamp::from_millis(self.began.millis().saturating_sub(GRACE_MILLIS));
+        let select = format!(
+            "{wanted} and not {IS_COPIED} and not {is_listed} and (
+                exists (select 1 from ledger_blocks b where b.height = e.height and b.created < {})
+                or exists (select 1 from ledger_extracts later join ledger_private_extracts y on y.id = later.id
+                    where later.book = e.book and later.organisation = e.organisation and later.height > e.height))
+             order by e.height limit {MOST_NAMED}",
+            literal(&time_text(due))
+        );
+
+        for row in self.database.query(&select).await? {
+            self.note(PRIVATE_EXTRACTS, &row, "is missing");
         }
         Ok(())
     }

@@ -202,23 +202,27 @@ pub fn insert_extract_gaps(condition: &str) -> String {
     )
 }
 
-/// Deletes the rows of this block and all later ones, and all private contents. Views and their
-/// columns stay.
+/// Deletes the public rows of this block and all later ones. Views and their columns stay, and so
+/// do private contents, which the nodes may have lost.
 pub async fn delete_from(database: &Database, height: Height) -> Result<(), MirrorError> {
+    database.execute_atomically(&deletion_from(database, height).await?).await
+}
+
+/// The same, but all movements of private books go, too.
+pub async fn delete_with_movements(database: &Database, height: Height) -> Result<(), MirrorError> {
     let mut script = deletion_from(database, height).await?;
-    if database.has(PRIVATE.name).await? {
-        script += "delete from ledger_private;";
+    if database.has(GAPS).await? {
+        script += &insert_extract_gaps(IS_COPIED);
+    }
+    for Table { name, .. } in [PRIVATE_EXTRACTS, PRIVATE_POSTINGS] {
+        if database.has(name).await? {
+            script += &format!("delete from {name};");
+        }
     }
     database.execute_atomically(&script).await
 }
 
-/// The same, but the contents of private records stay.
-pub async fn delete_blocks_from(database: &Database, height: Height) -> Result<(), MirrorError> {
-    database.execute_atomically(&deletion_from(database, height).await?).await
-}
-
-/// The script that deletes the public rows from this block on, and all private rows except the
-/// contents of records.
+/// The script that deletes what follows from this block and later ones.
 async fn deletion_from(database: &Database, height: Height) -> Result<String, MirrorError> {
     let later = match height {
         Height::GENESIS => "true".into(),
@@ -226,13 +230,8 @@ async fn deletion_from(database: &Database, height: Height) -> Result<String, Mi
     };
     let mut script: String =
         CHAIN.iter().map(|table| format!("delete from {} where {later};", table.name)).collect();
-    if database.has(GAPS).await? {
-        script += &insert_extract_gaps(IS_COPIED);
-    }
-    for Table { name, .. } in [PRIVATE_EXTRACTS, PRIVATE_POSTINGS, KEPT] {
-        if database.has(name).await? {
-            script += &format!("delete from {name};");
-        }
+    if database.has(KEPT.name).await? {
+        script += &format!("delete from {};", KEPT.name);
     }
     Ok(script)
 }

@@ -51,7 +51,10 @@ pub struct MirrorCommand {
     /// Compare every row with the ledger instead of writing; exit with 1 if any differs
     #[arg(long, conflicts_with_all = ["once", "redo_from"])]
     verify: bool,
-    /// First delete all private records and all rows from this block onwards; views are kept
+    /// Copy the rows from this block onwards again; views are kept
+    ///
+    /// With --private, each private record and movement is replaced once a node has sent it again.
+    /// Those that the nodes have lost stay.
     #[arg(long, value_name = "HEIGHT", value_parser = clap::value_parser!(u64).range(..1 << 63))]
     redo_from: Option<u64>,
     /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3405
@@ -63,8 +66,8 @@ pub struct MirrorCommand {
 enum MirrorFailure {
     #[error("interrupted by {0} at block {1}; run the same command to resume")]
     Interruption(Signal, Height),
-    #[error("{0} does not match the ledger; stop its mirror, and start it with --redo-from {1}")]
-    Difference(String, Height),
+    #[error("{0} does not match the ledger; stop its mirror, and start it with {1}")]
+    Difference(String, String),
     #[error("the copy lacks {}; see its table ledger_private_gaps", counted(*.0, "private record"))]
     Incomplete(u64),
 }
@@ -142,7 +145,9 @@ impl MirrorCommand {
         let Verdict { height, rows, differences, redo_from, unchecked } = verdict?;
         differences.iter().try_for_each(|difference| writeln!(say::out(), "{difference}"))?;
         if let Some(from) = redo_from {
-            return Err(Failure::failed(MirrorFailure::Difference(target.to_string(), from)));
+            let private = if self.private { "--private " } else { "" };
+            let flags = format!("{private}--redo-from {from}");
+            return Err(Failure::failed(MirrorFailure::Difference(target.to_string(), flags)));
         }
 
         if unchecked > 0 {

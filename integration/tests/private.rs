@@ -50,6 +50,12 @@ fn keys(cluster: &Cluster, node: usize) -> u64 {
     fs::metadata(cluster.node(node).join("data/private.keys")).expect("a file").len()
 }
 
+/// Whether a node's key file has a key that is not destroyed. A shorter note follows the keys.
+fn has_keys(cluster: &Cluster, node: usize) -> bool {
+    let file = fs::read(cluster.node(node).join("data/private.keys")).expect("a file");
+    file.as_chunks::<32>().0.iter().any(|key| *key != [0; 32])
+}
+
 fn file(cluster: &Cluster, name: &str, content: &Value) -> String {
     let path = cluster.directory.path().join(name);
     fs::write(&path, content.to_string()).expect("written");
@@ -303,8 +309,7 @@ fn private_record_is_shared_and_then_destroyed_by_all_its_holders() {
     let (_, said) = minidlt(&cluster, "admin-Org04", &["private", "purge", &id]);
     assert!(said.contains("only organisations that the record names"), "{said}");
 
-    let keys = |node| fs::read(cluster.node(node).join("data/private.keys")).expect("a file");
-    assert!((0..3).all(|node| keys(node).iter().any(|byte| *byte != 0)));
+    assert!((0..3).all(|node| has_keys(&cluster, node)));
     let said = refused(&cluster, "admin", &["private", "purge", &id]);
     assert!(
         said.contains("signatures are missing for the private record: admin of Org03"),
@@ -312,9 +317,7 @@ fn private_record_is_shared_and_then_destroyed_by_all_its_holders() {
     );
     assert!(said.contains("use --propose to collect signatures"), "{said}");
     agree(&cluster, 0, &["private", "purge", &id], "admin", &["admin-Org03"]);
-    until("the keys are destroyed", || {
-        (0..NODES).all(|node| keys(node).iter().all(|byte| *byte == 0))
-    });
+    until("the keys are destroyed", || (0..NODES).all(|node| !has_keys(&cluster, node)));
     let said = refused(&cluster, "trader", &["private", "show", &id]);
     assert!(said.contains("was destroyed by its holders"), "{said}");
 }
@@ -669,12 +672,6 @@ fn removed_organisation_exports_its_private_records_at_its_own_node() {
 
     // The others need no consent of it any more, and cannot reach its copy.
     done(&cluster, "admin", &["private", "purge", &id]);
-    let has_keys = |node| {
-        fs::read(cluster.node(node).join("data/private.keys"))
-            .expect("a file")
-            .iter()
-            .any(|byte| *byte != 0)
-    };
-    until("the keys of the others are destroyed", || !has_keys(0));
-    assert!(has_keys(2), "its node has not heard of it");
+    until("the keys of the others are destroyed", || !has_keys(&cluster, 0));
+    assert!(has_keys(&cluster, 2), "its node has not heard of it");
 }

@@ -84,6 +84,7 @@ fn data_directory_is_useless_without_the_wrapping_key() {
     let plain_keys = || {
         ["private.keys", "private.index/keys"]
             .map(|file| fs::read(network.join("node0/data").join(file)).unwrap())
+            .map(|file| file.as_chunks::<32>().0.concat())
             .concat()
     };
     let mut secrets = plain_keys();

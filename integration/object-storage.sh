@@ -32,10 +32,8 @@ weed server -dir objects -ip 127.0.0.1 -s3 -master.volumeSizeLimitMB 16 >weed.lo
 rclone config create store s3 provider SeaweedFS endpoint http://127.0.0.1:8333 env_auth true >/dev/null
 await "the S3 server answers" rclone mkdir store:ledger 2>/dev/null
 
-openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=archive \
-    -keyout archive.key -out archive.crt 2>/dev/null
 minidlt init --nodes 1 --dir network >/dev/null
-echo 'private: {archive_to: ../../archive.crt}' >>network/node0/config.yaml
+cp network/organisations/Org01/archive.key .
 minidlt start network/node0 2>node.log &
 await "the node answers" minidlt status --as network/users/trader >/dev/null 2>&1
 
@@ -44,7 +42,7 @@ commands="$(marked integration/object-storage.sh)"
 for round in 1 2; do
     echo "{\"memo\": \"confidential $round\"}" >memo.json
     minidlt submit memo.json --private-to Org01 --wait --as network/users/trader
-    minidlt archive backup --private archive.crt --as network/users/trader
+    minidlt archive backup --as network/users/trader
     rm -rf copy
     bash -euc "$commands" 2>&1 | tee said.txt
     grep -q "restored $round private record" said.txt || die "the copy lacks a private record"

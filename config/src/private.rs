@@ -8,6 +8,7 @@ use crate::{
     error::Problem,
     raw::{RawFlag, RawPrivate, RawReaders},
     recipient::Recipient,
+    user::ARCHIVE_CERTIFICATE,
 };
 
 /// How a node shows private records.
@@ -40,7 +41,9 @@ impl RawPrivate {
         let readers = self.readers.check().map_err(|problem| ("private.readers", problem))?;
         let log_reads = self.log_reads.check().map_err(|problem| ("private.log_reads", problem))?;
         let key = "private.archive_to";
-        let archive_to = self.archive_to.map(|text| Recipient::read(&path(key, &text))).transpose();
+        let usual = || Some(path(key, ARCHIVE_CERTIFICATE)).filter(|file| file.exists());
+        let certificate = self.archive_to.map(|text| path(key, &text)).or_else(usual);
+        let archive_to = certificate.as_deref().map(Recipient::read).transpose();
         Ok(PrivateReading {
             readers,
             log_reads,

@@ -182,9 +182,9 @@ pub struct RawPrivate {
     pub readers: RawReaders,
     /// Whether to log who reads which private record.
     pub log_reads: RawFlag,
-    /// The certificate passed to `minidlt archive --private`. Logins, the records of hosted
-    /// members, and the secrets that hide the keys of private records are archived only encrypted
-    /// to it.
+    /// The certificate of your archives; by default `archive.crt` in the node's directory, if it is
+    /// there. Logins, the records of hosted members, and the secrets that hide the keys of private
+    /// records are archived only encrypted to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_to: Option<String>,
     /// A file outside `data_dir` with 64 random hexadecimal digits. It encrypts the keys of private

@@ -29,7 +29,7 @@ use crate::{
 
 /// The name of the user file in the user's directory.
 pub const USER_FILE: &str = "user.yaml";
-/// In the user's directory, this certificate encrypts an archive without being named.
+/// In the directory of a user or a node, this certificate encrypts archives without being named.
 pub const ARCHIVE_CERTIFICATE: &str = "archive.crt";
 /// In the user's directory, this key opens an archive without being named.
 pub const ARCHIVE_KEY: &str = "archive.key";

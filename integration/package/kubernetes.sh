@@ -63,8 +63,7 @@ nodes:
   - {organisation: Org02, host: ${addresses[node1]}, port: 3401}
 YAML
     minidlt init --network network.yaml --dir network >&2
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=archive \
-        -keyout network/users/trader/archive.key -out network/users/trader/archive.crt 2>/dev/null
+    cp network/organisations/Org01/archive.key network/users/trader
 
     commands="$(marked "integration/package.sh: kubernetes")"
     there sh -euc "$commands"

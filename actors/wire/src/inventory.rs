@@ -58,6 +58,10 @@ pub struct InventoryPage {
     /// What the node is doing, if it is still getting its data back after its start.
     pub recovering: Option<String>,
     pub items: Vec<InventoryItem>,
+    /// On the first page of stored contents: the waiting proposals with a private record that no
+    /// other organisation's node should have, including those of hosted members.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub proposals: Vec<Hash>,
     /// Null on the last page.
     pub next: Option<String>,
 }

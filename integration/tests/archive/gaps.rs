@@ -167,7 +167,7 @@ fn skip_ends_once_the_record_is_saved_and_can_be_repeated() {
     cluster.start_all();
     submit(&cluster, "a", "");
     // The liar has no stream of events, so the blocks are saved first, from the node itself.
-    expect(&cluster, Some("trader"), "archive backup", 0, "has all blocks");
+    expect(&cluster, Some("trader"), "archive backup --public-only", 0, "has all blocks");
     let withhold: fn(&mut [ArchivedContent]) = |contents| contents[0] = ArchivedContent::Missing;
     save_at_liar(&cluster, withhold, " --skip-missing", 0, "is skipped");
     expect(&cluster, Some("trader"), SAVE, 0, "has all blocks");

@@ -28,7 +28,7 @@ fn office(cluster: &Cluster, name: &str) -> PathBuf {
     cluster.directory.path().join(format!("office-{name}"))
 }
 
-/// The command that creates the key, and those that archive and verify.
+/// The command that fetches the key, and those that archive and verify.
 fn backup_commands() -> (String, String) {
     let script = marked(
         "node/docs/operate/archive.md",
@@ -39,10 +39,13 @@ fn backup_commands() -> (String, String) {
     (key.into(), rest.into())
 }
 
-fn open_office(cluster: &Cluster, name: &str) {
+/// `keys` is the directory with the organisation's keys, as seen from the office.
+fn open_office(cluster: &Cluster, name: &str, keys: &str) {
     fs::create_dir(office(cluster, name)).unwrap();
     symlink(cluster.network(), office(cluster, name).join("network")).unwrap();
-    type_in(cluster, &format!("cd office-{name}; {}", backup_commands().0));
+
+    let fetch_key = backup_commands().0.replace("network/organisations/Org01", keys);
+    type_in(cluster, &format!("cd office-{name}; {fetch_key}"));
 }
 
 fn back_up(cluster: &Cluster, name: &str, user: &str) -> String {
@@ -84,11 +87,7 @@ fn network() -> Cluster {
         genesis.record_types = serde_json::from_value(types).unwrap();
     });
     for (node, admin) in ADMINS.iter().enumerate() {
-        open_office(&cluster, admin);
-        cluster.configure(
-            node,
-            &format!("private: {{archive_to: ../../office-{admin}/archive.crt}}\n"),
-        );
+        open_office(&cluster, admin, &format!("network/organisations/Org0{}", node + 1));
     }
     give_logins(&cluster, &["laptop", "stolen"]);
     cluster.start_all();
@@ -192,7 +191,7 @@ fn replace_disk(cluster: &mut Cluster, node: usize) {
             cluster,
             ADMINS[other],
             &format!("note,pid\n{},{}\n", notes.next().unwrap(), cluster.pid(node)),
-            "--format csv",
+            "--format csv --public-only",
         );
         cluster.is_ready(node)
     });
@@ -269,18 +268,12 @@ fn manual_recovery_loses_nothing_with_one_disk_each_in_turn_all_or_a_host() {
 }
 
 fn only_farms_admin_chooses_a_key(cluster: &Cluster) {
-    open_office(cluster, "Farm");
+    open_office(cluster, "Farm", "../Farm");
     back_up(cluster, "Farm", FARM);
     assert!(cluster.log(0).contains("admin-Farm@Farm archives private records to the key "));
 
-    let archive = "archive other --private office-Farm/archive.crt";
-    expect(
-        cluster,
-        "admin",
-        archive,
-        0,
-        &["of hosted members", "the logins of a node are not saved"],
-    );
+    let archive = "archive other --private Farm/archive.crt";
+    expect(cluster, "admin", archive, 1, &["the nodes refuse", "of hosted members"]);
     let verify = "verify other --private-key office-Farm/archive.key";
     super::expect(
         cluster,

@@ -104,6 +104,24 @@ fn rebuild_stops_at_a_private_proposal_and_keeps_the_files_of_a_public_one() {
 
 #[test]
 #[ignore = "full"]
+fn check_of_copies_finds_the_private_proposal_of_a_hosted_member() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let policy = json!({"organisation": "Org01", "role": "admin"});
+    let types = json!({"order": {"schema": {"type": "object"}, "policy": policy}});
+    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).unwrap());
+    cluster.start_all();
+    host_farm(&cluster, "Farm", 0, "");
+    expect(&cluster, ADMIN, "organisation admit Farm/request.json", 0, "");
+    expect(&cluster, ADMIN, "private check-copies", 0, "can be wiped");
+
+    type_in(&cluster, "echo '{\"id\": \"A\"}' > a.json");
+    let propose = "submit a.json --type order --private-to Farm,Org01 --propose";
+    expect(&cluster, Some("../../Farm/users/admin-Farm"), propose, 0, "");
+    expect(&cluster, ADMIN, "private check-copies", 1, "the only copy of 1 private proposal");
+}
+
+#[test]
+#[ignore = "full"]
 fn rebuild_counts_the_archives_copies_for_a_member_that_has_moved_away() {
     let mut cluster = prepared(Cluster::init(2, Mode::Bft));
     cluster.start_all();
@@ -153,8 +171,6 @@ fn host_archives_and_restores_what_it_keeps_for_a_member_that_has_moved_away() {
     host_farm(&cluster, "Farm", 0, "");
     agree(&cluster, 0, &["organisation", "admit", "Farm/request.json"], "admin", &["admin-Org02"]);
     cluster.wait_agreed();
-    let unchecked = "proposals of 1 hosted member were not checked";
-    expect(&cluster, ADMIN, "private check-copies", 0, unchecked);
 
     // Farm holds one record, and gets another by a share.
     type_in(&cluster, "echo '{\"n\": 1}' > a.json");
@@ -175,5 +191,5 @@ fn host_archives_and_restores_what_it_keeps_for_a_member_that_has_moved_away() {
     assert!(!said.contains("moved away"), "{said}");
 
     type_in(&cluster, "rm backup/private/*/records/*");
-    expect(&cluster, ADMIN, check, 0, "lacks 2 private items of members that have moved away");
+    expect(&cluster, ADMIN, check, 1, "it is missing");
 }

@@ -8,6 +8,7 @@ use std::{
 
 use minidlt_integration::{Cluster, Foreground, Mode, free_base_port, program, root, until};
 
+use super::{expect, procedure::give_logins};
 use crate::{
     manual::{marked, type_in},
     monitoring::prometheus::Prometheus,
@@ -57,7 +58,7 @@ fn assert_check_fails(cluster: &Cluster, cause: &str) {
 fn damaged_truncated_or_stale_archive_fails_its_check_and_raises_the_alert() {
     let cluster = network(1);
     submit_private(&cluster, 1, "");
-    let public = "export MINIDLT_AS=network/users/trader; minidlt archive public; \
+    let public = "export MINIDLT_AS=network/users/trader; minidlt archive public --public-only; \
                   minidlt check-archive public 2>&1 || echo exit $?";
     let said = type_in(&cluster, public);
     assert!(
@@ -110,6 +111,33 @@ fn damaged_truncated_or_stale_archive_fails_its_check_and_raises_the_alert() {
     let prometheus = Prometheus::start(cluster.directory.path(), &settings);
     let alert = r#"ALERTS{alertname="MinidltArchiveCheckFailed", alertstate="firing"}"#;
     until("the alert fires", || prometheus.has_data(alert));
+}
+
+#[test]
+#[ignore = "full"]
+fn archive_has_private_records_and_logins_or_fails_unless_they_are_unwanted() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    give_logins(&cluster, &["laptop"]);
+    cluster.start_all();
+    let as_trader = |command: &str, code, part: &str| {
+        expect(&cluster, Some("trader"), command, code, part);
+    };
+    let check = "check-archive backup --private-key network/organisations/Org01/archive.key";
+
+    // Without a certificate, as in a directory of an earlier release.
+    type_in(&cluster, "mv network/users/trader/archive.crt .");
+    as_trader("archive backup", 0, "has all blocks");
+    submit_private(&cluster, 1, "");
+    as_trader("archive backup", 1, "but not your private records");
+    assert!(super::read_all(&cluster.directory.path().join("backup")) > 0);
+    as_trader("archive backup --public-only", 0, "has all blocks");
+
+    type_in(&cluster, "mv archive.crt network/users/trader");
+    as_trader("archive backup", 0, "has all blocks");
+    as_trader(check, 0, "restored 1 private record");
+
+    type_in(&cluster, "rm -r backup/private/*/logins");
+    as_trader(check, 1, "none of the logins of Org01");
 }
 
 #[test]

@@ -19,6 +19,7 @@ fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
         "only one admin",
         "a CA key is on",
         "an admin's key is on",
+        "the key of an archive is on",
         "no recent archive",
         "not encrypted",
         "beside the data",
@@ -29,7 +30,7 @@ fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
         &cluster,
         "minidlt archive ../archive $A
         minidlt user enrol second@Org01 --new users/second --roles admin $A
-        rm organisations/*/ca.key users/*/user.key",
+        rm organisations/*/*.key users/*/user.key",
         0,
         "",
     );

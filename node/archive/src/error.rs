@@ -31,7 +31,7 @@ pub enum ArchiveError {
     )]
     OtherId { path: PathBuf, height: Height, genesis: PathBuf },
     #[error(
-        "{}: it is missing; restore a copy, or run minidlt archive --private to fetch it again",
+        "{}: it is missing; restore a copy, or run minidlt archive to fetch it again",
         .0.display()
     )]
     MissingPrivate(PathBuf),
@@ -45,6 +45,17 @@ pub enum ArchiveError {
          if it is permanently lost, run this once with --skip-missing"
     )]
     NoDocument { name: String, transaction: Hash },
+    #[error(
+        "the blocks are saved, but not your private records, which begin in block {height}; \
+         {remedy}, or leave them out with --public-only"
+    )]
+    PrivateLeftOut { height: Height, remedy: &'static str },
+    #[error(
+        "the rest is saved, but the nodes refuse {0}; archive as a user who may read private \
+         records, to the certificate in the nodes' private.archive_to, or leave all private \
+         records out with --public-only"
+    )]
+    PrivateRefused(String),
     #[error("{}: it certifies blocks that are not on the chain, perhaps discarded by a recovery; \
              remove it", .0.display())]
     OtherCertificates(PathBuf),
@@ -76,10 +87,13 @@ impl ArchiveError {
         Self::Damaged { path: path.into(), what: what.to_string() }
     }
 
-    /// Whether it is a matter of the nodes, which may be over soon.
+    /// Whether later blocks can still be saved.
     pub fn may_pass(&self) -> bool {
         matches!(self, Self::Follow(error) if error.may_pass())
-            || matches!(self, Self::NoDocument { .. })
+            || matches!(
+                self,
+                Self::NoDocument { .. } | Self::PrivateLeftOut { .. } | Self::PrivateRefused(_)
+            )
     }
 }
 

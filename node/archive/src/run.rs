@@ -13,7 +13,16 @@ use minidlt_protocol::{
 };
 use tokio::time::{Instant, sleep_until};
 
-use super::{ArchiveError, Writer, documents::DocumentWriter, private::PrivateWriter};
+use super::{
+    ArchiveError, Writer,
+    documents::DocumentWriter,
+    private::{Omissions, PrivateWriter},
+};
+
+/// What lets a run save private records.
+const NO_CERTIFICATE: &str = "put your organisation's archive.crt into the user's directory, or \
+                              name it with --private (operate/archive.md in the manual creates one)";
+const NO_OWN_NODE: &str = "name a node of your organisation with --node";
 
 /// What an archive has on disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,6 +37,8 @@ pub struct Run {
     follower: Follower,
     documents: DocumentWriter,
     private: Option<PrivateWriter>,
+    /// `None` if the user wants no private records.
+    omissions: Option<Omissions>,
     /// The height of the archive when it was opened.
     began: Height,
     /// How long a block waits for others to share its file.
@@ -45,12 +56,14 @@ impl Run {
         let writer = Writer::open(directory, &session.user.genesis)?;
         let documents = DocumentWriter::open(&writer.archive, session.clone())?;
         let began = writer.saved();
+        let omissions = Some(Omissions::new(session.user.identity.organisation.clone()));
         let follower = Follower::new(session, Some(writer.position()))?;
         Ok(Self {
             writer,
             follower,
             documents,
             private: None,
+            omissions,
             began,
             every,
             due: None,
@@ -71,6 +84,13 @@ impl Run {
         let private =
             PrivateWriter::open(&self.writer.archive.directory, session, recipient, without_lost)?;
         Ok(Self { private: Some(private), ..self })
+    }
+
+    /// Leaves out all private records. Otherwise a run fails, after it has saved the blocks, if the
+    /// organisation has some that it cannot save.
+    pub fn public_only(&mut self) {
+        self.private = None;
+        self.omissions = None;
     }
 
     /// Leaves out the documents that all nodes lack.
@@ -143,10 +163,7 @@ impl Run {
             let unseen = &mut ();
             let progress: &mut dyn Progress =
                 if self.complete_at.is_none() { progress } else { unseen };
-            let private = match &mut self.private {
-                Some(private) => private.save(&mut self.writer.archive, progress).await,
-                None => Ok(()),
-            };
+            let private = self.save_private(progress).await;
             let documents = self.documents.save(progress).await;
             private.and(documents)?;
         }
@@ -155,6 +172,23 @@ impl Run {
         }
         self.complete_at = self.current_at;
         Ok(())
+    }
+
+    async fn save_private(&mut self, progress: &mut dyn Progress) -> Result<(), ArchiveError> {
+        let archive = &mut self.writer.archive;
+        let mut remedy = NO_CERTIFICATE;
+        if let Some(private) = &mut self.private {
+            if private.save(archive, progress).await? {
+                return Ok(());
+            }
+            remedy = NO_OWN_NODE;
+        }
+
+        let Some(omissions) = &mut self.omissions else { return Ok(()) };
+        match omissions.first(archive)? {
+            Some(height) => Err(ArchiveError::PrivateLeftOut { height, remedy }),
+            None => Ok(()),
+        }
     }
 
     /// Writes the blocks that wait.

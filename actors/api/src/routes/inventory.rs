@@ -8,7 +8,7 @@ use minidlt_protocol::{
     custody::VaultNotes as _,
     private::ContentId,
     registry::Role,
-    types::{Identity, Name},
+    types::{Hash, Identity, Name},
 };
 use minidlt_services::{
     messages::sync::Progress, private_records::Sources, recovery::RecoveryStage,
@@ -46,13 +46,14 @@ pub async fn missing(
     let stage = stage(&state).await;
     in_turn(&state.pages, &caller.identity, move || {
         let ids = || Ok(node.api.vault.lacking(after.as_ref(), PAGE_CONTENTS)?);
-        page(&node, stage, ids, |item| {
+        let page = page(&node, stage, ids, |item| {
             item.organisations.retain(|one| only.as_ref().is_none_or(|only| one == only));
             let loss = Loss::new(item.id, item.attachment.then_some(item.leaf));
             let own = only.as_ref().unwrap_or(&node.api.me.organisation);
             item.written_off = node.api.vault.is_accepted(&loss, own, &item.organisations)?;
             Ok(item.kind.is_none() || !item.organisations.is_empty())
-        })
+        })?;
+        encode(&page)
     })
     .await
 }
@@ -74,12 +75,28 @@ pub async fn stored(
     in_turn(&state.pages, &caller.identity, move || {
         let vault = &node.api.vault;
         let ids = || Ok(vault.held(after.as_ref(), PAGE_CONTENTS)?);
-        page(&node, stage, ids, |item| {
+        let mut page = page(&node, stage, ids, |item| {
             Ok(item.kind.is_some()
                 && vault.is_intact(&ContentId { record: item.id, root: item.leaf })?)
-        })
+        })?;
+
+        if after.is_none() {
+            page.proposals = own_proposals(&node);
+        }
+        encode(&page)
     })
     .await
+}
+
+/// The waiting proposals with a private record whose holders are all served by this node.
+fn own_proposals(state: &State) -> Vec<Hash> {
+    let mut proposals = state.api.proposals.inbox.store.now().all();
+    proposals.retain(|proposal| {
+        let records = proposal.transaction().private_records();
+        proposal.waiting().is_some()
+            && records.iter().any(|record| record.holders.iter().all(|one| state.api.serves(one)))
+    });
+    proposals.iter().map(|proposal| proposal.id()).collect()
 }
 
 fn is_own_admin(state: &State, caller: &Identity) -> bool {
@@ -119,7 +136,7 @@ fn page(
     stage: RecoveryStage,
     ids: impl FnOnce() -> Result<Vec<ContentId>, Problem>,
     is_listed: impl Fn(&mut InventoryItem) -> Result<bool, Problem>,
-) -> Result<String, Problem> {
+) -> Result<InventoryPage, Problem> {
     // Read before the ids, so that those are at least as recent.
     let mut page = InventoryPage {
         recovering: (stage != RecoveryStage::Done).then(|| stage.to_string()),
@@ -139,7 +156,7 @@ fn page(
             break;
         }
     }
-    encode(&page)
+    Ok(page)
 }
 
 /// `None` if it is of a block that a restored ledger does not have.

@@ -77,6 +77,14 @@ fn transactions((certified, results): &Entry) -> impl Iterator<Item = CommittedT
     })
 }
 
+/// Whether a member joins in this block, or moves to another host.
+pub fn admits_member(entry: &Entry) -> bool {
+    transactions(entry).any(|transaction| match &transaction.body.operation {
+        Operation::Change(change) => matches!(**change, Change::Join(_)),
+        _ => false,
+    })
+}
+
 /// What later blocks change about the contents of earlier ones: who hosts their holders, and what
 /// is purged. Its memory grows with the purges and shares, not with the records.
 #[derive(Default)]

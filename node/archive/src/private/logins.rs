@@ -32,10 +32,11 @@ pub struct LoginWriter {
 }
 
 impl LoginWriter {
-    /// Asks each node, because only some may have sign-in. Fails if none answers.
+    /// Asks each node, because only some may have sign-in. Fails if one refuses, or none answers.
     pub async fn save(&mut self, fetcher: &Fetcher, nodes: &OwnNodes) -> Result<(), ArchiveError> {
         self.warning = None;
         let mut failures = 0;
+        let mut is_refused = false;
         for node in nodes.nodes.iter().filter(|_| !nodes.is_hosted) {
             let url = node.url().to_string();
             match node.archived_logins(fetcher.recipient.pem(), self.known.get(&url).copied()).await
@@ -55,16 +56,19 @@ impl LoginWriter {
                     self.known.insert(url, name);
                 }
                 Ok(_) => {}
+                Err(error) if error.is(ProblemKind::Forbidden) => is_refused = true,
                 Err(error) => {
-                    failures += usize::from(
-                        !error.is(ProblemKind::Forbidden) && !error.is(ProblemKind::NotReady),
-                    );
+                    failures += usize::from(!error.is(ProblemKind::NotReady));
                     if failures == nodes.nodes.len() {
                         return Err(error.into());
                     }
                     self.warning = Some(format!("the logins of a node are not saved: {error}"));
                 }
             }
+        }
+
+        if is_refused {
+            return Err(ArchiveError::PrivateRefused("the logins".into()));
         }
         Ok(())
     }

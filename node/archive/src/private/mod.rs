@@ -16,16 +16,17 @@ mod inventory;
 mod logins;
 mod merger;
 mod nodes;
+mod omissions;
 mod reader;
 mod writer;
 
-pub(super) use self::writer::PrivateWriter;
 pub use self::{
     comparison::{Comparison, MissingObject},
     inventory::Inventory,
     logins::LoginList,
     reader::PrivateReader,
 };
+pub(super) use self::{omissions::Omissions, writer::PrivateWriter};
 
 /// The first item in a file of records.
 const VERSION: u32 = 1;

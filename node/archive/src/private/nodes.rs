@@ -31,8 +31,8 @@ pub struct OwnNodes {
 }
 
 impl OwnNodes {
-    /// Finds those that have this block. Fails if there are none.
-    pub async fn find(session: &Session, height: Height) -> Result<Self, ClientError> {
+    /// Finds those that have this block. `None` if all nodes belong to other organisations.
+    pub async fn find(session: &Session, height: Height) -> Result<Option<Self>, ClientError> {
         let own = &session.user.identity.organisation;
         let mut found = Self {
             nodes: Vec::new(),
@@ -54,13 +54,9 @@ impl OwnNodes {
             }
         }
         if found.nodes.is_empty() {
-            let advice = format!(
-                "--private: only nodes of {own} can provide private records; specify one with \
-                 --node"
-            );
-            return Err(found.failure.unwrap_or(ClientError::Usage(advice)));
+            return found.failure.map_or(Ok(None), Err);
         }
-        Ok(found)
+        Ok(Some(found))
     }
 
     fn add(&mut self, node: &NodeClient, own: &Name, organisations: Vec<Organisation>) {

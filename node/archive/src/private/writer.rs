@@ -60,7 +60,6 @@ struct Plan {
 /// Blocks of which something is not saved, with the numbers of contents and attachments.
 struct Gap {
     span: Span,
-    /// Only these make the run fail.
     lacking: usize,
     first_lacking: Option<Hash>,
     skipped: usize,
@@ -112,14 +111,17 @@ impl PrivateWriter {
         self.plan.gaps.iter().map(|gap| gap.skipped).sum()
     }
 
-    /// Saves all that the nodes provide, and then fails if something is missing.
+    /// Saves all that the nodes provide, and then fails if something is missing. Returns whether
+    /// there is a node of the organisation to ask.
     pub async fn save(
         &mut self,
         archive: &mut Archive,
         progress: &mut dyn Progress,
-    ) -> Result<(), ArchiveError> {
+    ) -> Result<bool, ArchiveError> {
         archive.list()?;
-        let nodes = OwnNodes::find(&self.session, archive.height()).await?;
+        let Some(nodes) = OwnNodes::find(&self.session, archive.height()).await? else {
+            return Ok(false);
+        };
         let folder = &self.fetcher.folder.0;
         file::make_directory(folder).map_err(ArchiveError::io(folder))?;
         let logins = self.logins.save(&self.fetcher, &nodes).await;
@@ -140,7 +142,7 @@ impl PrivateWriter {
         let pause = if is_retry { began.elapsed() * RETRY_PAUSE_FACTOR } else { Duration::ZERO };
         self.plan.retry_at.get_or_insert(began + pause);
         self.merge(pass.nodes.arrivals)?;
-        self.report(pass.nodes.failure).and(logins)
+        self.report(pass.nodes.failure).and(logins).map(|()| true)
     }
 
     fn merge(&mut self, arrivals: u64) -> Result<(), ArchiveError> {
@@ -274,10 +276,6 @@ impl PrivateWriter {
                 total(|gap| gap.unknown),
                 "that no node has; minidlt verify --private-key tells if older files have them",
             ),
-            (
-                total(|gap| gap.refused),
-                "of hosted members; upgrade your nodes, and set their private.archive_to",
-            ),
         ] {
             warnings.extend((count > 0).then(|| format!("skipped {} {reason}", objects(count))));
         }
@@ -285,6 +283,12 @@ impl PrivateWriter {
             self.session.notices.warn(format_args!("{warning}"));
         }
         self.warnings = warnings;
+
+        let refused = total(|gap| gap.refused);
+        if refused > 0 {
+            let what = format!("{} of hosted members", objects(refused));
+            return Err(ArchiveError::PrivateRefused(what));
+        }
 
         let Some(first) = self.plan.gaps.iter().find_map(|gap| gap.first_lacking) else {
             return Ok(());

@@ -8,7 +8,7 @@ use minidlt_config::{
     generate_key_of,
     network::Network,
     read_key,
-    user::{USER_FILE, UserFile},
+    user::{USER_FILE, UserFile, UserSettings},
 };
 use minidlt_protocol::{
     crypto::{PublicKey, SecretKey},
@@ -18,6 +18,7 @@ use minidlt_protocol::{
 };
 
 use super::{
+    archive_key,
     directory::{StagingDirectory, Stop},
     error::LayoutError,
     files::{CA_FILE, GENESIS_FILE, RECOVERY_KEY_FILE, bundle, genesis_file},
@@ -78,6 +79,7 @@ pub fn lay_out_applicant(
                 &user_file(&UserFile { host: Some(host.clone()), ..file })?,
             )?;
             new_key(&format!("{at}/user.key"))?;
+            archive_key::create(&organisation, ".", [at.clone()], &staging)?;
 
             (Some(host), None)
         }
@@ -116,13 +118,14 @@ pub fn lay_out_applicant(
 pub fn lay_out_node(
     network: &Network,
     ca: &Authority,
-    genesis: &Genesis,
+    admin: &UserSettings,
     dir: &Path,
 ) -> Result<PublicKey, LayoutError> {
     let staging = StagingDirectory::new(dir, Stop::default())?.private_itself();
     let members =
         Members { network, authorities: slice::from_ref(ca), joins: false, staging: &staging };
     let key = members.write_node(&network.nodes[0], ".", GENESIS_FILE)?;
-    staging.public(GENESIS_FILE, &genesis_file(genesis)?)?;
+    staging.public(GENESIS_FILE, &genesis_file(&admin.genesis)?)?;
+    archive_key::inherit(admin, &staging)?;
     staging.publish().map(|()| key)
 }

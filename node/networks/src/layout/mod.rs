@@ -8,10 +8,12 @@
 //! DIR/genesis.yaml  DIR/ca.crt                        public, the same for everybody
 //! DIR/organisations/Org01/{ca.crt,ca.key}             an organisation's CA
 //! DIR/organisations/Farm/recovery.key                 a hosted member has this instead
+//! DIR/organisations/*/{archive.crt,archive.key}       its nodes and users also get the first
 //! DIR/node0/{config.yaml,node.key,tls.crt,tls.key,data/{signer-0.log,signer-1.log}}
 //! DIR/users/admin/{user.yaml,user.key,tls.crt,tls.key,tls.p12}
 //! ```
 
+mod archive_key;
 mod directory;
 mod error;
 mod files;

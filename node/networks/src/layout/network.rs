@@ -7,6 +7,7 @@ use minidlt_config::{certificates::Authority, generate_key_of, network::Network}
 use minidlt_protocol::{crypto::PublicKey, genesis::Genesis, registry::Organisation, types::Name};
 
 use super::{
+    archive_key,
     directory::{StagingDirectory, Stop},
     error::LayoutError,
     files::{CA_FILE, GENESIS_FILE, RECOVERY_KEY_FILE, bundle, genesis_file},
@@ -47,8 +48,8 @@ pub fn lay_out_joining(
     Ok(keys)
 }
 
-/// Makes the CAs or recovery keys of these organisations, and writes all their members in this
-/// network. `joins` says that the genesis is older than the organisations.
+/// Makes the keys of these organisations, and writes all their members in this network.
+/// `joins` says that the genesis is older than the organisations.
 pub fn write_members(
     network: &Network,
     organisations: &[Name],
@@ -77,6 +78,17 @@ pub fn write_members(
 
     let members = members::Members { network, authorities: &authorities, joins, staging };
     let keys = Keys { nodes: members.write_nodes()?, users: members.write_users(organisations)? };
+
+    for organisation in organisations {
+        let nodes = network.nodes.iter().filter(|node| node.organisation == *organisation);
+        let users = network.users.iter().filter(|user| user.organisation == *organisation);
+        let directories = nodes
+            .map(|node| node.name.to_string())
+            .chain(users.map(|user| format!("users/{}", user.name)));
+
+        let at = format!("organisations/{organisation}");
+        archive_key::create(organisation, &at, directories, staging)?;
+    }
     Ok((entries, keys))
 }
 

@@ -13,6 +13,7 @@ use minidlt_config::{
 use minidlt_protocol::crypto::{KeyKind, PublicKey};
 
 use super::{
+    archive_key,
     directory::{StagingDirectory, Stop},
     error::LayoutError,
     files::{CA_FILE, GENESIS_FILE, ca_of},
@@ -50,6 +51,7 @@ pub fn lay_out_user(
         }
     };
     staging.public(USER_FILE, &user_file(&file)?)?;
+    archive_key::inherit(admin, &staging)?;
     staging.publish()?;
     Ok(public_key)
 }

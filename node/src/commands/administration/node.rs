@@ -228,7 +228,7 @@ impl Add {
                     other.identity()
                 )));
             }
-            let public_key = lay_out_node(&network, &ca, &user.genesis, &dir)
+            let public_key = lay_out_node(&network, &ca, &user, &dir)
                 .map_err(|error| ClientError::Usage(error.to_string()))?;
             is_written = true;
             Ok(Change::EnrolNode(EnrolNode {

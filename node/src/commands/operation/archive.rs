@@ -24,11 +24,11 @@ const CHECK_FILE: &str = ".check.prom";
 /// Limit: the longest `--every`.
 const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3_600);
 
-/// Create or update an archive of the chain and its documents
+/// Create or update a backup of the chain and private records
 ///
 /// An archive is a directory of immutable files, which `minidlt verify` and `minidlt restore` can
-/// read. Every block is verified, starting from the genesis, so no node has to be trusted. Exits
-/// with 1 if the archive may be incomplete.
+/// read. Every block is verified, starting from the genesis, so no node has to be trusted. The
+/// blocks are always saved. Exits with 1 if the archive may be incomplete, or lacks private records.
 #[derive(Debug, clap::Args)]
 pub struct ArchiveCommand {
     /// The archive directory; created if it does not exist
@@ -45,13 +45,16 @@ pub struct ArchiveCommand {
     /// Collect new blocks for this long before writing them as one file
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = every)]
     every: Duration,
-    /// Also archive your organisation's private records and logins, encrypted to the key in this
-    /// certificate [default with --follow: archive.crt in the user's directory, if it is there]
+    /// Encrypt your organisation's private records and logins to the key in this certificate
+    /// [default: archive.crt in the user's directory]
     ///
     /// A host's archive includes its hosted members. Purging a record does not remove it from the
     /// archive.
     #[arg(long, value_name = "CERTIFICATE")]
     private: Option<PathBuf>,
+    /// Leave out private records and logins, as in an archive for an outsider
+    #[arg(long, conflicts_with = "private")]
+    public_only: bool,
     /// Skip and report documents and private records that no node has; later runs save them if they
     /// return
     #[arg(long = "skip-missing", conflicts_with = "follow")]
@@ -83,9 +86,8 @@ impl ArchiveCommand {
             let mut interrupts = Interrupts::listen()?;
             let session = self.connect.session(&self.node)?;
             let own = session.user.identity.organisation.clone();
-            // Only the service has a default, so that a public archive for an outsider stays so.
             let usual = session.user.directory.join(ARCHIVE_CERTIFICATE);
-            let default = (self.follow && usual.exists()).then_some(usual);
+            let default = (!self.public_only && usual.exists()).then_some(usual);
             let certificate = self.private.clone().or(default);
             let recipient = certificate.as_deref().map(Recipient::load).transpose()?;
 
@@ -95,6 +97,8 @@ impl ArchiveCommand {
             }
             if let Some(recipient) = recipient {
                 run = run.with_private(session, recipient, self.without_lost)?;
+            } else if self.public_only {
+                run.public_only();
             }
 
             let ended = interrupts.until_interrupted(self.keep_up(&mut run, &own)).await;

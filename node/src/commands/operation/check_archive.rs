@@ -20,9 +20,11 @@ use minidlt_client::{
 };
 use minidlt_config::{
     PrivateLimits, RecipientKey, WrappingKeys,
+    certificates::Authority,
     user::{ARCHIVE_KEY, UserSettings},
 };
 use minidlt_protocol::types::{Height, Name, Timestamp};
+use minidlt_wire::ProblemKind;
 use thiserror::Error;
 
 use crate::{
@@ -73,16 +75,21 @@ enum Finding {
     )]
     NoKey(PathBuf),
     #[error(
-        "the archive lacks {what} of block {height}, from {}; run minidlt archive --private as a \
+        "the archive lacks {what} of block {height}, from {}; run minidlt archive as a \
          user of {organisation}, and read its warnings",
         rfc3339(*created)
     )]
     Incomplete { what: &'static str, organisation: Name, height: Height, created: Timestamp },
     #[error(
-        "the archive has none of the private records of {0}; set private.archive_to at its nodes, \
-         and run minidlt archive --private"
+        "the archive has none of the private records of {0}; run minidlt archive as one of its \
+         users, without --public-only"
     )]
     NoPrivateRecords(Name),
+    #[error(
+        "the archive has none of the logins of {0}; run minidlt archive with the certificate in \
+         its nodes' private.archive_to"
+    )]
+    NoLogins(Name),
     #[error(
         "no node confirms that the archive is up to date, and has the network's chain (--offline \
          checks only its files): {0}"
@@ -134,9 +141,12 @@ impl CheckArchive {
             let store = tempfile::tempdir_in(&place)?;
             let destination = destination(&user, owner, store.path())?;
             gaps.extend(restore_store(&source, &records, &destination, &ledger)?);
-            records.warn_of_former_members(&source.0, owner, &inventory)?;
+            records.check_former_members(&source.0, owner, &inventory)?;
         }
         gaps.extend(self.later_block(&user, &ledger)?);
+        if owners.contains(&user.identity.organisation) {
+            self.check_logins(&user, key.as_ref())?;
+        }
 
         let gap = gaps.into_iter().min_by_key(|gap| gap.height);
         let head = summary.head.height;
@@ -151,6 +161,25 @@ impl CheckArchive {
             return Ok(());
         }
         Err(Failure::failed(Finding::Incomplete { what, organisation, height, created }))
+    }
+
+    /// The chain does not show whether there are logins, so the organisation's nodes are asked.
+    fn check_logins(&self, user: &UserSettings, key: Option<&RecipientKey>) -> Result<(), Failure> {
+        let own = &user.identity.organisation;
+        if self.offline || user.home() != own {
+            return Ok(());
+        }
+
+        if let Some(reader) = key.and_then(|key| PrivateReader::open(&self.directory, own, key))
+            && reader.login_lists()?.next().is_some()
+        {
+            return Ok(());
+        }
+
+        if block_on(async { has_sign_in(self.session()?).await })? {
+            return Err(Failure::failed(Finding::NoLogins(own.clone())));
+        }
+        Ok(())
     }
 
     /// The organisations that have archived to the key. Without a key, the user's own.
@@ -255,6 +284,24 @@ fn destination(
         wrapping: WrappingKeys::random().map_err(Failure::failed)?,
     };
     Ok(Destination { node, genesis: user.genesis.clone(), vault, node_key: None })
+}
+
+/// A node with sign-in refuses to encrypt its logins to a new key. One without has none to send.
+async fn has_sign_in(session: Session) -> Result<bool, Failure> {
+    let pair = Authority::new(&session.user.identity.organisation).map_err(Failure::failed)?;
+    let certificate = pair.certificate_pem().map_err(Failure::failed)?;
+    let certificate = String::from_utf8_lossy(&certificate);
+
+    for node in &session.nodes {
+        if !node.is_own().await.unwrap_or(false) {
+            continue;
+        }
+        match node.archived_logins(&certificate, None).await {
+            Err(error) if error.is(ProblemKind::Forbidden) => return Ok(true),
+            answer => drop(answer?),
+        }
+    }
+    Ok(false)
 }
 
 /// `None` if the network's chain ends at this position.

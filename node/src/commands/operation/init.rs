@@ -32,7 +32,8 @@ use crate::{
 /// Create the files for a new network
 ///
 /// DIR will contain the public files genesis.yaml and ca.crt; each CA, or a hosted member's
-/// recovery.key, in organisations/NAME; a directory per node with config.yaml, the signing key
+/// recovery.key, in organisations/NAME, with archive.key, which decrypts that organisation's
+/// archives and belongs on another machine than its nodes; a directory per node with config.yaml, the signing key
 /// node.key, tls.crt, tls.key and the vote log; and users/NAME with user.yaml, user.key, tls.crt,
 /// tls.key and, for browsers, tls.p12. The password of tls.p12 is minidlt, so only file permissions
 /// protect it. TLS keys use P-256. All keys are PKCS#8 PEM files with mode 0600. CAs are valid for

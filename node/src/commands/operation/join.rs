@@ -217,6 +217,11 @@ fn print_next_steps(dir: &Path, request: &JoinRequest) -> io::Result<()> {
             "3. start your node, which connects once you are admitted: minidlt start {}",
             path(node.name.as_str())
         )?;
+        writeln!(
+            out,
+            "4. keep {} apart from your node: it has the keys of your CA and your archives",
+            path(&format!("organisations/{}", request.organisation))
+        )?;
     } else {
         writeln!(
             out,

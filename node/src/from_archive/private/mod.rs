@@ -24,7 +24,7 @@ pub struct NoArchive;
 
 #[derive(Debug, Error)]
 #[error("{} has no private records for this --private-key; it must be the key of the certificate \
-         that minidlt archive --private was given", .0.display())]
+         that minidlt archive used", .0.display())]
 struct WrongKey(PathBuf);
 
 /// A reader for each organisation that has archived to this key. There is at least one.

@@ -118,9 +118,9 @@ impl<'a> PrivateBackup<'a> {
         self
     }
 
-    /// Warns of what members got before they moved away from `own`, and the archive lacks. That is
-    /// no failure, because their new nodes may have it.
-    pub fn warn_of_former_members(
+    /// Looks for what members got before they moved away from `own`. It fails if the archive has
+    /// lost some of that. What no node of `own` had to save, their new nodes may have.
+    pub fn check_former_members(
         &self,
         archive: &Archive,
         own: &Name,
@@ -140,6 +140,7 @@ impl<'a> PrivateBackup<'a> {
         inventory.compare(archive, &self.readers, &members, &mut Meter::new("blocks"), count)?;
 
         if lacking > 0 {
+            self.readers.iter().try_for_each(PrivateReader::check_whole)?;
             say::warn(format_args!(
                 "the archive lacks {} of members that have moved away from {own}; unless minidlt \
                  private missing succeeds at their new nodes, make a new archive at upgraded nodes",

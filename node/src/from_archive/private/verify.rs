@@ -17,7 +17,7 @@ use crate::{failure::Failure, from_archive::Source, progress::Meter, say};
 #[derive(Debug, Error)]
 #[error(
     "the archive's private records are incomplete or damaged; remove any damaged files, and run \
-     minidlt archive --private, with --skip-missing if a loss is permanent"
+     minidlt archive, with --skip-missing if a loss is permanent"
 )]
 struct IncompleteArchive;
 
@@ -113,7 +113,7 @@ fn verify_records(
     if let Some(height) = first_unsaved {
         say::warn(format_args!(
             "the private records of {organisation} from block {height} on are not saved; run \
-             minidlt archive --private"
+             minidlt archive"
         ));
     }
     Ok(are_all_skipped && found.damaged.is_empty() && found.forged.is_empty())

@@ -73,7 +73,10 @@ fn init_writes_exactly_the_documented_files() {
     let mut expected: BTreeSet<String> =
         ["genesis.yaml", "ca.crt", "organisations", "users"].map(str::to_owned).into();
     let parts = [
-        (vec!["organisations/Org01", "organisations/Org02"], vec!["ca.crt", "ca.key"]),
+        (
+            vec!["organisations/Org01", "organisations/Org02"],
+            vec!["ca.crt", "ca.key", "archive.key"],
+        ),
         (
             vec!["node0", "node1"],
             vec![
@@ -93,7 +96,7 @@ fn init_writes_exactly_the_documented_files() {
     ];
     for (directories, files) in parts {
         for directory in directories {
-            expected.insert(directory.to_owned());
+            expected.extend([directory.to_owned(), format!("{directory}/archive.crt")]);
             expected.extend(files.iter().map(|file| format!("{directory}/{file}")));
         }
     }
@@ -124,6 +127,9 @@ fn init_files_load_without_warnings() {
             minidlt_config::load(&dir.join(node.name.as_str()), Flags::default()).unwrap();
         assert_eq!((settings.identity, settings.network), (node.identity(), genesis.id()));
         assert_eq!(settings.peers_listen.to_string(), node.address);
+        let key = dir.join(format!("organisations/{}/archive.key", node.organisation));
+        let key = minidlt_config::RecipientKey::load(&key).unwrap();
+        assert_eq!(settings.private.archive_to.unwrap().fingerprint, key.fingerprint);
         assert_eq!(settings.warnings, Vec::<String>::new());
     }
     for member in &genesis.users {

@@ -53,6 +53,7 @@ impl Production {
         let mut found = Vec::new();
         found.extend(members(node, &registry));
         found.extend(nearby.iter().filter_map(|directory| foreign_key(directory, &registry)));
+        found.extend(nearby.iter().filter_map(|directory| archive_key(directory)));
         found.extend(self.archive_fault(node, ledger.as_ref()).map(|fault| {
             (
                 format!("no recent archive: {fault}"),
@@ -85,16 +86,18 @@ impl Production {
             registry.record_types.keys().any(|name| registry.privacy(name).is_some());
         let may_hold =
             has_private_types || Vault::was_used(&node.data_dir, &node.wrapping).unwrap_or(false);
-        let has_archive =
-            self.archive.iter().any(|archive| PrivateReader::exists(archive, own).unwrap_or(false));
-        // Without `private.archive_to`, an archive gets neither the records of hosted members nor
-        // the secrets that hide the keys of private records.
-        let is_archived = has_archive && node.private.archive_to.is_some();
+        // With another certificate than the node's, an archive gets neither the records of hosted
+        // members nor the secrets that hide the keys of private records.
+        let certificate = node.private.archive_to.as_ref();
+        let is_archived =
+            self.archive.as_ref().zip(certificate).is_some_and(|(archive, to)| {
+                PrivateReader::exists_for(archive, own, &to.fingerprint)
+            });
 
         finding(
             may_hold && registry.active_nodes_of(own) == 1 && !is_archived,
             format!("private records of {own} have a single safe copy, on this node"),
-            "set private.archive_to and run minidlt archive --private, or add a second node",
+            "run minidlt archive with the certificate in private.archive_to, or add a second node",
         )
     }
 
@@ -231,4 +234,15 @@ fn foreign_key(directory: &Path, registry: &Registry) -> Option<Finding> {
             "move that directory to the admin's machine",
         )
     })
+}
+
+/// Returns a finding if the directory holds the key of an archive, which a lost disk would take
+/// with it.
+fn archive_key(directory: &Path) -> Option<Finding> {
+    let key = directory.join(user::ARCHIVE_KEY);
+    finding(
+        key.exists(),
+        format!("the key of an archive is on the node: {}", key.display()),
+        "move it to another machine",
+    )
 }

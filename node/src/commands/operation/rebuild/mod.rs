@@ -247,10 +247,10 @@ impl Rebuild {
     /// The command that updates the archive, if that is the node's own.
     fn update(&self, node: &Settings, url: &str) -> Result<Option<Command>, Failure> {
         let Some(archive) = &self.from else { return Ok(None) };
-        let beside_key = self.private_key.as_ref().map(|key| key.with_extension("crt"));
-        // `minidlt archive` would fall back on this one.
         let usual = self.connect.connect.user.directory()?.join(ARCHIVE_CERTIFICATE);
-        let certificate = beside_key.into_iter().chain([usual]).find(|file| file.exists());
+        let certificate = self.private_key.as_ref().and_then(|key| {
+            [key.with_extension("crt"), usual].into_iter().find(|file| file.exists())
+        });
         if !is_own_archive(node, archive, certificate.as_deref())? {
             say::note(format_args!(
                 "{} is not updated: it is not known to be this node's own archive",
@@ -261,6 +261,8 @@ impl Rebuild {
 
         let mut update = self.as_admin(["archive"], url)?;
         update.arg(archive).args(flag("--private", &certificate));
+        // The check of copies follows, so no private record is lost by this.
+        update.args(certificate.is_none().then_some("--public-only"));
         Ok(Some(update))
     }
 

@@ -11,12 +11,11 @@ use minidlt_config::RecipientKey;
 use minidlt_protocol::{
     inventory::ContentKind,
     private::ContentId,
-    types::{Height, Identity, Name},
+    types::{Hash, Height, Identity, Name},
 };
 use minidlt_wire::{InventoryItem, Peer, PeerState, Status};
 use thiserror::Error;
 
-use super::proposals::{single_proposals, warn_of_hosted_members};
 use crate::{
     failure::Failure, flags::connect::ConnectNode, from_archive::private::copies, progress::Meter,
     say,
@@ -36,7 +35,7 @@ enum Finding {
     )]
     Missing { node: Identity, count: usize },
     #[error(
-        "do not wipe {node}: it has the only safe copy of {}; run minidlt archive --private, and \
+        "do not wipe {node}: it has the only safe copy of {}; run minidlt archive, and \
          name that archive with --archive, or another of your nodes with --other-node",
         counted(*count, "item")
     )]
@@ -104,8 +103,8 @@ impl Missing {
 ///
 /// Each record and attachment on it must also be on another node of your organisation, or in a
 /// verified archive. Other members' copies do not count, because you cannot check them. A waiting
-/// private proposal must be on another of your nodes, or have a holder with other nodes. Those of
-/// hosted members are not checked. Needs an admin of the node's organisation.
+/// private proposal must be on another of your nodes, or have a holder with other nodes. Blocks,
+/// logins and public proposals are not checked. Needs an admin of the node's organisation.
 #[derive(Debug, clap::Args)]
 pub struct CheckCopies {
     #[command(flatten)]
@@ -176,17 +175,14 @@ impl CheckCopies {
             return Err(Failure::failed(Finding::FormerMembers { node, count: of_former_members }));
         }
 
-        let others: Vec<_> = others.into_iter().map(|other| other.client).collect();
-        let proposals = single_proposals(&stored.client, &others).await?;
+        let mut proposals = stored.proposals;
+        proposals.retain(|id| !others.iter().any(|other| other.proposals.contains(id)));
         for id in proposals.iter().take(LISTED) {
             writeln!(say::out(), "{id}  proposal; no other organisation's node should have it")?;
         }
         if !proposals.is_empty() {
             return Err(Failure::failed(Finding::SingleProposals { node, count: proposals.len() }));
         }
-
-        warn_of_hosted_members(&stored.client, &node.organisation).await?;
-        say::note("the node's blocks, logins and public proposals were not checked");
 
         let safe = counted(safe, "private item");
         let height = stored.height;
@@ -255,6 +251,7 @@ struct StoredContents {
     client: NodeClient,
     height: Height,
     recovering: Option<String>,
+    proposals: Vec<Hash>,
     items: VecDeque<InventoryItem>,
     next_page: Option<String>,
 }
@@ -266,6 +263,7 @@ impl StoredContents {
             client,
             height: page.height,
             recovering: page.recovering,
+            proposals: page.proposals,
             items: page.items.into(),
             next_page: page.next,
         })

@@ -1,7 +1,6 @@
 //! `minidlt private`: shows private records to members of their holders, shares and purges them.
 
 mod copies;
-mod proposals;
 mod write_off;
 
 use std::{fs, io::Write as _, path::PathBuf};

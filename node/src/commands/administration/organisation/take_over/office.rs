@@ -1,20 +1,12 @@
 //! The new operator's directory: a CA, an admin and a node, as a joining organisation has them.
 
-use std::{
-    fs::{self, File},
-    io::Write as _,
-    path::PathBuf,
-};
+use std::{fs, path::PathBuf};
 
-use minidlt_client::{
-    ClientError,
-    files::{read_text, write_private},
-};
+use minidlt_client::{ClientError, files::read_text};
 use minidlt_config::{
-    Flags, NODE_FILE,
-    certificates::Authority,
+    Flags,
     network::{Network, Newcomer},
-    user::{self, ARCHIVE_CERTIFICATE, ARCHIVE_KEY, UserSettings},
+    user::{self, UserSettings},
 };
 use minidlt_networks::layout::{Stop, lay_out_joining};
 use minidlt_protocol::{
@@ -25,7 +17,7 @@ use minidlt_protocol::{
 };
 
 use super::plan::{Entries, Successor};
-use crate::{failure::Failure, output::to_device};
+use crate::failure::Failure;
 
 const NODE: &str = "node";
 /// It has the address that other nodes are given.
@@ -77,22 +69,7 @@ impl Office {
         fs::rename(self.directory.join(name.as_str()), self.node())?;
         // The vote log of a new node says that it has never voted, and its predecessor may have.
         fs::remove_dir_all(self.node().join("data"))?;
-        self.create_archive_key()?;
         Ok(fs::write(self.directory.join(ADDRESS_FILE), address)?)
-    }
-
-    /// The former operator may have a copy of the old one. It lies beside the CA, for the deposit.
-    fn create_archive_key(&self) -> Result<(), Failure> {
-        let pair = Authority::new(&self.organisation).map_err(Failure::failed)?;
-        let key = pair.key_pem().map_err(Failure::failed)?;
-        let certificate = pair.certificate_pem().map_err(Failure::failed)?;
-        write_private(&self.ca().join(ARCHIVE_KEY), key, to_device)?;
-        for directory in [self.ca(), self.node(), self.admin()] {
-            fs::write(directory.join(ARCHIVE_CERTIFICATE), &certificate)?;
-        }
-
-        let mut settings = File::options().append(true).open(self.node().join(NODE_FILE))?;
-        Ok(writeln!(settings, "private:\n  archive_to: {ARCHIVE_CERTIFICATE}")?)
     }
 
     pub fn user(&self) -> Result<UserSettings, ClientError> {

@@ -11,7 +11,6 @@ import unittest
 from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
-from unittest import mock
 
 from minidlt import AsyncLedger, BadRows, IncompleteRun, KeyedRecords, Ledger, LedgerError, edits, refusals
 
@@ -69,7 +68,7 @@ class Publishing(Network):
         ours, create = self.ours, [edits.create(self.type, self.deal)]
         calls = {
             "revise": lambda **options: ours.revise(create, **options),
-            "several": lambda **options: ours.revise([edits.create(self.type, {"id": "D-2"}), *create], **options),
+            "several": lambda **options: ours.revise([*create, edits.create(self.type, {"id": "D-2"})], **options),
             "draft_edits": lambda **options: ours.draft_edits(create, **options),
             "send": lambda **options: ours.send({"revise": create}, **options),
             "propose": lambda **options: ours.propose({"revise": create}, **options),
@@ -113,34 +112,35 @@ class Publishing(Network):
 
 
 class ForgottenType(Network):
-    def test_lookalike_of_a_private_type_needs_force(self) -> None:
-        ours, key = self.ours, f"invoice{time.time_ns()}"
-        name = self.define({"key": [key], "private": {"holders": ["Org01", "/buyer"]}})
-        invoice = {key: "I-1", "buyer": "Org03"}
-        other = {key: "I-1", "kg": 1}
+    def test_record_without_a_type_needs_an_audience(self) -> None:
+        ours, price = self.ours, {"price": 27}
+        self.define({"private": {"holders": ["Org01", "/buyer"]}})
 
-        ours.submit(other).committed()
-        self.assertRaisesRegex(ValueError, name, ours.submit, invoice)
-        self.assertRaisesRegex(ValueError, name, ours.draft, invoice)
-        with self.assertRaisesRegex(ValueError, r"records\[1\]"):
-            list(ours.submit_all([other, invoice]))
+        self.assertRaisesRegex(ValueError, "public_only", ours.submit, price)
+        self.assertRaisesRegex(ValueError, "public_only", ours.draft, price)
+        with self.assertRaisesRegex(ValueError, "public_only"):
+            list(ours.submit_all([price]))
 
-        ours.submit(invoice, private_to=["Org03"]).committed()
-        ours.submit(invoice, force=True).committed()
-        self.assertEqual(len(list(ours.submit_all([invoice], force=True))), 1)
+        ours.submit(price, private_to=["Org03"]).committed()
+        ours.submit(price, public_only=True).committed()
+        self.assertEqual(len(list(ours.submit_all([price], public_only=True))), 1)
 
         async def submit() -> None:
             async with AsyncLedger.open(USERS / "trader") as ledger:
-                await ledger.submit(invoice)
+                await ledger.submit(price)
 
-        self.assertRaisesRegex(ValueError, name, asyncio.run, submit())
+        self.assertRaisesRegex(ValueError, "public_only", asyncio.run, submit())
 
-    def test_types_are_read_once(self) -> None:
-        node = self.ours.connection.nodes[0]
-        with mock.patch.object(node, "ask", wraps=node.ask) as ask:
-            for number in range(3):
-                self.ours.submit({"number": number, "kg": 1})
-        self.assertEqual([call.args[1] for call in ask.call_args_list].count("/v1/record-types"), 1)
+    def test_type_without_a_key_needs_one_after_a_private_record(self) -> None:
+        ours, name, price = self.ours, f"type-{time.time_ns()}", {"price": 27}
+        self.admin.records(name).define({"schema": {}}, endorsers=self.admins)
+        self.catch_up()
+
+        ours.submit(price, record_type=name).committed()
+        ours.submit(price, record_type=name, private_to=["Org03"]).committed()
+        self.assertRaisesRegex(ValueError, "public_only", ours.submit, price, record_type=name)
+        self.assertRaises(refusals.MayBePrivate, ours.propose_all, name, [price])
+        self.theirs.submit(price, record_type=name).committed()
 
 
 class Paying(Network):

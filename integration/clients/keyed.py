@@ -25,7 +25,9 @@ USERS = Path(sys.argv.pop())
 LOT, SHIPMENT, MEMO, DEAL, FEE = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment", "memo", "deal", "fee"))
 INVOICE = f"invoice-{time.time_ns()}"
 VECTOR = f"vector-{time.time_ns()}"
-VECTORS = json.loads((Path(__file__).parents[2] / "node/clients/core/vectors.json").read_text("utf-8").replace("$TYPE", VECTOR))
+VECTORS = json.loads(
+    (Path(__file__).parents[2] / "node/clients/core/vectors.json").read_text("utf-8").replace("$TYPE", VECTOR)
+)
 SCHEMA = {"type": "object", "properties": {"kg": {"type": "number", "minimum": 0}}}
 
 
@@ -143,11 +145,11 @@ class Keyed(unittest.TestCase):
         self.assertEqual(self.ledger.transaction(made.id).revisions[0]["current"], 3)
 
     def test_records_change_together_and_wait_for_people(self) -> None:
-        ledger, lots, shipments = self.ledger, self.lots, self.shipments
+        ledger, lots, shipments = self.ledger, self.lots, self.ledger.records(SHIPMENT, public_only=True)
         lots.load([{"number": "C-0"}])
         shipment = {"number": "S-1", "lots": ["C-1"]}
         gone = edits.cancel(lots.get("C-0"))
-        ledger.revise([gone, edits.create(SHIPMENT, shipment), edits.create(LOT, {"number": "C-1"})])
+        ledger.revise([gone, edits.create(SHIPMENT, shipment), edits.create(LOT, {"number": "C-1"})], public_only=True)
         [found] = ledger.transactions(("lots", "eq", "C-1"), record_type=SHIPMENT)
         self.assertEqual([found.transaction.records[at] for at in found.matches], [shipment])
         self.assertEqual((found.matches, found.edits), ([0], [1]))
@@ -161,7 +163,8 @@ class Keyed(unittest.TestCase):
         self.assertEqual(draft.operation["revise"][0]["before"], shipment)
         ledger.propose(draft.endorse(self.third.user))
         self.assertEqual(next(coming).content, rows[0])
-        self.assertFalse(ledger.propose({"revise": [edits.set(shipments.get("S-2"), {"kg": 2})]})["complete"])
+        amendment = {"revise": [edits.set(shipments.get("S-2"), {"kg": 2})]}
+        self.assertFalse(ledger.propose(amendment, public_only=True)["complete"])
         shipments.cancel("S-1", endorsers=[self.third.user])
 
     def test_edits_that_failed_are_no_records(self) -> None:
@@ -196,7 +199,7 @@ class Keyed(unittest.TestCase):
         [public] = deals.load([{"number": "D-1", "kg": 5, "_author": "nobody"}], attachments=[report]).transactions
         first = ledger.statement(DEAL, "first.statement")
         [held] = own.load([{"number": "D-2", "kg": 7, "price": 9}], attachments=[note]).transactions
-        deals.set("D-1", {"kg": 6})
+        deals.set("D-1", {"kg": 6}, public_only=True)
         since = datetime.fromtimestamp(0, timezone.utc) + timedelta(milliseconds=first.details["until"])
         ledger.statement(DEAL, "second.statement", since=since, disclose=["kg", note.name])
         second = verify_statement("second.statement", ledger.user.genesis)
@@ -217,7 +220,7 @@ class Keyed(unittest.TestCase):
         self.assertEqual([proofs[2].superseded, ledger.disclose(held, ["price"]).superseded], [0, 1])
 
     def test_reload_keeps_the_spelling_of_equal_amounts(self) -> None:
-        for records in self.ledger.records(FEE), self.ledger.records(FEE, private_to=["Org03"]):
+        for records in self.ledger.records(FEE, public_only=True), self.ledger.records(FEE, private_to=["Org03"]):
             number = str(time.time_ns())
             records.load([{"number": number, "fee": "9.50", "kg": 1}])
             self.assertEqual(counts(records.load([{"number": number, "fee": "9.5", "kg": 1}])), {"unchanged": 1})
@@ -310,7 +313,9 @@ class Keyed(unittest.TestCase):
         self.third.records(name).load([{"id": "1"}])
         next(self.ledger.blocks(self.third.status()["height"]))
         requests = self.ledger.records(name)
-        self.assertEqual([error["kind"] for error in requests.step("done")["errors"]], ["consent-required"])
+        self.assertEqual(
+            [error["kind"] for error in requests.step("done", strict=False)["errors"]], ["consent-required"]
+        )
         self.assertEqual(requests.step("done", consent=True)["stepped"], 1)
 
     def test_record_keeps_its_version_until_it_is_upgraded(self) -> None:
@@ -378,7 +383,9 @@ class Keyed(unittest.TestCase):
         for height in issued.height, caught.exception.height:
             decision = next(ledger.blocks(height)).transactions[0]
             signed = cbor2.loads(b64decode(json.loads(ledger.receipt(decision.id).text)["transaction"]))
-            self.assertEqual(signed_form(decision.operation), {"decide": cbor2.loads(signed["body"])["operation"]["decide"]})
+            self.assertEqual(
+                signed_form(decision.operation), {"decide": cbor2.loads(signed["body"])["operation"]["decide"]}
+            )
 
     def test_private_record_without_a_key_is_signed_by_whom_it_names(self) -> None:
         how = {"record_type": MEMO, "private_to": ["Org03"]}

@@ -83,7 +83,7 @@ def documents(user, other):
     file = Path("report 1.txt")
     file.write_text("No residues")
     with Ledger.open(user) as ledger, Ledger.open(other) as reader:
-        kept = ledger.submit({"passed": True}, attachments=[file]).kept
+        kept = ledger.submit({"passed": True}, attachments=[file], public_only=True).kept
         assert file.name in kept, kept
         plain = ledger.resume(kept).committed().id
         lots = ledger.records("lot")
@@ -125,7 +125,7 @@ def values(user):
         assert json.dumps(found, sort_keys=True) == json.dumps(kept, sort_keys=True), found
 
     with Ledger.open(user) as ledger:
-        public = ledger.submit(given).committed()
+        public = ledger.submit(given, public_only=True).committed()
         private = ledger.submit(given, private_to=[]).committed()
         same(*ledger.transaction(public.id).records)
         same(ledger.private(private.id).record)
@@ -162,7 +162,7 @@ def follow_recovery(user):
             say(f"revision {one.revision}.")
 
     with Ledger.open(user, patience=60) as ledger:
-        ledger.submit({"by": "python"}, before_sending=kept.extend).committed()
+        ledger.submit({"by": "python"}, before_sending=kept.extend, public_only=True).committed()
         with suppress(InterruptedError):
             ledger.submit({"by": "nobody"}, private_to=[], before_sending=withhold)
         threading.Thread(target=revisions, daemon=True).start()
@@ -174,7 +174,7 @@ def follow_recovery(user):
                     say(f"resumed: {error}")
             if block.recovery:
                 try:
-                    ledger.submit({"by": "nobody"})
+                    ledger.submit({"by": "nobody"}, public_only=True)
                 except Refused as error:
                     say(f"refused: {error}")
             say(f"block {block.height}.")

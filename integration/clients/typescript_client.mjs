@@ -41,7 +41,7 @@ async function follow(user) {
   const ledger = await Ledger.open(user, { patienceMs: 60_000 });
   const kept = [];
   const keep = ([one]) => kept.push(one.kept);
-  await (await ledger.submit({ by: "typescript" }, { beforeSending: keep })).committed();
+  await (await ledger.submit({ by: "typescript" }, { beforeSending: keep, publicOnly: true })).committed();
   const withhold = (submissions) => {
     keep(submissions);
     throw new Error("it is not to be sent");
@@ -58,7 +58,7 @@ async function follow(user) {
         console.log(`resumed: ${error.message}`);
       }
     }
-    if (recovery) await ledger.submit({ by: "nobody" }).catch(({ message }) => console.log(`refused: ${message}`));
+    if (recovery) await ledger.submit({ by: "nobody" }, { publicOnly: true }).catch(({ message }) => console.log(`refused: ${message}`));
     console.log(`block ${height}.`);
   }
 }

@@ -24,7 +24,11 @@ fn trades(cluster: &Cluster, name: &str) {
     let receipts = cluster.directory.path().join(name).display().to_string();
     let count = figures::size(40, 560);
     let trades = cluster.first_trades(count).display().to_string();
-    let said = done(cluster, "trader", &["submit", "--wait", "--receipts", &receipts, &trades]);
+    let said = done(
+        cluster,
+        "trader",
+        &["submit", "--force", "--public-only", "--receipts", &receipts, &trades],
+    );
     assert!(said.contains(&format!("{count} committed, 0 rejected, 0 dumped")), "{said}");
     let files =
         fs::read_dir(&receipts).expect("receipts").map(|entry| entry.expect("a receipt").path());
@@ -96,7 +100,7 @@ fn rotate_node_key(cluster: &Cluster, kind: &str) {
     let one = record(cluster, "one.json", &json!({"after": "the change"}));
     let receipt = cluster.directory.path().join("one.receipt.json");
     until("it signs blocks with it", || {
-        let id = submit(cluster, &["--wait", &one]);
+        let id = submit(cluster, &["--public-only", &one]);
         done(cluster, "trader", &["receipt", &id, "--out", &receipt.display().to_string()]);
         let receipt: Value =
             serde_json::from_slice(&fs::read(&receipt).expect("written")).expect("JSON");

@@ -25,8 +25,8 @@ CORE_KINDS = {
         "Give `consent` to agree, or `no_consent` to change the record without agreeing.",
     ],
     "may-be-private": [
-        "An edit would be public, and no node can tell whether a private record has its key.",
-        "Use a node of your organisation. If it is meant to be public, give `public_only`.",
+        "A record would be public where private ones are in use, and its user has not said that it is meant to be.",
+        "Name its holders with `private_to`, or give `public_only`.",
     ],
 }
 # What becomes of asynchronous code, in this order.

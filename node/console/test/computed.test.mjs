@@ -31,12 +31,13 @@ describe("computed fields", { skip }, () => {
   const agree = (page) => sign(page, "trader", "Sign and submit");
 
   test("the library fills records with and without a key", async () => {
-    await (await ledger.submit({ kg: 1 }, { recordType: "reading" })).committed();
+    await (await ledger.submit({ kg: 1 }, { recordType: "reading", publicOnly: true })).committed();
     await (await ledger.submit({ kg: 1 }, { recordType: "reading", privateTo: ["Org02"] })).committed();
     const all = [];
-    for await (const done of ledger.submitAll([{ kg: 2 }, { kg: 3 }], { recordType: "reading" })) all.push(done);
+    for await (const done of ledger.submitAll([{ kg: 2 }, { kg: 3 }], { recordType: "reading", publicOnly: true }))
+      all.push(done);
     assert.equal(all.length, 2);
-    await assert.rejects(ledger.submit({ kg: 2, grams: 5 }, { recordType: "reading" }), /is 2,000/);
+    await assert.rejects(ledger.submit({ kg: 2, grams: 5 }, { recordType: "reading", publicOnly: true }), /is 2,000/);
     await permits.set("P-1", { area: 5 });
     assert.equal(await feeOf("P-1"), "15.00");
   });

@@ -161,7 +161,7 @@ describe("what a person means", { skip }, () => {
     const page = await drop(DEALS, "id,price", "N-1,1", "H-1,271828");
 
     const publicOnly = page.getByLabel("Public only");
-    await page.getByText(/which is private to Org01, Org02/).waitFor();
+    await page.getByText(/it would be public/).waitFor();
     assert.equal(await publicOnly.isChecked(), false);
     assert.equal(await page.getByLabel("Allow rows").count(), 0);
     await publicOnly.check();
@@ -176,13 +176,16 @@ describe("what a person means", { skip }, () => {
 
   test("allowing earlier revisions publishes nothing", async () => {
     await ours.records(DEALS, { privateTo: ["Org02"] }).load([deal("H-2")]);
-    await ours.records(DEALS).load([deal("E-1", "1")]);
-    await ours.records(DEALS).set("E-1", { price: "2" });
+    await ours.records(DEALS, { publicOnly: true }).load([deal("E-1", "1")]);
+    await ours.records(DEALS, { publicOnly: true }).set("E-1", { price: "2" });
     const page = await drop(DEALS, "id,price,status", "E-1,1,open", "H-2,271828,open", "H-3,314159,open");
 
     await page.getByLabel("Allow rows").check();
-    await page.getByText("Some rows are private, and the new ones would be public.").waitFor();
-    await page.getByLabel("Public only").waitFor({ state: "detached" });
+    await page
+      .getByText(/it would be public/)
+      .nth(1)
+      .waitFor();
+    assert.equal(await page.getByLabel("Public only").isChecked(), false);
     assert.equal(await button(page, SUBMIT).isDisabled(), true);
   });
 
@@ -198,12 +201,12 @@ describe("what a person means", { skip }, () => {
     await part(page, "Progress").getByText("1 matched.").waitFor();
   });
 
-  test("a sheet without a type that looks like a private one must be confirmed", async () => {
+  test("a sheet without a type must be confirmed where a type is private", async () => {
     const page = await drop("", "Loan no.,Borrower", "L-1,Org02");
     await button(page, SUBMIT).click();
 
     const dialog = page.getByRole("dialog");
-    await dialog.getByText("This looks like the private type").waitFor();
+    await dialog.getByText("To keep it private, cancel").waitFor();
     await assertAsks(dialog);
     await button(dialog, "Cancel").click();
 

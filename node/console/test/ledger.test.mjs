@@ -35,7 +35,8 @@ describe("the console", { skip }, () => {
     assert.deepEqual(faultsOf(page), []);
   }
 
-  const submit = async (record, options) => (await ledger.submit({ run, ...record }, options)).committed();
+  const submit = async (record, options = { publicOnly: true }) =>
+    (await ledger.submit({ run, ...record }, options)).committed();
   /** Returns a block, as soon as the node has it. */
   const blockAt = async (start, at = ledger) => {
     for await (const { json } of at.blocks({ start })) return json;
@@ -324,7 +325,7 @@ describe("the console", { skip }, () => {
     test("opens hidden fields", async () => {
       let lines;
       const { record } = await hide({ run, buyer: "Northwind Bank" }, ["buyer"], (kept) => void (lines = kept));
-      const { id } = await (await ledger.submit(record)).committed();
+      const { id } = await (await ledger.submit(record, { publicOnly: true })).committed();
       const file = (content) => ({ name: "trades.openings.jsonl", mimeType: "", buffer: Buffer.from(content) });
       await on(`transaction/${id}`, async (page) => {
         const input = page.getByLabel("Openings file");

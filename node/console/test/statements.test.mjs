@@ -101,7 +101,7 @@ describe("statements", { skip }, () => {
     contents.push(...Array.from({ length: 250 }, () => ({})));
     await committed(ledger.send({ record: { type: TRADE, contents } }));
     const open = await committed(
-      ledger.submit({ price: 0.2 }, { recordType: TRADE, attachments: attachments("open.txt") }),
+      ledger.submit({ price: 0.2 }, { recordType: TRADE, attachments: attachments("open.txt"), publicOnly: true }),
     );
     const options = {
       recordType: TRADE,

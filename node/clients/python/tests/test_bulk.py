@@ -50,7 +50,7 @@ class Bulk(unittest.TestCase):
         chain = Chain(lost=1)
         records = [{"number": number} for number in range(1000)]
         with mock.patch("minidlt._sync.bulk._STALE", 0.1), self.open(chain) as ledger:
-            committed = list(ledger.submit_all(records))
+            committed = list(ledger.submit_all(records, public_only=True))
         self.assertEqual(sorted(done.record["number"] for done in committed), list(range(1000)))
         self.assertEqual({done.id for done in committed}, set(chain.seen))
         self.assertGreater(len(chain.seen), 1000)
@@ -60,7 +60,9 @@ class Bulk(unittest.TestCase):
         chain = Chain(refuse=lambda record: problem("unknown-author", 403) if record["number"] == 1 else None)
         records = [{"number": 0}, {"number": 1}, {"number": b"2"}, {"number": 3}]
         with self.open(chain) as ledger:
-            committed = ledger.submit_all(records, on_refused=lambda *refusal: refused.append(refusal))
+            committed = ledger.submit_all(
+                records, on_refused=lambda *refusal: refused.append(refusal), public_only=True
+            )
             self.assertEqual({done.record["number"] for done in committed}, {0, 3})
         reasons = {record["number"]: type(error) for record, error in refused}
         self.assertEqual(reasons, {1: refusals.UnknownAuthor, b"2": TypeError})
@@ -69,14 +71,14 @@ class Bulk(unittest.TestCase):
         chain = Chain(refuse=lambda record: problem("unknown-author", 403) if record == "b" else None)
         committed = []
         with self.open(chain) as ledger, self.assertRaises(refusals.UnknownAuthor) as raised:
-            committed.extend(done.record for done in ledger.submit_all(["a", "b", "c"]))
+            committed.extend(done.record for done in ledger.submit_all(["a", "b", "c"], public_only=True))
         self.assertEqual(len(committed), len(chain.seen) - 1)
         self.assertEqual((raised.exception.record, str(raised.exception)), ("b", "records[1]: refused"))
 
     def test_error_says_which_record_cannot_be_signed(self):
         records = [{"price": 1}, {"price": b"1"}]
         with self.open(Chain()) as ledger, self.assertRaisesRegex(TypeError, r"^records\[1\]\.price: ") as raised:
-            list(ledger.submit_all(records))
+            list(ledger.submit_all(records, public_only=True))
         self.assertIs(raised.exception.record, records[1])
 
     def test_slow_source_holds_nothing_back(self):
@@ -88,7 +90,7 @@ class Bulk(unittest.TestCase):
             yield 1
 
         with self.open(chain) as ledger:
-            self.assertEqual([done.record for done in ledger.submit_all(source())], [0, 1])
+            self.assertEqual([done.record for done in ledger.submit_all(source(), public_only=True)], [0, 1])
 
     def test_results_come_while_an_asynchronous_source_is_quiet(self):
         async def run():
@@ -101,16 +103,27 @@ class Bulk(unittest.TestCase):
 
             async with self.open(Chain(), AsyncLedger) as ledger:
                 committed = []
-                async for done in ledger.submit_all(source()):
+                async for done in ledger.submit_all(source(), public_only=True):
                     committed.append(done.record)
                     first.set()
                 return committed
 
         self.assertEqual(asyncio.run(run()), [0, 1])
 
-    def test_call_without_a_loop_warns(self):
-        with self.open(Chain()) as ledger, self.assertWarns(RuntimeWarning):
-            ledger.submit_all([1])
+    def test_call_without_a_loop_fails(self):
+        with (
+            self.assertRaisesRegex(LedgerError, "submitted nothing"),
+            self.open(Chain()) as ledger,
+            self.assertWarns(RuntimeWarning),
+        ):
+            ledger.submit_all([1], public_only=True)
+
+    def test_awaiting_submits_all(self):
+        async def run():
+            async with self.open(Chain(), AsyncLedger) as ledger:
+                return await ledger.submit_all([0, 1], public_only=True)
+
+        self.assertCountEqual([done.record for done in asyncio.run(run())], [0, 1])
 
 
 if __name__ == "__main__":

@@ -20,7 +20,7 @@ class Compilers(unittest.TestCase):
             self.skipTest("this release of Wasmtime does not list its compilers")
         node = FakeNode(self, lambda _method, _path, body: committed(body) if body else status())
         with mock.patch.object(compiler, "optimised") as optimised, Ledger(user(node)) as ledger:
-            ledger.submit({"price": 27}).committed()
+            ledger.submit({"price": 27}, public_only=True).committed()
         optimised.assert_not_called()
         # An engine takes only the code of its own compiler.
         with self.assertRaisesRegex(wasmtime.WasmtimeError, "(?i)winch"):

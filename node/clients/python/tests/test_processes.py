@@ -42,14 +42,14 @@ class Processes(unittest.TestCase):
         with Ledger(user(self.node)) as ledger, mock.patch("time.time_ns", return_value=1 << 60):
             for _ in range(2):
                 random.seed(42)
-                ids.add(ledger.submit({"gate": 4}).id)
+                ids.add(ledger.submit({"gate": 4}, public_only=True).id)
         self.assertEqual(len(ids), 2)
 
     def test_each_event_loop_has_its_own_connections_and_closes_them(self):
         ledger = AsyncLedger(user(self.node))
 
         async def book(order):
-            return (await (await ledger.submit({"order": order})).committed()).record["order"]
+            return (await (await ledger.submit({"order": order}, public_only=True)).committed()).record["order"]
 
         gc.collect()
         with warnings.catch_warnings(record=True) as warned, ThreadPoolExecutor(3) as threads:
@@ -66,9 +66,9 @@ class Processes(unittest.TestCase):
 
     def test_child_leaves_the_connections_of_its_parent_alone(self):
         with Ledger(user(self.node)) as ledger:
-            ledger.submit("parent")
-            self.in_child(lambda: (ledger.submit("child"), ledger.close()))
-            ledger.submit("parent")
+            ledger.submit("parent", public_only=True)
+            self.in_child(lambda: (ledger.submit("child", public_only=True), ledger.close()))
+            ledger.submit("parent", public_only=True)
         before, child, after = self.served
         self.assertIs(before, after)
         self.assertIsNot(before, child)

@@ -130,8 +130,8 @@ class Proxies(unittest.TestCase):
 
         uses = {
             "request": lambda ledger: ledger.status(),
-            "submission": lambda ledger: ledger.submit({"price": 1}).committed(),
-            "bulk": lambda ledger: list(ledger.submit_all([{"price": 1}])),
+            "submission": lambda ledger: ledger.submit({"price": 1}, public_only=True).committed(),
+            "bulk": lambda ledger: list(ledger.submit_all([{"price": 1}], public_only=True)),
             "stream": lambda ledger: next(ledger.blocks(7)),
             "concurrent": lambda _: asyncio.run(at_once()),
         }

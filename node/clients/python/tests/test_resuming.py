@@ -47,7 +47,9 @@ class Resuming(unittest.TestCase):
             self.assertEqual(self.node.bodies(), [])
             kept.extend((one.record, one.kept) for one in submissions)
 
-        submission = self.open(lambda _method, _path, body: pending(body)).submit({"number": 1}, before_sending=keep)
+        submission = self.open(lambda _method, _path, body: pending(body)).submit(
+            {"number": 1}, before_sending=keep, public_only=True
+        )
         [(record, text)] = kept
         self.assertEqual((record, text.isascii(), "\n" in text), ({"number": 1}, True, False))
         sent = self.node.bodies()
@@ -74,7 +76,9 @@ class Resuming(unittest.TestCase):
 
     def test_refusal_does_not_say_what_became_of_it(self):
         kept = []
-        self.open(lambda _method, _path, body: pending(body)).submit({"number": 1}, before_sending=kept.extend)
+        self.open(lambda _method, _path, body: pending(body)).submit(
+            {"number": 1}, before_sending=kept.extend, public_only=True
+        )
         found = committed(self.node.bodies()[0])
         ledger = self.open(lambda method, path, _body: expired(method, path, {"created": 1 << 60}, found))
         submission = ledger.resume(kept[0].kept)
@@ -85,7 +89,9 @@ class Resuming(unittest.TestCase):
 
     def test_another_chain_does_not_say_what_became_of_it(self):
         kept = []
-        self.open(lambda _method, _path, body: pending(body)).submit({"number": 1}, before_sending=kept.extend)
+        self.open(lambda _method, _path, body: pending(body)).submit(
+            {"number": 1}, before_sending=kept.extend, public_only=True
+        )
         other, lost = problem("wrong-network", 422), problem("not-found", 404)
         ledger = self.open(
             lambda method, path, _: other if method == "POST" else expired(method, path, {"created": 1 << 60}, lost)
@@ -98,7 +104,7 @@ class Resuming(unittest.TestCase):
         for options in {}, {"private_to": []}:
             kept = []
             first = self.open(lambda _method, _path, body: pending(body))
-            first.submit({"number": 1}, before_sending=kept.extend, **options)
+            first.submit({"number": 1}, before_sending=kept.extend, **options, public_only=not options)
             found, lost = committed(self.node.bodies()[0]), problem("not-found", 404)
             # A node that lacks the last block from before cannot know.
             with patch("minidlt._sync.submission._BEHIND", 0):
@@ -117,7 +123,7 @@ class Resuming(unittest.TestCase):
             lists.append(len(submissions))
 
         for records in [0, 1, 2], iter([0, 1, 2]):
-            done = self.open_chain().submit_all(records, before_sending=keep)
+            done = self.open_chain().submit_all(records, before_sending=keep, public_only=True)
             self.assertLessEqual({one.id for one in done}, kept)
         self.assertEqual(lists, [3, 1, 1, 1])
 
@@ -128,10 +134,13 @@ class Resuming(unittest.TestCase):
 
         committed, refused = [], []
         with self.assertRaisesRegex(OSError, "the disk is full"):
-            committed.extend(one.record for one in self.open_chain().submit_all(iter([0, 1, 2]), before_sending=keep))
+            committed.extend(
+                one.record
+                for one in self.open_chain().submit_all(iter([0, 1, 2]), before_sending=keep, public_only=True)
+            )
         self.assertEqual((committed, len(set(self.chain.seen))), ([0], 1))
         done = self.open_chain().submit_all(
-            iter([0, 1, 2]), before_sending=keep, on_refused=lambda record, _: refused.append(record)
+            iter([0, 1, 2]), before_sending=keep, on_refused=lambda record, _: refused.append(record), public_only=True
         )
         self.assertEqual(({one.record for one in done}, refused), ({0, 2}, [1]))
 
@@ -144,11 +153,11 @@ class Resuming(unittest.TestCase):
 
         async def run():
             async with self.open_chain(AsyncLedger) as ledger:
-                return [one.id async for one in ledger.submit_all([1], before_sending=keep)]
+                return [one.id async for one in ledger.submit_all([1], before_sending=keep, public_only=True)]
 
         self.assertEqual(asyncio.run(run()), [one.id for one in kept])
         with self.assertRaisesRegex(TypeError, "AsyncLedger"):
-            self.open(None).submit(1, before_sending=keep)
+            self.open(None).submit(1, before_sending=keep, public_only=True)
         self.assertEqual(self.node.requests, [])
 
     def test_other_text_is_refused(self):

@@ -52,13 +52,13 @@ class Submitting(unittest.TestCase):
     def test_same_bytes_are_sent_after_a_lost_answer(self):
         first = FakeNode(self, lambda *_: None)
         second = FakeNode(self, lambda _method, _path, body: committed(body))
-        done = self.open(first, second).submit({"number": 1}).committed()
+        done = self.open(first, second).submit({"number": 1}, public_only=True).committed()
         self.assertEqual((done.height, done.record), (5, {"number": 1}))
         self.assertEqual(set(first.bodies()), set(second.bodies()))
 
     def test_node_that_commits_nothing_is_left(self):
         cut_off = FakeNode(self, lambda _method, _path, body: pending(body))
-        submission = self.open(cut_off).submit({"number": 1})
+        submission = self.open(cut_off).submit({"number": 1}, public_only=True)
         sound = FakeNode(self, lambda _method, _path, body: committed(body))
         self.assertEqual(self.open(cut_off, sound).resume(submission.kept).committed().height, 5)
         self.assertEqual(len(set(cut_off.bodies() + sound.bodies())), 1)
@@ -70,7 +70,7 @@ class Submitting(unittest.TestCase):
                 first = FakeNode(self, lambda *_: None)
                 second = FakeNode(self, lambda *_, refusal=refusal: refusal)
                 with self.assertRaises(Unreachable) as raised:
-                    self.open(first, second, patience=0.1).submit({"number": 1})
+                    self.open(first, second, patience=0.1).submit({"number": 1}, public_only=True)
                 second.answer = lambda _method, _path, body: committed(body)
                 [submission] = raised.exception.submissions
                 self.assertEqual(submission.committed().id, submission.id)
@@ -82,13 +82,13 @@ class Submitting(unittest.TestCase):
                 refusal = problem(kind.kind, 403)
                 first, second = (FakeNode(self, lambda *_, refusal=refusal: refusal) for _ in range(2))
                 with self.assertRaises(kind):
-                    self.open(first, second).submit({"number": 1})
+                    self.open(first, second).submit({"number": 1}, public_only=True)
                 self.assertEqual((len(first.requests), len(second.requests)), (1, 1))
 
     def test_answer_for_another_transaction_is_no_answer(self):
         liar = FakeNode(self, lambda *_: (200, {"id": "00" * 32, "status": "committed", "height": 1, "result": {}}))
         honest = FakeNode(self, lambda _method, _path, body: committed(body))
-        submission = self.open(liar, honest).submit({"number": 1})
+        submission = self.open(liar, honest).submit({"number": 1}, public_only=True)
         self.assertEqual(list(transactions(honest.bodies()[0])), [submission.id])
 
     def test_answer_that_makes_no_sense_is_no_answer(self):
@@ -96,24 +96,24 @@ class Submitting(unittest.TestCase):
             with self.subTest(nonsense):
                 broken = FakeNode(self, lambda *_, nonsense=nonsense: (200, nonsense))
                 sound = FakeNode(self, lambda _method, _path, body: committed(body))
-                submission = self.open(broken, sound).submit({"number": 1})
+                submission = self.open(broken, sound).submit({"number": 1}, public_only=True)
                 self.assertEqual(list(transactions(sound.bodies()[0])), [submission.id])
                 with self.assertRaises(Unreachable) as raised:
-                    self.open(broken, patience=0.1).submit({"number": 1})
+                    self.open(broken, patience=0.1).submit({"number": 1}, public_only=True)
                 self.assertEqual(len(raised.exception.submissions), 1)
 
     def test_node_whose_certificate_is_refused_is_passed_over(self):
         false = FakeNode(self, None, authority="Org02")
         sound = FakeNode(self, lambda _method, _path, body: committed(body))
-        self.open(false, sound).submit({"number": 1})
+        self.open(false, sound).submit({"number": 1}, public_only=True)
         self.assertEqual((len(false.requests), len(sound.requests)), (0, 1))
         with self.assertRaises(Untrusted):
-            self.open(false).submit({"number": 1})
+            self.open(false).submit({"number": 1}, public_only=True)
 
     @mock.patch.multiple("minidlt._sync.node", _LEAST=HOUR, _ANSWER=HOUR)
     def test_waiting_ends_in_time(self):
         node = FakeNode(self, lambda _method, _path, body: pending(body))
-        submission = self.open(node, patience=60).submit({"number": 1})
+        submission = self.open(node, patience=60).submit({"number": 1}, public_only=True)
         silence = Silence(self)
         node.answer = silence
         with self.assertRaises(Unreachable) as raised:
@@ -128,7 +128,7 @@ class Submitting(unittest.TestCase):
                 silence = Silence(self)
                 ledger = self.open(FakeNode(self, silence), patience=0.1)
                 with self.assertRaises(Unreachable) as raised:
-                    ledger.submit({"number": 1}, **private)
+                    ledger.submit({"number": 1}, **private, public_only=not private)
                 self.assertFalse(silence.ended.is_set())
                 self.assertEqual([one.record for one in raised.exception.submissions], [{"number": 1}])
 
@@ -138,18 +138,18 @@ class Submitting(unittest.TestCase):
             return problem("policy-not-met", 403)
 
         with self.assertRaises(refusals.PolicyNotMet):
-            self.open(FakeNode(self, answer), patience=0.1).submit({"number": 1})
+            self.open(FakeNode(self, answer), patience=0.1).submit({"number": 1}, public_only=True)
 
     @mock.patch("minidlt._sync.node._ANSWER", 1)
     def test_silent_node_does_not_use_up_a_long_patience(self):
         sound = FakeNode(self, lambda _method, _path, body: pending(body))
         silence = Silence(self)
-        self.open(FakeNode(self, silence), sound, patience=600).submit({"number": 1})
+        self.open(FakeNode(self, silence), sound, patience=600).submit({"number": 1}, public_only=True)
         self.assertFalse(silence.ended.is_set())
 
     def test_expired_transaction_is_looked_up(self):
         node = FakeNode(self, lambda _method, _path, body: pending(body))
-        submission = self.open(node).submit({"number": 1})
+        submission = self.open(node).submit({"number": 1}, public_only=True)
         found = committed(node.bodies()[0])
         node.answer = lambda method, path, _body: expired(method, path, {"created": 1 << 60}, found)
         self.assertEqual(submission.committed().height, 5)
@@ -249,7 +249,7 @@ class Submitting(unittest.TestCase):
 
         first = FakeNode(self, answer)
         cut_off = FakeNode(self, lambda _method, _path, body: pending(body))
-        self.open(first, cut_off).submit({"number": 1}).committed()
+        self.open(first, cut_off).submit({"number": 1}, public_only=True).committed()
         self.assertEqual((len(first.bodies()), len(cut_off.bodies())), (3, 1))
 
     def test_requests_at_once_reach_the_healthy_node(self):

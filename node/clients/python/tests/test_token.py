@@ -35,13 +35,13 @@ class Token(unittest.TestCase):
         with Ledger.open(self.home) as ledger:
             self.assertEqual(ledger.status(), {"height": 7})
             with self.assertRaisesRegex(FileNotFoundError, r"key=TokenKey.*user\.key"):
-                ledger.submit({"price": 27.18})
+                ledger.submit({"price": 27.18}, public_only=True)
         self.assertEqual(self.node.bodies(), [])
 
     def test_function_signs(self):
         key = ed25519.Ed25519PrivateKey.generate()
         with Ledger.open(self.home, key=token(key, key.sign)) as ledger:
-            ledger.submit({"price": 27.18})
+            ledger.submit({"price": 27.18}, public_only=True)
         [sent] = map(cbor2.loads, self.node.bodies())
         key.public_key().verify(sent["signature"], message_of(NETWORK, sent["body"]))
 
@@ -60,7 +60,7 @@ class Token(unittest.TestCase):
                 Ledger.open(self.home, key=token(key, sign)) as ledger,
                 self.assertRaisesRegex(ValueError, "token.pem"),
             ):
-                ledger.submit({"price": 27.18})
+                ledger.submit({"price": 27.18}, public_only=True)
         self.assertEqual(self.node.bodies(), [])
 
     def test_token_that_fails_is_told_of_with_its_record(self):
@@ -69,7 +69,11 @@ class Token(unittest.TestCase):
 
         refused = []
         with Ledger.open(self.home, key=token(ed25519.Ed25519PrivateKey.generate(), pulled_out)) as ledger:
-            list(ledger.submit_all([1, 2], on_refused=lambda record, error: refused.append((record, str(error)))))
+            list(
+                ledger.submit_all(
+                    [1, 2], on_refused=lambda record, error: refused.append((record, str(error))), public_only=True
+                )
+            )
         self.assertEqual(refused, [(1, "no token"), (2, "no token")])
 
 

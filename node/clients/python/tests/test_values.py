@@ -50,7 +50,7 @@ class Values(unittest.TestCase):
             return cbor2.loads(operation(body)["contents"][0])
 
         return {
-            "submit": (ledger.submit, record),
+            "submit": (lambda given: ledger.submit(given, public_only=True), record),
             "send": (lambda given: ledger.send({"record": {"contents": [given]}}), record),
             "draft": (lambda given: ledger.send(Draft.sign(ledger.user, {"record": {"contents": [given]}})), record),
             "private": (

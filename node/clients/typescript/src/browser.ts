@@ -35,7 +35,6 @@ export * as edits from "./keyed/edits.js";
 export type { AuthorityAct, Effects, Payment } from "./keyed/effects.js";
 export type { ConsentOptions, EditOptions } from "./keyed/intent.js";
 export type { CompareOptions, LoadOptions, LoadReport, Preview } from "./keyed/load.js";
-export { privateLookalike } from "./keyed/lookalikes.js";
 export {
   BadDocument,
   DocumentBatch,

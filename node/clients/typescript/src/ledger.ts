@@ -16,7 +16,6 @@ import { BadDraft, LedgerError, type Refused, Untrusted } from "./errors.js";
 import { Book } from "./keyed/book.js";
 import { type Effects, type Payment, type WithCoreEffects, splitEffects } from "./keyed/effects.js";
 import { EDIT_OPTIONS, type EditOptions, refuseEditOptions } from "./keyed/intent.js";
-import { LookalikeGuard } from "./keyed/lookalikes.js";
 import { Privacy, type RecordCheck } from "./keyed/privacy.js";
 import type { Edit, Fields } from "./keyed/record.js";
 import { KeyedRecords } from "./keyed/records.js";
@@ -116,7 +115,6 @@ export class Ledger {
   readonly #connection: Connection;
   readonly #contents: Contents;
   readonly #privacy: Privacy;
-  readonly #lookalikes: LookalikeGuard;
   readonly #proposals: Proposals;
   readonly #lifetimeMs: number;
   // A node that does not know a committed transaction has only not seen its block yet.
@@ -135,7 +133,6 @@ export class Ledger {
     this.#connection = new Connection(user, patienceMs);
     this.#contents = new Contents(this.#connection, user);
     this.#privacy = new Privacy(this.#connection, user);
-    this.#lookalikes = new LookalikeGuard(this.#connection, user);
     this.#proposals = new Proposals(
       this.#connection,
       user,
@@ -159,8 +156,8 @@ export class Ledger {
   /**
    * Signs a record and submits it.
    *
-   * A record is what `JSON.stringify` takes; use `bigint` for integers beyond 2^53. One without a type is refused
-   * if it looks like a record of a private type, unless it has `privateTo` or `force`.
+   * A record is what `JSON.stringify` takes; use `bigint` for integers beyond 2^53. Where private records are in
+   * use, it needs `privateTo` or `publicOnly`. Without either, a node is asked first.
    *
    * Throws `Unreachable` if no answer comes in time. Then wait for its `submissions`: a new one would be a second record.
    */
@@ -170,15 +167,16 @@ export class Ledger {
 
   async #signRecord(record: unknown, options: SubmitOptions, lifetimeMs: Lifetime): Promise<Submission> {
     const { recordType, privateTo, keepForMs } = options;
+    if (privateTo && options.publicOnly) throw new TypeError("give either privateTo or publicOnly");
     if (privateTo !== undefined) return this.#signPrivateRecord(record, { ...options, privateTo }, lifetimeMs);
     if (keepForMs !== undefined) throw new TypeError("only private records have a retention period: give privateTo");
-    const check = this.#recordCheck(options);
+    const check = this.#privacy.recordCheck(options);
     return this.#signPublic(recordOf(record, recordType), record, options, lifetimeMs, check);
   }
 
-  #recordCheck({ recordType, force }: Pick<SubmitOptions, "recordType" | "force">, list?: unknown[]): RecordCheck {
-    if (recordType || force) return this.#privacy.recordCheck(recordType, list);
-    return (record) => this.#lookalikes.check(record);
+  /** Returns whether a public record of this type, or without one, needs `publicOnly`. */
+  requiresPublicOnly(recordType?: string): Promise<boolean> {
+    return this.#privacy.requiresPublicOnly(recordType);
   }
 
   /** Signs an operation, with its attachments as documents, if its record passes `check`. */
@@ -213,7 +211,7 @@ export class Ledger {
     const { recordType } = known(options, SUBMIT_ALL_OPTIONS);
     // Each character or byte would be a record.
     if (typeof records === "string" || isBytes(records)) throw new TypeError("a list of records is expected: parse it");
-    const check = this.#recordCheck(options, Array.isArray(records) ? (records as unknown[]) : []);
+    const check = this.#privacy.recordCheck(options, Array.isArray(records) ? (records as unknown[]) : []);
     const signed = (one: unknown) => this.#signPublic(recordOf(one, recordType), one, {}, this.#lifetimeMs, check);
     return new Bulk(this.#connection, signed, options).start(records);
   }

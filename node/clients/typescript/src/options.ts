@@ -31,8 +31,8 @@ export interface SubmitOptions extends EndorseOptions {
   readonly attachments?: readonly Attachable[];
   /** After this time, all holders destroy a private record. */
   readonly keepForMs?: number;
-  /** Publish a record without a type even if it looks like one of a private type. */
-  readonly force?: boolean;
+  /** The record is meant for all members. Without this or `privateTo`, it is refused where private records are in use. */
+  readonly publicOnly?: boolean;
 }
 
 export const SUBMIT_OPTIONS: Names<SubmitOptions> = {
@@ -40,7 +40,7 @@ export const SUBMIT_OPTIONS: Names<SubmitOptions> = {
   privateTo: true,
   attachments: true,
   keepForMs: true,
-  force: true,
+  publicOnly: true,
   endorsers: true,
   beforeSending: true,
 };
@@ -55,14 +55,14 @@ export const RECORD_DRAFT_OPTIONS: Names<RecordDraftOptions> = {
   privateTo: true,
   attachments: true,
   keepForMs: true,
-  force: true,
+  publicOnly: true,
   endorsers: true,
   lifetimeMs: true,
 };
 
 export const SUBMIT_ALL_OPTIONS: Names<SubmitAllOptions> = {
   recordType: true,
-  force: true,
+  publicOnly: true,
   onRefused: true,
   beforeSending: true,
   signal: true,
@@ -81,7 +81,7 @@ export interface RecordsOptions {
 }
 
 export interface TableOptions extends RecordsOptions {
-  /** Read and change no private record. */
+  /** Read and change no private record. What is written is meant to be public. */
   readonly publicOnly?: boolean;
 }
 

@@ -17,6 +17,7 @@ import {
 } from "minidlt";
 
 import {
+  PUBLIC,
   block,
   closeAll,
   committed,
@@ -43,7 +44,7 @@ after(closeAll);
 describe("a request", () => {
   test("goes to the next node with the same bytes if an answer is lost", async () => {
     const [broken, sound] = [await node(silent), await node(committed)];
-    assert.equal((await (await open([broken, sound]).submit(record)).committed()).height, 7);
+    assert.equal((await (await open([broken, sound]).submit(record, PUBLIC)).committed()).height, 7);
     assert.equal(sound.asked[0].body, broken.asked[0].body);
     assert.equal(broken.asked.length, 1);
   });
@@ -56,7 +57,7 @@ describe("a request", () => {
   ]) {
     test(`goes to the next node after ${kind}`, async () => {
       const ledger = open([await node(() => problem(kind, status)), await node(committed)]);
-      assert.equal((await (await ledger.submit(record)).committed()).height, 7);
+      assert.equal((await (await ledger.submit(record, PUBLIC)).committed()).height, 7);
     });
   }
 
@@ -86,7 +87,7 @@ describe("a request", () => {
   test("returns to a node that was busy once the other has not got a transaction committed", async () => {
     const first = await node((question, times) => (times === 2 ? busy() : committed(question)));
     const cutOff = await node(pending);
-    await (await open([first, cutOff]).submit(record)).committed();
+    await (await open([first, cutOff]).submit(record, PUBLIC)).committed();
     assert.deepEqual([first.asked.length, cutOff.asked.length], [3, 1]);
   });
 
@@ -100,12 +101,12 @@ describe("a request", () => {
   test("is repeated after the time that a node asks for", async () => {
     const later = problem("mempool-full", 429, {}, { "retry-after": "1" });
     const one = await node((question, times) => (times === 1 ? later : committed(question)));
-    await open([one]).submit(record);
+    await open([one]).submit(record, PUBLIC);
     assert.ok(one.asked[1].at - one.asked[0].at > 900);
   });
 
   test("ends with the error of its problem, or with one if nobody answers", async () => {
-    await assert.rejects(open([await node(refusing)]).submit(record), refusals.UnknownAuthor);
+    await assert.rejects(open([await node(refusing)]).submit(record, PUBLIC), refusals.UnknownAuthor);
     const failing = () => problem("internal", 500);
     await assert.rejects(open([await node(failing), await node(failing)]).status(), refusals.Internal);
     await assert.rejects(open([await node(silent)], { patienceMs: 600 }).status(), Unreachable);
@@ -138,7 +139,7 @@ describe("an option that does not exist", () => {
   }
 
   test("is refused while somebody waits for a commit", async () => {
-    const submission = await open([await node(committed)]).submit(record);
+    const submission = await open([await node(committed)]).submit(record, PUBLIC);
     await assert.rejects(submission.committed({ timeout: 1 }), /unknown option timeout; there are: timeoutMs, signal/);
   });
 
@@ -151,7 +152,7 @@ describe("a transaction", () => {
   test("is not lost with an answer, whatever the next node says", async () => {
     const first = await node((question, times) => (times === 1 ? undefined : committed(question)));
     const ledger = open([first, await node(refusing)]);
-    const error = await ledger.submit(record).catch((error) => error);
+    const error = await ledger.submit(record, PUBLIC).catch((error) => error);
     assert.ok(error instanceof Unreachable, error);
     const [submission] = error.submissions;
     assert.equal(submission.record, record);
@@ -160,20 +161,20 @@ describe("a transaction", () => {
 
   test("is the one that was asked about", async () => {
     const lying = await node(() => ({ body: committedAs("aa") }));
-    const committed_ = await (await open([lying, await node(committed)]).submit(record)).committed();
+    const committed_ = await (await open([lying, await node(committed)]).submit(record, PUBLIC)).committed();
     assert.equal(committed_.id, lying.asked[0].ids[0]);
   });
 
   test("goes to another node if the first one does not get it committed", async () => {
     const [cutOff, sound] = [await node(pending), await node(committed)];
-    assert.equal((await (await open([cutOff, sound]).submit(record)).committed()).height, 7);
+    assert.equal((await (await open([cutOff, sound]).submit(record, PUBLIC)).committed()).height, 7);
     assert.equal(cutOff.asked.at(-1).body, sound.asked[0].body);
   });
 
   test("is in the error if the ledger is closed while it is sent", async () => {
     const one = await node(() => new Promise(silent));
     const ledger = open([one]);
-    const submitted = assert.rejects(ledger.submit(record), ({ submissions }) => submissions.length === 1);
+    const submitted = assert.rejects(ledger.submit(record, PUBLIC), ({ submissions }) => submissions.length === 1);
     while (one.asked.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
     await ledger.close();
     await submitted;
@@ -184,7 +185,7 @@ describe("a transaction", () => {
       times === 1 ? problem("attachments-on-their-way", 503) : committed(question),
     );
     const other = await node(committed);
-    await open([first, other]).submit(record);
+    await open([first, other]).submit(record, PUBLIC);
     assert.deepEqual([first.asked.length, other.asked.length], [2, 0]);
   });
 
@@ -193,13 +194,13 @@ describe("a transaction", () => {
       if (question.path === "/v1/status") return { body: { height: 7, created: Date.now() + 1e9 } };
       return question.method === "GET" ? problem("not-found", 404) : problem("wrong-network", 422);
     });
-    const { kept } = await open([await node(pending)]).submit(record);
+    const { kept } = await open([await node(pending)]).submit(record, PUBLIC);
     await assert.rejects(open([successor]).resume(kept).committed(), Unreachable);
   });
 
   test("from before a recovery is committed, or never will be", async () => {
     const lost = () => problem("not-found", 404);
-    const { kept } = await open([await node(pending)]).submit(record);
+    const { kept } = await open([await node(pending)]).submit(record, PUBLIC);
     const resumed = async (height, found) => {
       const one = await node((question) => {
         if (question.path === "/v1/status") return recovered(7, { height, created: Date.now() + 1e9 });
@@ -219,14 +220,14 @@ describe("a transaction", () => {
       return question.path.includes("wait") ? problem("private-not-held", 403) : pending(question);
     };
     const [one, behind] = [await node(asked), await node(silent)];
-    assert.equal((await (await open([one, behind]).submit(record)).committed()).height, 7);
+    assert.equal((await (await open([one, behind]).submit(record, PUBLIC)).committed()).height, 7);
     assert.equal(behind.asked.length, 0);
   });
 
   test("has the contents that the record had when it was submitted", async () => {
     const one = await node(committed);
     const changing = { price: 1 };
-    const submission = open([one]).submit(changing);
+    const submission = open([one]).submit(changing, PUBLIC);
     changing.price = "changed";
     await submission;
     assert.ok(!Buffer.from(one.asked[0].body, "hex").includes("changed"));
@@ -241,11 +242,11 @@ describe("a transaction", () => {
 
   test("that expired is looked up before anybody signs it again", async () => {
     const late = open([await node(expired(Date.now() + 1e9, committed))]);
-    assert.equal((await (await late.submit(record)).committed()).height, 7);
+    assert.equal((await (await late.submit(record, PUBLIC)).committed()).height, 7);
     const lost = open([await node(expired(Date.now() + 1e9, missing))]);
-    await assert.rejects((await lost.submit(record)).committed(), Expired);
+    await assert.rejects((await lost.submit(record, PUBLIC)).committed(), Expired);
     const behind = open([await node(expired(0, missing))]);
-    await assert.rejects((await behind.submit(record)).committed({ timeoutMs: 100 }), Unreachable);
+    await assert.rejects((await behind.submit(record, PUBLIC)).committed({ timeoutMs: 100 }), Unreachable);
   });
 
   const named = (organisation) => ({ name: "node", organisation });
@@ -271,7 +272,7 @@ describe("a transaction", () => {
         if (question.path === "/v1/nodes") return { body: { nodes } };
         return question.path === "/v1/status" ? { body: status } : expired(0, missing)(question);
       });
-      const { kept } = await open([one]).submit(record);
+      const { kept } = await open([one]).submit(record, PUBLIC);
       const resumed = open([one]).resume({ ...kept, expires: Date.now() - 31_000 });
       // Whoever learns that it has expired does not wait any longer.
       await assert.rejects(resumed.committed({ timeoutMs: error === Expired ? 10_000 : 1000 }), error);
@@ -285,7 +286,7 @@ describe("a transaction", () => {
   ]) {
     test(`is waited for no longer than asked if ${name}`, { timeout: 30_000 }, async (t) => {
       const one = await node((question, times) => (times === 1 ? pending(question) : answer()));
-      const submission = await open([one]).submit(record);
+      const submission = await open([one]).submit(record, PUBLIC);
       // Pauses and watchdogs never end now, so only the caller's limit can end a wait.
       t.mock.timers.enable({ apis: ["setTimeout"] });
       const limit = t.mock.method(AbortSignal, "timeout");
@@ -296,7 +297,7 @@ describe("a transaction", () => {
 
   test("has a receipt, also if the next node is behind", async () => {
     const one = await node((question, times) => (times === 3 ? missing() : committed(question)));
-    const done = await (await open([one]).submit(record)).committed();
+    const done = await (await open([one]).submit(record, PUBLIC)).committed();
     assert.equal((await done.receipt()).about, done.id);
     assert.equal(one.asked.length, 4);
   });
@@ -313,7 +314,7 @@ describe("a transaction", () => {
         kept = stored(submission.kept);
         assert.equal(one.asked.length, 0);
       };
-      const { id } = await open([one]).submit(record, { beforeSending });
+      const { id } = await open([one]).submit(record, { ...PUBLIC, beforeSending });
       const resumed = await open([one]).resume(kept, "mine").committed();
       assert.deepEqual([resumed.id, resumed.record], [id, "mine"]);
       assert.equal(one.asked[1].body, one.asked[0].body);
@@ -322,7 +323,7 @@ describe("a transaction", () => {
 
   test("is resumed by nothing else", async () => {
     const ledger = open([await node(committed)]);
-    const submission = await ledger.submit(record);
+    const submission = await ledger.submit(record, PUBLIC);
     for (const other of [submission, { ...submission.kept, item: { 0: 1 } }]) {
       assert.throws(() => ledger.resume(other), /^TypeError: the `kept` of a submission is expected/);
     }
@@ -330,7 +331,7 @@ describe("a transaction", () => {
 
   test("is no longer waited for if the caller says so", async () => {
     const one = await node((question, times) => (times === 1 ? pending(question) : new Promise(silent)));
-    const submission = await open([one]).submit(record);
+    const submission = await open([one]).submit(record, PUBLIC);
     const reason = new Error("enough");
     await assert.rejects(submission.committed({ signal: AbortSignal.abort(reason) }), reason);
   });
@@ -355,7 +356,7 @@ describe("many records", () => {
       yield* ["second", "third", NaN];
     }
     const onRefused = (record, reason) => told.push([record, reason.constructor]);
-    for await (const { record } of open([one]).submitAll(slow(), { onRefused })) done.push(record);
+    for await (const { record } of open([one]).submitAll(slow(), { ...PUBLIC, onRefused })) done.push(record);
     assert.deepEqual(done, ["first", "second"]);
     assert.deepEqual(told, [
       [NaN, TypeError],
@@ -368,7 +369,7 @@ describe("many records", () => {
     stream(one, []);
     const done = [];
     const submitting = async () => {
-      for await (const { record } of open([one]).submitAll([1, 2, NaN, 4])) done.push(record);
+      for await (const { record } of open([one]).submitAll([1, 2, NaN, 4], PUBLIC)) done.push(record);
     };
     await assert.rejects(submitting, TypeError);
     assert.deepEqual(done, [1, 2]);
@@ -383,7 +384,7 @@ describe("many records", () => {
     stream(one, []);
     const [good, bad] = [{ price: 1 }, { price: "none" }];
     const submitting = async () => {
-      for await (const { record } of open([one]).submitAll([good, bad])) assert.equal(record, good);
+      for await (const { record } of open([one]).submitAll([good, bad], PUBLIC)) assert.equal(record, good);
     };
     const error = await submitting().catch((error) => error);
     assert.equal(error.message, "records[1]: No: at /price: want number");
@@ -395,7 +396,7 @@ describe("many records", () => {
   test("are sent again if a node may have lost them", async () => {
     const one = await node(answers((id) => (one.asked.length < 3 ? { id, status: "pending" } : committedAs(id))));
     stream(one, []);
-    for await (const committed of open([one]).submitAll([record])) assert.equal(committed.record, record);
+    for await (const committed of open([one]).submitAll([record], PUBLIC)) assert.equal(committed.record, record);
   });
 
   test("are kept before they are sent, each once, or not sent", async () => {
@@ -417,8 +418,19 @@ describe("many records", () => {
     }
     const onRefused = (record, { message }) => told.push([record, message]);
     const done = [];
-    for await (const { record } of open([one]).submitAll(slow(), { beforeSending, onRefused })) done.push(record);
+    for await (const { record } of open([one]).submitAll(slow(), { ...PUBLIC, beforeSending, onRefused }))
+      done.push(record);
     assert.deepEqual([done, kept, told], [["first", "second"], ["first", "second"], [["full", "no room"]]]);
+  });
+
+  test("are all committed when the call has been awaited", async () => {
+    const one = await node(answers((id) => committedAs(id)));
+    stream(one, []);
+    const committed = await open([one]).submitAll(["first", "second"], PUBLIC);
+    assert.deepEqual(
+      committed.map(({ record }) => record),
+      ["first", "second"],
+    );
   });
 
   test("are all known to whoever keeps them, also if the loop is left", async () => {
@@ -427,7 +439,7 @@ describe("many records", () => {
     const kept = [];
     const beforeSending = (submissions) => void kept.push(...submissions.map(({ id }) => id));
     const records = Array.from({ length: 700 }, (_, number) => ({ number }));
-    for await (const { id } of open([one]).submitAll(records, { beforeSending })) {
+    for await (const { id } of open([one]).submitAll(records, { ...PUBLIC, beforeSending })) {
       assert.ok(kept.includes(id));
       break;
     }
@@ -448,7 +460,7 @@ describe("many records", () => {
         void ledger.close();
       }
       const error = await ledger
-        .submitAll(source(), options)
+        .submitAll(source(), { ...PUBLIC, ...options })
         .next()
         .catch((error) => error);
       return error.submissions.map(({ record }) => record);
@@ -470,7 +482,7 @@ describe("many records", () => {
       await new Promise((resolve) => setTimeout(resolve, 20));
       kept.push(...submissions);
     };
-    const results = ledger.submitAll([record], { beforeSending });
+    const results = ledger.submitAll([record], { ...PUBLIC, beforeSending });
     const { submissions } = await results.next().catch((error) => error);
     assert.equal(kept.length, 1);
     assert.deepEqual(submissions, kept);
@@ -480,14 +492,14 @@ describe("many records", () => {
   test("may be none", async () => {
     const one = await node(answers(silent));
     stream(one, []);
-    for await (const committed of open([one]).submitAll([])) assert.fail(committed);
+    for await (const committed of open([one]).submitAll([], PUBLIC)) assert.fail(committed);
   });
 
   test("are not lost if all nodes fail", async () => {
     const one = await node((question) => (question.method === "GET" ? { body: { height: 0 } } : undefined));
     stream(one, []);
     const error = await open([one], { patienceMs: 100 })
-      .submitAll([record])
+      .submitAll([record], PUBLIC)
       .next()
       .catch((error) => error);
     assert.ok(error instanceof Unreachable, error);

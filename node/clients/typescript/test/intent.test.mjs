@@ -108,10 +108,10 @@ describe("a type with private and public records", () => {
 
   test("a step skips what has changed since its review, and says so", async (context) => {
     const warnings = warningsIn(context);
-    await load(deals, deal("R-1"), deal("R-2"), deal("R-3"));
+    await load(ours.records(type, { publicOnly: true }), deal("R-1"), deal("R-2"), deal("R-3"));
     const { records } = await deals.step("closed", { keys: ["R-1", "R-2"], check: true });
     const reviewed = [...records, await hidden.get("D-3")];
-    await deals.set("R-2", { price: "4000" });
+    await deals.set("R-2", { price: "4000" }, { publicOnly: true });
 
     assert.equal((await deals.step("closed", { reviewed, check: true })).errors.length, 1);
     assert.equal((await deals.step("closed", { keys: [] })).stepped, 0);
@@ -186,18 +186,17 @@ describe("a payer", () => {
   });
 });
 
-test("a record without a type is refused if it looks like a private one", async (context) => {
+test("a record without a type needs an audience where a type is private", async (context) => {
   const type = await define(LOAN);
   const ledger = await Ledger.open(directory);
   context.after(() => ledger.close());
   const loan = { loan: "L-1", borrower: "Org02" };
 
-  await assert.rejects(ledger.submit(loan), /looks like a record of the private type/);
-  await assert.rejects(ledger.draft(loan), /looks like/);
-  await assert.rejects(ledger.submitAll([loan]).next(), /looks like/);
+  await assert.rejects(ledger.submit(loan), /publicOnly/);
+  await assert.rejects(ledger.draft(loan), /publicOnly/);
+  await assert.rejects(ledger.submitAll([loan]).next(), /publicOnly/);
 
-  await (await ledger.submit({ loan: "L-1" })).committed();
   await (await ledger.submit(loan, { privateTo: ["Org02"] })).committed();
-  await (await ledger.submit(loan, { force: true })).committed();
+  await (await ledger.submit(loan, { publicOnly: true })).committed();
   await admin.records(type).define({ ...LOAN, standing: "suspended" }, { endorsers });
 });

@@ -457,11 +457,10 @@ describe("records with a key", () => {
     assert.deepEqual((await ledger.transaction(other.private_id)).records, rows.slice(0, 2));
     assert.deepEqual((await (await ledger.disclose(other.private_id, ["kg"])).verify()).fields, { kg: 1 });
 
-    const draft = await ledger.draftEdits([
-      edits.set(one, { kg: 5 }),
-      edits.cancel(other),
-      edits.create(LOT, { number: "F-1" }),
-    ]);
+    const draft = await ledger.draftEdits(
+      [edits.set(one, { kg: 5 }), edits.cancel(other), edits.create(LOT, { number: "F-1" })],
+      { publicOnly: true },
+    );
     assert.deepEqual([draft.audience[0].holders, draft.contents[0].record.kg], [["Org01", "Org03"], 5]);
     await (await (await ledger.send(draft)).committed()).receipt();
     const { record } = await (await invoices.prove("I-0", { disclose: ["kg"] })).verify();

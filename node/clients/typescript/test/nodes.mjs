@@ -29,6 +29,9 @@ export const pending = ({ ids: [id] }) => ({ body: { id, status: "pending" } });
 export const committed = ({ ids: [id], path }) => ({ body: committedAs(id ?? path.split("/").at(-1)) });
 export const committedAs = (id) => ({ id, status: "committed", height: 7, position: 0, result: { status: "ok" } });
 
+/** With these options, a submission asks no node whether its record may be public. */
+export const PUBLIC = { publicOnly: true };
+
 /** What a node tells of itself, whatever it is asked. */
 export const status = (members) => ({
   body: { network: { id: vectors["genesis bft, id"] }, height: 0, peers: [], ...members },

@@ -11,7 +11,7 @@ import { Ledger, Untrusted, readUser } from "minidlt";
 import { parse } from "yaml";
 
 import { crossSign, issue, openssl } from "./certificates.mjs";
-import { closeAll, node, status, vectors } from "./nodes.mjs";
+import { PUBLIC, closeAll, node, status, vectors } from "./nodes.mjs";
 
 const folder = mkdtempSync(join(tmpdir(), "minidlt-"));
 const write = (name, text) => writeFileSync(join(folder, name), text, { mode: 0o600 });
@@ -131,7 +131,7 @@ test("a user with the URI of a token can read, and its PIN is never shown", asyn
     write("token.key", `${uri}\n`);
     const ledger = await open();
     assert.equal((await ledger.status()).height, 7);
-    await assert.rejects(ledger.submit({ price: 1 }), hidesSecret(/if it is in a token/));
+    await assert.rejects(ledger.submit({ price: 1 }, PUBLIC), hidesSecret(/if it is in a token/));
   }
   write("user.yaml", `key: "${uri}`);
   await assert.rejects(readUser(folder), hidesSecret(/line 1/));

@@ -12,7 +12,7 @@ import { inspect } from "node:util";
 import { Unreachable, Untrusted } from "minidlt";
 
 import { Tunnel } from "../dist/transport/proxy.js";
-import { block, closeAll, committed, node, open, status, stream, tlsOf } from "./nodes.mjs";
+import { PUBLIC, block, closeAll, committed, node, open, status, stream, tlsOf } from "./nodes.mjs";
 
 const PASSWORD = "s3cret/@";
 
@@ -67,7 +67,7 @@ describe("through a proxy", () => {
         patienceMs: 60_000,
       });
       for (const error of await failures(ledger)) assert.match(String(error), /^Unreachable: .*password \(407\)/);
-      await assert.rejects(ledger.submit({ price: 1 }), Unreachable);
+      await assert.rejects(ledger.submit({ price: 1 }, PUBLIC), Unreachable);
     }
     assert.equal(attempts, 1);
   });

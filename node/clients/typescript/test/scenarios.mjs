@@ -7,7 +7,10 @@ import { findDocuments, parseJson, refusals, writeJson } from "minidlt/browser";
 /** Of a user who may submit records. */
 export const trader = {
   async "commits a record, proves it and shows its block"(ledger) {
-    const submission = await ledger.submit({ ISIN: "US0378331005", price: "27.18", large: 2n ** 63n });
+    const submission = await ledger.submit(
+      { ISIN: "US0378331005", price: "27.18", large: 2n ** 63n },
+      { publicOnly: true },
+    );
     const committed = await submission.committed();
     const receipt = await committed.receipt();
     assert.equal((await receipt.verify()).id, submission.id);
@@ -21,7 +24,10 @@ export const trader = {
 
   async "attaches a document for all members, and gets it back"(ledger) {
     const record = { lot: "L-1", large: 2n ** 63n };
-    const submitting = ledger.submit(record, { attachments: [new File(["No residues"], "report 1.txt")] });
+    const submitting = ledger.submit(record, {
+      attachments: [new File(["No residues"], "report 1.txt")],
+      publicOnly: true,
+    });
     record.lot = "changed afterwards";
     const { id } = await (await submitting).committed();
     assert.deepEqual((await ledger.transaction(id)).records, [{ lot: "L-1", large: 2n ** 63n }]);
@@ -34,7 +40,7 @@ export const trader = {
   },
 
   async "gives proofs and blocks that JSON.stringify takes"(ledger) {
-    const committed = await (await ledger.submit({ price: 27 })).committed();
+    const committed = await (await ledger.submit({ price: 27 }, { publicOnly: true })).committed();
     const proven = await (await committed.receipt()).verify();
     const { nonce } = proven.transaction;
     const written = JSON.parse(JSON.stringify(proven));
@@ -52,7 +58,7 @@ export const trader = {
     const records = Array.from({ length: 2000 }, (_, number) => ({ batch, number }));
     const ids = new Set();
     let from = Infinity;
-    for await (const { id, height } of ledger.submitAll(records)) {
+    for await (const { id, height } of ledger.submitAll(records, { publicOnly: true })) {
       ids.add(id);
       from = Math.min(from, height);
     }
@@ -68,7 +74,10 @@ export const trader = {
     const refused = [];
     const records = [{ good: 1 }, { large: "x".repeat(70_000) }, { good: 2 }];
     const committed = [];
-    for await (const one of ledger.submitAll(records, { onRefused: (...told) => refused.push(told) })) {
+    for await (const one of ledger.submitAll(records, {
+      publicOnly: true,
+      onRefused: (...told) => refused.push(told),
+    })) {
       committed.push(one);
     }
     assert.equal(committed.length, 2);

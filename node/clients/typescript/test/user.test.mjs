@@ -10,7 +10,7 @@ import { CertificateExpired, Ledger, Unreachable, readUser } from "minidlt";
 import { parse } from "yaml";
 
 import { authorityOf, certificateOf, dropAuthorityOf } from "./certificates.mjs";
-import { block, certified, closeAll, node, open, status, stream, tlsOf } from "./nodes.mjs";
+import { PUBLIC, block, certified, closeAll, node, open, status, stream, tlsOf } from "./nodes.mjs";
 
 after(closeAll);
 
@@ -27,7 +27,7 @@ describe("a certificate that has expired", () => {
     const expired = { constructor: CertificateExpired, message: advice };
     await assert.rejects(ledger.status(), expired);
     await assert.rejects(ledger.blocks({ start: 1 }).next(), expired);
-    await assert.rejects(ledger.submit({ price: 1 }), Unreachable);
+    await assert.rejects(ledger.submit({ price: 1 }, PUBLIC), Unreachable);
     // This writes the same files.
     certificateOf("Org01", "trader");
     assert.equal((await ledger.status()).height, 7);
@@ -95,5 +95,5 @@ test("a user whose key is in a token can read, and is told how to sign", async (
   const ledger = await Ledger.open(folder);
   context.after(() => ledger.close());
   assert.equal((await ledger.status()).height, 7);
-  await assert.rejects(ledger.submit({ price: 1 }), /no key to sign with at .*user\.key; if it is in a token/);
+  await assert.rejects(ledger.submit({ price: 1 }, PUBLIC), /no key to sign with at .*user\.key; if it is in a token/);
 });

@@ -8,7 +8,7 @@ import { decode } from "cbor2";
 import { Draft, hide, parseJson, verifyOpening } from "minidlt";
 
 import { transactionOf } from "../dist/queries/model.js";
-import { closeAll, committed, node, open, status, stream } from "./nodes.mjs";
+import { PUBLIC, closeAll, committed, node, open, status, stream } from "./nodes.mjs";
 
 after(closeAll);
 
@@ -105,7 +105,7 @@ const asked = () => one.asked.filter(({ path }) => path !== "/v1/status").length
 /** The ways that a value takes. Each returns what has come of it. */
 const WAYS = {
   async record(value) {
-    await ledger.submit({ value });
+    await ledger.submit({ value }, PUBLIC);
     return decode(lastOperation().record.contents[0]).value;
   },
   async "one of many records"(value) {
@@ -115,7 +115,7 @@ const WAYS = {
       throw new RangeError("it need not be sent");
     };
     const error = await ledger
-      .submitAll([{ value }], { beforeSending })
+      .submitAll([{ value }], { ...PUBLIC, beforeSending })
       .next()
       .catch((error) => error);
     if (item === undefined) throw error;

@@ -11,7 +11,7 @@ export interface ConsentOptions {
 }
 
 export interface EditOptions extends ConsentOptions {
-  /** The records are meant to be public, even if they are refused as `may-be-private`. */
+  /** The records are meant to be public. Where private ones are in use, they are otherwise refused as `may-be-private`. */
   readonly publicOnly?: boolean;
   /** With `publicOnly`: permanently publish a new record that has the key of a private one. */
   readonly force?: boolean;

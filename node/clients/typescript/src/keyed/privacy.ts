@@ -20,6 +20,12 @@ const [PROOF_TIMEOUT_MS, PAUSE_MS] = [10_000, 100];
 /** Gives the record with its computed fields, if it lacked any. */
 export type RecordCheck = (record: unknown) => Promise<object | undefined>;
 
+/** What the user has said about some records without holders. */
+interface Publication {
+  readonly recordType?: string;
+  readonly publicOnly?: boolean;
+}
+
 export class Privacy {
   #isPrivate = new Map<string, boolean>();
   #withChecks: readonly string[] = [];
@@ -117,14 +123,13 @@ export class Privacy {
   async requiresPublicOnly(name: string | undefined): Promise<boolean> {
     const listed = await this.connection.json<Partial<api.RecordTypes>>(TYPES_PATH);
     const entry = name ? listed.record_types?.find((type) => type.name === name) : listed;
-    const canTell = listed.requires_public_only !== undefined;
-    return !canTell || entry?.requires_public_only === true;
+    return entry?.requires_public_only === true;
   }
 
   /** Returns a check for each public record of a type in turn. Those of a `list` share requests. */
-  recordCheck(name: string | undefined, list: readonly unknown[] = []): RecordCheck {
-    if (!name) return () => Promise.resolve(undefined);
-    let lookup: Promise<void> | undefined;
+  recordCheck({ recordType: name, publicOnly }: Publication, list: readonly unknown[] = []): RecordCheck {
+    let lookup: Promise<undefined> | undefined;
+    if (!name) return () => (lookup ??= this.#checkPublic(name, publicOnly));
     let [taken, havePassed] = [0, false];
     const json = (contents: unknown[]) =>
       `{"record":{"type":${askedJson(name)},"contents":[${contents.map((one) => askedJson(one)).join()}]}}`;
@@ -133,7 +138,7 @@ export class Privacy {
       const at = taken++;
       // Read before anything is waited for: the caller may change it afterwards.
       const text = (!this.#isPrivate.has(name) || this.#withChecks.includes(name)) && json([record]);
-      await (lookup ??= this.#checkPublic(name));
+      await (lookup ??= this.#checkPublic(name, publicOnly));
       if (!text) return undefined;
       if (at % CHECKED_AT_ONCE === 0) havePassed = at < list.length && (await checkFrom(at).catch(() => false));
       if (havePassed) return undefined;
@@ -144,8 +149,20 @@ export class Privacy {
     };
   }
 
+  /** Refuses records without a key that must not be public, or whose user must say that they are. */
+  async #checkPublic(name: string | undefined, publicOnly = false): Promise<undefined> {
+    if (name) await this.#checkType(name);
+    if (publicOnly || !(await this.requiresPublicOnly(name))) return;
+
+    const records = name ? `records of type ${name}` : "records without a type";
+    throw new TypeError(
+      `private records are in use here, and ${records} would be public: ` +
+        "give privateTo, or publicOnly to publish them permanently",
+    );
+  }
+
   /** Refuses a type that is known to be private. Only an unknown type costs a request. */
-  async #checkPublic(name: string): Promise<void> {
+  async #checkType(name: string): Promise<void> {
     if (!this.#isPrivate.has(name)) {
       // Signing works without a node, and before the type exists.
       await (this.#lookup ??= this.types([], { patienceMs: 0 }).catch(() => undefined));

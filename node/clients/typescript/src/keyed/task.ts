@@ -86,8 +86,8 @@ export async function runTask<Result, Progress>(
     if (equal) return sign?.(equal.proposal, id);
     if (!http) return pause(ms, connection.closing).then(() => "");
     if (http.path === TYPES_PATH && !http.only) {
-      const { record_types } = await privacy.types([start.sheet.type], { signal });
-      return JSON.stringify({ record_types: record_types.map(typeForCore) });
+      const { record_types, requires_public_only } = await privacy.types([start.sheet.type], { signal });
+      return JSON.stringify({ record_types: record_types.map(typeForCore), requires_public_only });
     }
     const json = http.body !== null && { type: "application/json", body: http.body };
     const request = { ...json, only: http.only ?? undefined, signal };
@@ -141,8 +141,9 @@ export async function runTask<Result, Progress>(
 }
 
 /** Leaves out the schema and the checks, which may be large. */
-function typeForCore({ name, keyed, versions, computed, checked, may_have_private }: api.ListedRecordType): object {
-  return { name, keyed, versions, computed, checked, may_have_private };
+function typeForCore(type: api.ListedRecordType): object {
+  const { name, keyed, versions, computed, checked, may_have_private, requires_public_only } = type;
+  return { name, keyed, versions, computed, checked, may_have_private, requires_public_only };
 }
 
 function kindOf(error: unknown): string {

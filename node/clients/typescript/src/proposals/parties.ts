@@ -28,7 +28,7 @@ export interface RowsResult extends Parties {
 }
 
 export interface ProposeAllOptions
-  extends RecordsOptions, ProposeOptions, BatchOptions, Pick<SubmitOptions, "attachments"> {
+  extends RecordsOptions, ProposeOptions, BatchOptions, Pick<SubmitOptions, "attachments" | "publicOnly"> {
   /** What one proposal holds. Default: `parties`. A private record always has its own. */
   readonly per?: Per;
   /** After this time, all holders destroy a private record. */
@@ -39,6 +39,7 @@ export const PROPOSE_ALL_OPTIONS: Names<ProposeAllOptions> = {
   ...PROPOSE_OPTIONS,
   ...BATCH_OPTIONS,
   privateTo: true,
+  publicOnly: true,
   per: true,
   keepForMs: true,
   attachments: true,

@@ -29,8 +29,8 @@ const STALE_MS = 5000;
 export interface SubmitAllOptions extends KeepOptions {
   /** The name of the records' type. */
   readonly recordType?: string;
-  /** Publish records without a type even if they look like those of a private type. */
-  readonly force?: boolean;
+  /** The records are meant for all members. Without this, they are refused where private records are in use. */
+  readonly publicOnly?: boolean;
   /**
    * Gets each record that was not committed, and the reason. Only after `Unreachable` it may still be: wait for the
    * `submissions` of the reason. Without it, no more records are taken after the first of these. The error, which has this

@@ -268,8 +268,9 @@ function Preview({ contents, children }: { readonly contents: Contents; readonly
 function sheetOf(ledger: Ledger, draft: Draft, { type, records }: Contents, definition: RecordType) {
   const { operation } = draft;
   const typeVersion = versionOf(draft, definition);
-  const options = typeVersion === undefined ? {} : { typeVersion };
   const secrets = privateRecordsIn(operation);
+  // The correction of a public proposal is meant to be public, too.
+  const options = { publicOnly: secrets.length === 0, ...(typeVersion !== undefined && { typeVersion }) };
   const rows = records.flatMap((record, at) => {
     const { replaces = (privateEditOf(secrets[at])?.revision ?? 1) - 1, owner } = operation.revise?.[at] ?? {};
     return record === undefined ? [] : { ...(record as object), _revision: replaces, _owner: owner };
@@ -300,7 +301,8 @@ async function propose(
     // The corrected records may have other parties, so the client works out their consent again.
     for (const edit of edits ?? []) delete edit.consent;
     const contents = records.filter((record) => record !== undefined);
-    return (await ledger.propose(edits ? { revise: edits } : { record: { type, contents } }, replacing)).id;
+    if (edits) return (await ledger.propose({ revise: edits }, { ...replacing, publicOnly: true })).id;
+    return (await ledger.propose({ record: { type, contents } }, replacing)).id;
   }
   if (revise ?? batch ?? terms?.keyed) {
     const amend = rows.some(({ _revision }) => _revision > 0);
@@ -308,6 +310,12 @@ async function propose(
     return proposals[0] ?? draft.id;
   }
   const kept = terms?.until !== undefined && { keepForMs: terms.until - Date.now() };
-  const corrected = await ledger.draft(only, { recordType: type, ...privately, ...attached, ...kept });
+  const corrected = await ledger.draft(only, {
+    recordType: type,
+    publicOnly: !privately,
+    ...privately,
+    ...attached,
+    ...kept,
+  });
   return (await ledger.propose(corrected, replacing)).id;
 }

@@ -93,8 +93,8 @@ function groupsOf(type: RecordType, records: readonly KeyedRecord[], state: stri
 
   // A private type finds the holders of each row. In one sheet, its records can fund each other.
   const byHolders = [...listsOf(records.map((record) => [record.holders?.join(), record] as const)).values()];
-  if (type.keyed?.private && byHolders.length > 1) {
-    return [{ sheet: sheetOfShown(type, {}), records, rows: records.map(rowOf) }];
+  if (type.keyed?.private && byHolders.length > 1 && records.every(({ holders }) => holders)) {
+    return [{ sheet: { type, terms: {}, options: { force: true } }, records, rows: records.map(rowOf) }];
   }
 
   return byHolders.map((records) => {

@@ -47,6 +47,8 @@ export class Batch extends Observable {
   #rules: Rules = { schema: null, private: null };
   /** Whether the type has a key. Then the ledger may have what a row lacks. */
   #isKeyed = false;
+  /** The other organisations that the person has named as holders. */
+  #holders: readonly string[] | undefined;
   /** The columns, with the kinds that a person may type into them. */
   #inputs: readonly Cell[] = [];
   #reader: Reader | undefined;
@@ -79,11 +81,12 @@ export class Batch extends Observable {
   }
 
   /** Has all records satisfy other rules. Corrections stay. */
-  async want(rules: Rules, isKeyed = false): Promise<void> {
+  async want(rules: Rules, isKeyed = false, holders?: readonly string[]): Promise<void> {
     // The file may have changed on the disk since, and could not be read again.
-    const isSame = writeJson(rules) === writeJson(this.#rules) && isKeyed === this.#isKeyed;
+    const hasSameHolders = holders?.join() === this.#holders?.join();
+    const isSame = writeJson(rules) === writeJson(this.#rules) && isKeyed === this.#isKeyed && hasSameHolders;
     if (isSame && !(this.refusal instanceof ReaderUnavailable)) return;
-    [this.#rules, this.#isKeyed] = [rules, isKeyed];
+    [this.#rules, this.#isKeyed, this.#holders] = [rules, isKeyed, holders];
     await this.#read(this.#known());
   }
 
@@ -211,7 +214,12 @@ export class Batch extends Observable {
     await turn();
     if (!isLast()) return;
     const { schema, keyed } = this.#rules;
-    const { columns, notes, noteCodes } = reader.open(bytes, file.name, { ...this.reading, key: keyed?.key ?? [] });
+    const { columns, notes, noteCodes } = reader.open(bytes, file.name, {
+      ...this.reading,
+      key: keyed?.key ?? [],
+      holder_fields: keyed?.private?.holders.filter((entry) => entry.startsWith("/")) ?? [],
+      ...(this.#holders && { holders: this.#holders }),
+    });
     const fields = recordFields({ schema: (schema ?? true) as Schema });
     const isDecimal = ({ kind, path }: Column) => kind === "text" && fieldAt(fields, path).field?.isDecimal;
     this.#inputs = columns.map((column) => (isDecimal(column) ? { ...column, kind: "decimal" } : column));

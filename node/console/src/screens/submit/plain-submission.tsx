@@ -1,7 +1,5 @@
 /** Asks the person about records without a key, and sends them on their way. */
 
-import { visible } from "minidlt/browser";
-
 import type { RecordField } from "../../formats/record-fields.js";
 import { counted } from "../../formats/words.js";
 import type { Duplicates } from "../../journal/duplicates.js";
@@ -9,11 +7,9 @@ import { fingerprintsOf } from "../../journal/fingerprints.js";
 import type { Terms } from "../../journal/store.js";
 import { useSession } from "../../ledger/session.js";
 import { Records } from "../../operations/records.js";
-import { type RecordType, useKnownTypes } from "../../registry/record-types.js";
 import { Confirmation } from "../../signing/consent.js";
 import { useConsent } from "../../signing/provider.js";
 import { Notice } from "../../ui/notice.js";
-import { lookalikeOf } from "./lookalike.js";
 import { type Plan, PlanView } from "./plan.js";
 import { ProposalRun } from "./proposal-run.js";
 import type { InputRow } from "./row.js";
@@ -37,7 +33,6 @@ export function usePlainSubmission(): (submission: Submission) => Promise<Runs |
   const session = useSession();
   const { journal } = session;
   const consent = useConsent();
-  const types = useKnownTypes();
   return async ({ rows, file, ...shown }) => {
     const { plan, terms } = shown;
     const proposed = new Set(plan.sets.flatMap((set) => set.rows));
@@ -53,8 +48,8 @@ export function usePlainSubmission(): (submission: Submission) => Promise<Runs |
     const title = `Submit ${counted(signed.length, "record")}`;
     // Another window may have submitted them since they were read here.
     const warning = warningOf(await journal.duplicates(signed), signed.length);
-    const lookalike = terms.recordType === undefined && !terms.privateTo ? await lookalikeOf(signed, types) : undefined;
-    const found = { warning, lookalike, leftOut, changed };
+    const publicOnly = !terms.privateTo && (await session.ledger.requiresPublicOnly(terms.recordType));
+    const found = { warning, asksToPublish: publicOnly, leftOut, changed };
     const preview = <Preview records={signed} alone={records.length} {...shown} {...found} />;
     if (!(await consent({ title, action: "Sign and submit", preview }))) return undefined;
     let run: Run | undefined;
@@ -64,9 +59,10 @@ export function usePlainSubmission(): (submission: Submission) => Promise<Runs |
       const isRest = leftOut > 0 || before?.shares(prints) === true;
       const heading = { total: records.length, prints, terms, ...(file !== undefined && { file }) };
       const log = await journal.begin(heading, isRest ? before : undefined);
-      run = new Run(session.ledger, records, terms, log, [], lookalike !== undefined);
+      run = new Run(session.ledger, records, terms, log, [], publicOnly);
     }
-    return { run, proposing: asking.length > 0 ? new ProposalRun(session, asking, terms, plan.options) : undefined };
+    const options = { ...plan.options, publicOnly };
+    return { run, proposing: asking.length > 0 ? new ProposalRun(session, asking, terms, options) : undefined };
   };
 }
 
@@ -79,8 +75,8 @@ interface PreviewProps {
   readonly fields: readonly RecordField[] | undefined;
   readonly columns: readonly string[];
   readonly warning: string | undefined;
-  /** The private type that records without a type look like. */
-  readonly lookalike: RecordType | undefined;
+  /** Whether the person must say that the records are meant to be public. */
+  readonly asksToPublish: boolean;
   /** How many others were submitted before an interruption. */
   readonly leftOut: number;
   /** How many more were, and are not among these as they were then. */
@@ -88,7 +84,7 @@ interface PreviewProps {
 }
 
 /** What is signed, and what will happen then. */
-function Preview({ records, alone, plan, terms, warning, lookalike, leftOut, changed, ...shown }: PreviewProps) {
+function Preview({ records, alone, plan, terms, warning, asksToPublish, leftOut, changed, ...shown }: PreviewProps) {
   const own = useSession().me.identity.organisation;
   const { recordType, privateTo, keepForMs } = terms;
   const holders = [...new Set([own, ...(privateTo ?? [])])].join(", ");
@@ -103,12 +99,9 @@ function Preview({ records, alone, plan, terms, warning, lookalike, leftOut, cha
         {keepForMs !== undefined && ` They destroy it after ${keepForMs / 86_400_000} days.`}
         {attachedInWords(terms)}
       </p>
-      {lookalike && (
+      {asksToPublish && (
         <>
-          <Notice tone="warn">
-            This looks like the private type <bdi>{visible(lookalike.title)}</bdi>. To keep it private, cancel and
-            choose that type.
-          </Notice>
+          <p>To keep it private, cancel and choose a private type, or name the holders.</p>
           <Confirmation label="Publish it to all members, permanently" />
         </>
       )}

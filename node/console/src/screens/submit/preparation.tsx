@@ -4,6 +4,7 @@ import { visible } from "minidlt/browser";
 import { useEffect, useState } from "preact/hooks";
 
 import type { Terms } from "../../journal/store.js";
+import { useSession } from "../../ledger/session.js";
 import { useRecordTypes } from "../../registry/record-types.js";
 import { WithRegistry, isActive } from "../../registry/registry.js";
 import { More } from "../../ui/more.js";
@@ -35,9 +36,11 @@ export function Preparation({ batch, terms: wanted, choose, begin, load }: Prepa
   const privacy = type?.keyed?.private;
   const terms = privacy ? chosen(wanted, { privateTo: undefined, keepForMs: undefined }) : wanted;
   const isKnown = recordType === undefined || type !== undefined;
+  const own = useSession().me.identity.organisation;
   useEffect(() => {
-    if (isKnown) void batch.want(rulesOf(type, terms), Boolean(type?.keyed));
-  }, [isKnown, type, privateTo === undefined, attachments]);
+    const others = terms.privateTo?.filter((name) => name !== own);
+    if (isKnown) void batch.want(rulesOf(type, terms), Boolean(type?.keyed), others);
+  }, [isKnown, type, privateTo?.join(), attachments]);
   const [documents, setDocuments] = useState<readonly File[]>([]);
   const takeDocuments = (files: readonly File[]) => {
     if (documents.length === 0 && !areDocuments(files)) return false;

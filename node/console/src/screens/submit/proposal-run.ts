@@ -10,6 +10,8 @@ import type { Plan } from "./plan.js";
 import type { InputRow } from "./row.js";
 import { UnloadGuard } from "./unload-guard.js";
 
+type Options = Plan["options"] & { readonly publicOnly: boolean };
+
 export class ProposalRun extends Observable {
   readonly #unloadGuard = new UnloadGuard();
   done = 0;
@@ -21,7 +23,7 @@ export class ProposalRun extends Observable {
     session: Session,
     readonly rows: readonly InputRow[],
     readonly terms: Terms,
-    options: Plan["options"],
+    options: Options,
   ) {
     super();
     void this.#run(session, options);
@@ -32,7 +34,7 @@ export class ProposalRun extends Observable {
     return this.#recordsOf(isRefused);
   }
 
-  async #run(session: Session, options: Plan["options"]): Promise<void> {
+  async #run(session: Session, options: Options): Promise<void> {
     this.#unloadGuard.ask(true);
     this.results = await this.#propose(session, options).catch((error: unknown) => [
       { rows: [...this.rows.keys()], waitsFor: "", error: asError(error) },
@@ -42,7 +44,7 @@ export class ProposalRun extends Observable {
     this.#unloadGuard.ask(false);
   }
 
-  async #propose({ ledger }: Session, options: Plan["options"]): Promise<RowsResult[]> {
+  async #propose({ ledger }: Session, options: Options): Promise<RowsResult[]> {
     const { recordType = "", ...terms } = this.terms;
     const records = this.rows.map(({ value }) => value);
     const onProgress = (done: number, total: number) => {

@@ -46,11 +46,6 @@ export function publicationProblem(
   if (stated.isPublicOnly && hasHeld && !stated.includesHeld) {
     return "Skip the rows that have the keys of private records, or confirm that you publish them.";
   }
-
-  const hasPublic = verdicts.some((verdict) => verdict.status === "new" && !verdict.private);
-  if (hasPublic && verdicts.some((verdict) => verdict.private)) {
-    return "Some rows are private, and the new ones would be public. Name their holders, or load them separately.";
-  }
   return undefined;
 }
 
@@ -71,7 +66,7 @@ export function PublicationChoice({ sheet, verdicts, publication, state }: Publi
   const hasOtherRefusals = verdicts.some(({ refusal }) => FORCEABLE.includes(refusal?.kind ?? ""));
   return (
     <section class="notice warn stack" aria-label="Publication">
-      <p>Your organisation has private records of this type. Name the holders above, unless these rows are for all.</p>
+      <p>Your organisation has private records of this type, and some rows would be public.</p>
       <Checkbox
         label={PUBLIC_ONLY}
         checked={isPublicOnly}

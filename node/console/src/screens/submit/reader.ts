@@ -25,6 +25,10 @@ export interface Reading {
   readonly offset?: string;
   /** The type's key. Rows that share it can be the lines of one record. */
   readonly key?: readonly string[];
+  /** The pointers to the fields that name the type's holders. No title finds these. */
+  readonly holder_fields?: readonly string[];
+  /** The other holders that the person has named. An exported row must list them. */
+  readonly holders?: readonly string[];
 }
 
 export interface Column {

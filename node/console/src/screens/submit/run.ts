@@ -42,8 +42,8 @@ export class Run extends Observable {
     readonly log?: Log,
     /** What was sent before the page was closed. It is waited for, and nothing else is submitted. */
     readonly resumed: readonly Submission[] = [],
-    /** Whether the person has confirmed records that look like those of a private type. */
-    readonly force = false,
+    /** Whether the person has confirmed that the records are meant to be public. */
+    readonly publicOnly = false,
   ) {
     super();
     this.lost.push(...resumed);
@@ -78,7 +78,7 @@ export class Run extends Observable {
       const options = {
         ...this.#keeping,
         onRefused,
-        force: this.force,
+        publicOnly: this.publicOnly,
         ...(recordType !== undefined && { recordType }),
       };
       for await (const committed of this.ledger.submitAll(this.records, options)) this.#succeed(committed);
@@ -94,7 +94,7 @@ export class Run extends Observable {
   }
 
   async #submitEach(): Promise<void> {
-    const options = { ...this.terms, ...this.#keeping, force: this.force };
+    const options = { ...this.terms, ...this.#keeping, publicOnly: this.publicOnly };
     await inParallel(this.records, (record) =>
       this.#settle(record, async () => (await this.ledger.submit(record, options)).committed()),
     );

@@ -33,11 +33,13 @@ export interface Sheet {
  * holders they mean public records, even if these have private namesakes.
  */
 export function sheetOfShown(type: RecordType, terms: Terms): Sheet {
-  return { type, terms, options: { force: true, publicOnly: mayBePublic({ type, terms }) } };
+  return { type, terms, options: { force: true, publicOnly: !terms.privateTo } };
 }
 
+/** A type that has become private still has its public records. */
 export function mayBePublic({ type, terms }: Pick<Sheet, "type" | "terms">): boolean {
-  return !terms.privateTo && !type.keyed?.private;
+  const privacy = type.keyed?.private;
+  return !terms.privateTo && (!privacy || privacy.converted === true);
 }
 
 export function recordsOf(ledger: Ledger, { type, terms: { privateTo } }: Sheet) {

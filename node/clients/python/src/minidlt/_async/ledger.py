@@ -128,7 +128,7 @@ class AsyncLedger:
         keep_for: timedelta | None = None,
         endorsers: Sequence[User] = (),
         before_sending: SendingHook | None = None,
-        force: bool = False,
+        public_only: bool = False,
     ) -> AsyncSubmission:
         """Sign a record and submit it.
 
@@ -136,7 +136,8 @@ class AsyncLedger:
         them after `keep_for`. Everybody sees that it exists. Without it, all members get the attachments permanently:
         see `documents`. `endorsers` sign, too, if its type asks for that.
 
-        Without a type, `private_to` or `force`, raise `ValueError` if the record looks like one of a private type.
+        `public_only` says that the record is meant for all members. Without it or `private_to`, a node is asked first,
+        and `ValueError` is raised where private records are in use.
 
         If the answer was lost, raise `Unreachable`. Its `submissions` can be sent again; a new one would be a second
         record.
@@ -144,17 +145,11 @@ class AsyncLedger:
         `before_sending` gets a list with the submission before it is sent for the first time. If it raises an error,
         nothing is sent. Store the `kept` of the submission, and `resume` continues it after your program has ended.
         """
-        await self._check_untyped(record, record_type, private_to, force=force)
         terms = record_type, private_to, attachments, keep_for
-        submission = await self._sign_record(record, *terms, endorsers=endorsers, lifetime=self._lifetime)
+        submission = await self._sign_record(
+            record, *terms, endorsers=endorsers, lifetime=self._lifetime, public_only=public_only
+        )
         return await self._submitted(submission, before_sending)
-
-    async def _check_untyped(
-        self, record: Json, record_type: str | None, private_to: Sequence[str] | None, *, force: bool, place: str = ""
-    ) -> None:
-        """Keep a forgotten type from publishing a record of a private type."""
-        if record_type is None and private_to is None and not force:
-            await self._privacy.lookalikes.check(record, place)
 
     async def _sign_record(
         self,
@@ -166,7 +161,10 @@ class AsyncLedger:
         *,
         endorsers: Sequence[User],
         lifetime: float,
+        public_only: bool,
     ) -> AsyncSubmission:
+        if private_to is not None and public_only:
+            raise ValueError("give either private_to or public_only")
         if private_to is not None:
             return await self._sign_private(
                 record, record_type, private_to, attachments, keep_for, endorsers=endorsers, lifetime=lifetime
@@ -176,7 +174,7 @@ class AsyncLedger:
         files = [Path(path) for path in attachments]
         encoded = await self._schemas.record(record_type, record)
         operation = _record(encoded, record_type)
-        await self._privacy.check_public(record_type)
+        await self._privacy.check_public(record_type, public_only=public_only)
         if (filled := await self._privacy.with_computed(record_type, encoded)) is not encoded:
             operation = _record(filled, record_type)
         await self._privacy.check_records(record_type, [filled])
@@ -203,14 +201,14 @@ class AsyncLedger:
         record_type: str | None = None,
         on_refused: RefusalHandler | None = None,
         before_sending: SendingHook | None = None,
-        force: bool = False,
+        public_only: bool = False,
     ) -> AsyncIterator[AsyncCommitted]:
         """Submit many records, each in a transaction of its own, and yield each when it is committed.
 
         `on_refused` gets each record that was not committed, and the reason. Only after `Unreachable` it may still be:
         wait for the error's `submissions`. Without it, no more records are taken after the first of these. The error is
         raised when everything sent before is committed: then the ledger has what was yielded, and nothing else of it.
-        The error has the `record`. `force` is as for `submit`.
+        The error has the `record`. `public_only` is as for `submit`.
 
         `before_sending` gets the submissions before they are sent for the first time: many at once if `records` is a
         list, and else one by one. Store the `kept` of each, and `resume` continues it if you leave the loop or your
@@ -227,7 +225,6 @@ class AsyncLedger:
             return False
 
         async def signed(record: Json, place: str, has_passed: bool) -> Signed:
-            await self._check_untyped(record, record_type, None, force=force, place=place)
             record = await self._schemas.record(record_type, record, place)
             record = await self._privacy.with_computed(record_type, record)
             operation = _record(record, record_type, place)
@@ -236,7 +233,7 @@ class AsyncLedger:
             return sign(self.user, network[0], operation, self._lifetime)
 
         async def start() -> int:
-            await self._privacy.check_public(record_type)
+            await self._privacy.check_public(record_type, public_only=public_only)
             network.append(await self._network_id())
             return await self._next_height()
 
@@ -327,15 +324,16 @@ class AsyncLedger:
         keep_for: timedelta | None = None,
         endorsers: Sequence[User] = (),
         lifetime: float | None = None,
-        force: bool = False,
+        public_only: bool = False,
     ) -> Draft:
         """Sign a record as `submit` does, and submit nothing. `propose` takes the result.
 
         `lifetime` is as for `propose`, but at most half of `keep_for`.
         """
-        await self._check_untyped(record, record_type, private_to, force=force)
         terms, lifetime = (record_type, private_to, attachments, keep_for), await self._proposals.lifetime(lifetime)
-        submission = await self._sign_record(record, *terms, endorsers=endorsers, lifetime=lifetime)
+        submission = await self._sign_record(
+            record, *terms, endorsers=endorsers, lifetime=lifetime, public_only=public_only
+        )
         return await aside(Draft._of_signed, submission.signed.item, self.user.genesis, submission._files)
 
     async def propose(
@@ -414,15 +412,18 @@ class AsyncLedger:
         replaces: str | None = None,
         reason: str = "",
         on_progress: Progress = lambda _done, _total: None,
+        public_only: bool = False,
     ) -> list[RowsResult]:
         """Propose records of a type without a key, in one proposal for each of their `parties`, or for each ``row``.
 
         A private record always has its own. Each that needs nobody is submitted, and waited for. Raise `BadRows`, and
-        send none, if the node refuses one. With `replaces`, they must make one proposal.
+        send none, if the node refuses one. With `replaces`, they must make one proposal. `public_only` is as for
+        `submit`.
 
         Look at the `error` of each result. To repeat all would propose or commit the others twice.
         """
-        task = AsyncTask(self, self._table(record_type, private_to).sheet, (), (), lifetime, replaces, reason)
+        sheet = self._table(record_type, private_to, public_only=public_only).sheet
+        task = AsyncTask(self, sheet, (), (), lifetime, replaces, reason)
         how: dict[str, Json] = {"per": per, "replaces": replaces is not None}
         if keep_for is not None:
             if private_to is None or keep_for <= timedelta(0):
@@ -643,7 +644,7 @@ class AsyncLedger:
         either, a step or a change of the payments agrees, a dispute does not, and a remark that would agree is refused.
 
         Where private records are in use, a public edit raises `MayBePrivate` unless `public_only` says that it is meant
-        to be public. One with the key of a private record that you signed raises `HeldPrivately` without `force`.
+        to be public. One with the key of your own private record raises `HeldPrivately`, and also needs `force`.
         """
         stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
         submission = await self._sign_operation({"revise": edits}, stated, attachments=attachments, endorsers=endorsers)

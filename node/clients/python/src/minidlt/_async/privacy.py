@@ -15,7 +15,6 @@ from ..values import plain
 from ..verifier import ask
 from .connection import AsyncConnection, route
 from .io import aside, sleep
-from .lookalikes import AsyncLookalikes
 from .node import AsyncNode
 
 TYPES_PATH = "/v1/record-types"
@@ -40,7 +39,6 @@ class AsyncPrivacy:
         self._with_consent: set[str] = set()
         self._computed: dict[str, list[str]] = {}
         self._mixed: set[str] = set()
-        self.lookalikes = AsyncLookalikes(connection)
 
     async def types(self, names: Collection[str] = (), *, retries: bool = True) -> Any:
         """Return the list of types, from the user's organisation if it answers. Fail if it denies a private name."""
@@ -64,7 +62,6 @@ class AsyncPrivacy:
         self._mixed |= {
             one["name"] for one in listed["record_types"] if one.get("may_have_private") and not found[one["name"]]
         }
-        self.lookalikes.remember(listed)
         self.with_checks = {one["name"] for one in listed["record_types"] if '"checks":' in json.dumps(one)}
         self._computed = {one["name"]: one["computed"] for one in listed["record_types"] if "computed" in one}
         self._with_consent = {
@@ -148,8 +145,7 @@ class AsyncPrivacy:
         # The answer is not cached, because another user of the organisation can change it at any time.
         listed: Any = await self._connection.json(route("record-types"))
         entries = [one for one in listed.get("record_types", ()) if one["name"] == name] if name else [listed]
-        can_tell = "requires_public_only" in listed
-        if can_tell and not any(one.get("requires_public_only") for one in entries):
+        if not any(one.get("requires_public_only") for one in entries):
             return
 
         records = f"records of type {name}" if name else "records without a type"
@@ -160,8 +156,6 @@ class AsyncPrivacy:
 
     async def _check_type(self, name: str) -> None:
         """Refuse a type that is known to be private. Only an unknown type costs a request."""
-        if not name:
-            return
         if name not in self._is_private:
             # Signing works without a node, and before the type exists.
             with suppress(LedgerError):

@@ -64,9 +64,7 @@ class AsyncKeyedRecords:
         revision = next((one["revision"] for one in types["record_types"] if one["name"] == self.record_type), None)
         change = {"set_record_type": {**definition, "name": self.record_type, "revision": revision}}
         self._schemas.cache.clear()
-        committed = await (await ledger.send({"change": change}, endorsers=endorsers)).committed()
-        ledger._privacy.lookalikes.expire()
-        return committed
+        return await (await ledger.send({"change": change}, endorsers=endorsers)).committed()
 
     async def accept(self, *, holders: Iterable[str] = (), readers: Iterable[str] = ()) -> AsyncCommitted:
         """As an admin, accept for the organisation these holders and readers, which were added to a private type."""

@@ -97,7 +97,7 @@ export function shapeOf(type: Definition, { organisations, owner, amended }: Set
     const preset = namesHolder ? undefined : (only ?? keywords.default);
     return {
       name,
-      title,
+      title: namesHolder ? titleWithName(title, name) : title,
       ...(typeof keywords.description === "string" && { description: keywords.description }),
       isRequired,
       isLocked: amended !== undefined && [...key, ...fixed].includes(path),
@@ -110,6 +110,12 @@ export function shapeOf(type: Definition, { organisations, owner, amended }: Set
   // A schema that describes nothing is for records with any fields.
   const isDescribed = fields.some(({ keywords }) => Object.keys(keywords).length > 0);
   return isDescribed || amended ? { is: "group", fields: fields.map(fieldOf) } : { is: "json" };
+}
+
+/** A majority can move a title, so a holder's field always shows its name. */
+function titleWithName(title: string, name: string): string {
+  const plain = (text: string) => text.toLowerCase().replaceAll(/[\s_-]/g, "");
+  return plain(title) === plain(name) ? title : `${title} (${name})`;
 }
 
 /** Adds the fields of a record that its schema does not name. */

@@ -10,6 +10,7 @@ mod command;
 mod payments;
 mod private_keys;
 mod publication;
+mod removals;
 mod reports;
 mod rows;
 mod selection;
@@ -71,6 +72,7 @@ impl Intent {
 
         violations.extend(selection::check_outcome(&command, result, world, model));
         violations.extend(publication::check(&command, world, model)?);
+        violations.extend(publication::check_refusal(&command, result, world, model));
         violations.extend(self.breaks.check(&command, world, model)?);
         violations.extend(reports::check(&command, world, model));
         Ok(violations)
@@ -101,5 +103,6 @@ fn check_revision(
     selection::check_revision(command, revision, model)
         .or_else(|| agreements::check(command, revision))
         .or_else(|| payments::check(command, revision))
+        .or_else(|| removals::check(command, revision))
         .or_else(|| rows::check(command, revision))
 }

@@ -1,8 +1,9 @@
-//! A key that an organisation holds privately becomes public only if its user insists.
+//! Nothing is public unless its type or its user says so, and no stranger can make a member say it.
 //!
 //! A transaction counts when it is sent: all members can read a public proposal.
 
-use minidlt_sandbox::Result;
+use minidlt_protocol::transaction::Transaction;
+use minidlt_sandbox::{Error, Result};
 
 use super::command::Command;
 use crate::{
@@ -14,10 +15,15 @@ use crate::{
 };
 
 const PUBLICATION: &str = "intent: publication";
+const REFUSALS: &str = "intent: refusals to publish";
+
+/// The kinds of refusal by which a client says that a row may not be published.
+const REFUSAL_KINDS: [&str; 2] = ["held-privately", "may-be-private"];
 
 pub fn check(command: &Command, world: &World, model: &Model) -> Result<Option<Violation>> {
     let keys = &command.private_keys;
-    if keys.committed.is_empty() && keys.proposed.is_empty() && command.flags.holders.is_empty() {
+    let has_private = keys.has_signed || !keys.committed.is_empty() || !keys.proposed.is_empty();
+    if !has_private && command.flags.holders.is_empty() {
         return Ok(None);
     }
 
@@ -35,13 +41,19 @@ pub fn check(command: &Command, world: &World, model: &Model) -> Result<Option<V
 fn check_transaction(command: &Command, commit: &Commit) -> Option<Violation> {
     let Command { flags, private_keys: keys, .. } = command;
 
-    for edit in commit.public_edits().filter(|edit| edit["replaces"].is_null()) {
+    for edit in commit.public_edits().filter(|edit| !edit["content"].is_null()) {
         let key = edit["content"]["id"].as_str().unwrap_or_default();
         let violation = |summary| {
             Some(Promise::Intent.violation(summary, format!("{} {key}", command.record_type)))
         };
         if !flags.holders.is_empty() {
             return violation("a row with holders is published");
+        }
+        if keys.has_signed && !flags.public_only {
+            return violation("a row is published unasked, in a type with signed private records");
+        }
+        if !edit["replaces"].is_null() {
+            continue;
         }
 
         let is_private = keys.committed.contains(key) || keys.proposed.contains(key);
@@ -50,9 +62,9 @@ fn check_transaction(command: &Command, commit: &Commit) -> Option<Violation> {
             continue;
         }
 
-        // Where no node can tell, the user's word that the rows are public is enough.
+        // The user's word is enough for a key that was only received, and where no node can tell.
         let may_be_unknown = keys.has_losses || flags.gateway.is_some();
-        let needs_force = keys.signed.contains(key) && !may_be_unknown;
+        let needs_force = keys.written.contains(key) && !may_be_unknown;
         let is_permitted = flags.public_only && (flags.force || !needs_force);
         judge(PUBLICATION);
         if is_private && !is_permitted {
@@ -60,6 +72,49 @@ fn check_transaction(command: &Command, commit: &Commit) -> Option<Violation> {
         }
     }
     None
+}
+
+/// Records that an organisation has only received must stop no row that is said to be public, and
+/// no other row unless it may have their key.
+pub fn check_refusal(
+    command: &Command,
+    result: &Result<()>,
+    world: &World,
+    model: &Model,
+) -> Option<Violation> {
+    let Err(Error::Refusal(refusal)) = result else { return None };
+    let Action::Load(load) = &command.action else { return None };
+    let definition = model.definitions.types.get(&load.record_type)?;
+    if !REFUSAL_KINDS.contains(&refusal.kind.as_str()) || definition.keyed.private.is_some() {
+        return None;
+    }
+
+    let network = &world.network;
+    let has_private = |transaction: &&Transaction| {
+        let mut types = transaction.private_records().iter().flat_map(|it| &it.record_type);
+        types.any(|name| name.as_str() == load.record_type)
+    };
+    let proposals = network.inbox.values().map(|entry| entry.proposal.transaction());
+    let proposals: Vec<_> = proposals.filter(has_private).collect();
+    let committed = network.chain.blocks.iter().flat_map(|block| &block.transactions);
+    let committed = committed.map(|shared| &***shared).filter(has_private);
+
+    let mut signers = committed.chain(proposals.iter().copied()).flat_map(Transaction::signed_by);
+    let users = &network.chain.registry.users;
+    if signers.any(|signer| signer.organisation == command.own.name() && users.contains_key(signer))
+    {
+        return None;
+    }
+
+    let keys = &command.private_keys;
+    let mut given = load.rows.iter().filter_map(|row| row.text("/id"));
+    let may_have_key = !proposals.is_empty() || given.any(|key| keys.committed.contains(key));
+    let may_be_unknown = keys.has_losses || load.flags.gateway.is_some() || command.has_rivals;
+    if !load.flags.public_only && (may_have_key || may_be_unknown || keys.has_written_off) {
+        give_up(REFUSALS, "a row may have a received key");
+        return None;
+    }
+    Some(Promise::Intent.violation("a received record stops a public load", &load.record_type))
 }
 
 /// Names the circumstance of a publication, so that shortening a history preserves it.

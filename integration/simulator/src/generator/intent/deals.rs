@@ -1,4 +1,5 @@
-//! Deals that are written privately, and written again by somebody who forgets their holders.
+//! Deals that are written privately. Then somebody forgets their holders, or a member who never asked
+//! for them wants to publish its own.
 
 use super::DEAL;
 use crate::{
@@ -17,6 +18,9 @@ impl Generator {
     ) -> Option<Action> {
         let author = self.organisation(model);
         let partner = self.pick(model.hosts.keys().copied().filter(|other| *other != author))?;
+        if self.chance(20) {
+            return self.send_unasked_deal(author, partner);
+        }
         let content = self.deal_content(author, partner);
 
         let private = Flags { holders: [partner].into(), ..Flags::default() };
@@ -30,6 +34,7 @@ impl Generator {
         if self.chance(25) {
             rows.push(self.deal_content(author, partner));
             self.random.shuffle(&mut rows);
+            rows.truncate(self.one_of([1, 2]));
         }
 
         let mut flags =
@@ -53,6 +58,24 @@ impl Generator {
         } else {
             actions.push(repetition);
         }
+        self.plan(actions)
+    }
+
+    /// A stranger sends a member a private deal that needs none of its users, perhaps with the key
+    /// of the member's next public one.
+    fn send_unasked_deal(&mut self, stranger: Org, member: Org) -> Option<Action> {
+        let row = self.deal_content(member, member);
+        let mut unasked = self.deal_content(stranger, stranger);
+        if self.chance(50) {
+            unasked = unasked.with("id", row.text("/id")?);
+        }
+
+        let private = Flags { holders: [member].into(), ..Flags::default() };
+        let public = Flags { public_only: self.chance(50), ..Flags::default() };
+        let actions = vec![
+            self.write_deal(stranger, vec![unasked], private),
+            self.write_deal(member, vec![row], public),
+        ];
         self.plan(actions)
     }
 

@@ -10,6 +10,7 @@ pub mod book_names;
 pub mod catalog;
 mod computed;
 pub mod consent;
+pub mod corrections;
 mod counts;
 pub mod currency;
 mod derived;

@@ -1,7 +1,7 @@
 //! Turns the changes of a load into proposals, for the Rust client and the task `load`.
 //!
 //! ```text
-//! review:  withdraw outdated breaks ─▶ skip what was proposed before
+//! review:  withdraw what the changes correct ─▶ skip what was proposed before
 //! group:   one batch for each set of parties
 //! send:    propose ─▶ sign what others proposed at the same moment
 //! ```
@@ -13,6 +13,7 @@ use serde_json::Value;
 use crate::{
     batches::{by_parties, cut},
     catalog::TypeCatalog,
+    corrections::Corrections,
     error::Result,
     host::Host,
     inbox::{Offer, explain_withdrawal, outdated_breaks, sign_crossed},
@@ -31,7 +32,7 @@ pub struct ProposalRound {
 /// The steps that a round takes. By default, it takes all.
 #[derive(Debug, Clone, Copy)]
 pub struct RoundOptions {
-    /// Whether to withdraw the organisation's earlier breaks that the changes correct.
+    /// Whether to withdraw the earlier proposals that the changes correct.
     pub withdraws_outdated: bool,
     /// Whether to leave out the changes that the author's earlier proposals hold.
     pub skips_proposed: bool,
@@ -68,8 +69,9 @@ impl RoundOptions {
 }
 
 impl ProposalRound {
-    /// Withdraws outdated breaks, and takes out the changes that earlier proposals hold. Returns
-    /// those proposals. `reveal` restores the hidden fields of a record.
+    /// Withdraws the proposals that the changes correct, and takes out the changes that other
+    /// earlier proposals hold. Returns those proposals. `reveal` restores the hidden fields of a
+    /// record.
     pub async fn review<H: Host>(
         &self,
         host: &H,
@@ -78,17 +80,24 @@ impl ProposalRound {
         withdraw: impl AsyncFn(Withdrawal) -> Result<(), H::Error>,
         reveal: impl Fn(&Value) -> Value,
     ) -> Result<Vec<EarlierProposal>, H::Error> {
-        if self.options.withdraws_outdated {
-            for withdrawal in outdated_breaks((host, &self.types, &self.author), changes).await? {
-                let outcome = withdraw(withdrawal.clone()).await;
-                outcome.map_err(|error| explain_withdrawal(&withdrawal, error))?;
-            }
+        let Self { author, types, records, .. } = self;
+
+        let mut withdrawals = Vec::new();
+        if self.options.withdraws_outdated && *records == Records::Keyed {
+            let corrections = Corrections { host, types, author };
+            withdrawals = corrections.of_changes(changes, sheet.options.force).await?;
+            withdrawals.extend(outdated_breaks((host, types, author), changes).await?);
+        }
+
+        for withdrawal in &withdrawals {
+            let outcome = withdraw(withdrawal.clone()).await;
+            outcome.map_err(|error| explain_withdrawal(withdrawal, error))?;
         }
 
         if !self.options.skips_proposed || changes.is_empty() {
             return Ok(Vec::new());
         }
-        skip_proposed(host, sheet, &self.author, self.records, changes, reveal).await
+        skip_proposed(host, sheet, author, *records, changes, &withdrawals, reveal).await
     }
 
     /// Groups the changes that the review has left.

@@ -9,7 +9,7 @@ use minidlt_core::{
     private::Attachment,
     types::{Hash, Identity},
 };
-use minidlt_rules::keyed::terms_of;
+use minidlt_rules::{keyed::terms_of, withdrawal::Withdrawal};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
@@ -69,16 +69,21 @@ pub async fn propose<E>(
 }
 
 /// Takes out the changes that the author's earlier proposals hold, and returns those proposals.
-/// Equal rows count separately. `reveal` restores the hidden fields of a record.
+/// Equal rows count separately. `withdrawals` name the proposals that end, although the node may
+/// still list them. `reveal` restores the hidden fields of a record.
 pub async fn skip_proposed<H: Host>(
     host: &H,
     sheet: &Sheet,
     author: &Identity,
     records: Records,
     changes: &mut Vec<Change>,
+    withdrawals: &[Withdrawal],
     reveal: impl Fn(&Value) -> Value,
 ) -> Result<Vec<EarlierProposal>, H::Error> {
-    let proposals = list_earlier(host, sheet, author, records, changes.len()).await?;
+    let withdrawn: Vec<_> = withdrawals.iter().map(|it| json!(it.proposal)).collect();
+    let mut proposals = list_earlier(host, sheet, author, records).await?;
+    proposals.retain(|proposal| !withdrawn.contains(&proposal["id"]));
+
     let fingerprints: Vec<_> = stream::iter(&proposals)
         .map(|proposal| proposal_fingerprints(host, proposal, &reveal))
         .buffered(UNDER_WAY)
@@ -112,7 +117,6 @@ async fn list_earlier<H: Host>(
     sheet: &Sheet,
     author: &Identity,
     records: Records,
-    row_count: usize,
 ) -> Result<Vec<Value>, H::Error> {
     let author = json!(author);
     let waiting =
@@ -131,9 +135,8 @@ async fn list_earlier<H: Host>(
 
         match proposal["ended"]["outcome"].as_str() {
             Some("declined") => !sheet.options.repeat_declined,
-            // The ledger itself knows committed keyed records. A file with a single record is never
-            // half done.
-            Some("committed") => records == Records::Unkeyed && row_count > 1,
+            // The ledger itself knows committed keyed records.
+            Some("committed") => records == Records::Unkeyed,
             _ => false,
         }
     };

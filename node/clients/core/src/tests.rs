@@ -4,6 +4,7 @@ mod authority;
 mod books;
 mod comparisons;
 mod computed;
+mod corrections;
 mod verdicts;
 mod versions;
 
@@ -123,7 +124,7 @@ impl Node {
             let listed = self
                 .proposals
                 .iter()
-                .filter(|one| one["ended"].is_null() == path.ends_with("yours"));
+                .filter(|one| one["ended"].is_null() != path.ends_with("ended"));
             return Ok(json!({"proposals": listed.into_iter().collect::<Vec<_>>()}));
         }
         let Some(transaction) = request.get("submit").or(request.get("propose")) else {
@@ -132,6 +133,12 @@ impl Node {
         self.records.extend(self.rival.take().map(|record| (read(&record["id"]), record)));
         self.refusals.pop_front().map_or(Ok(()), Err)?;
         let operation: Operation = decode(&transaction["operation"]);
+        if let Operation::Withdraw(withdrawal) = &operation {
+            let id = json!(withdrawal.proposal);
+            let ended = self.proposals.iter_mut().find(|proposal| proposal["id"] == id).unwrap();
+            ended["ended"] = json!({"outcome": "replaced"});
+            return Ok(id);
+        }
         let mut rows: Vec<_> = operation.edits().iter().map(|edit| json!(edit.content)).collect();
         let mut contents = Vec::new();
         if let Some(first) = operation.private_records().first() {

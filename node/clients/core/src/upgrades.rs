@@ -12,6 +12,7 @@ use minidlt_rules::{
     api::rows::{COMPARED_ROWS, ComparedRow, Record},
     keyed::terms_of,
     registry::KeyRules,
+    withdrawal::Withdrawal,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -19,6 +20,7 @@ use serde_json::{Map, Value};
 use crate::{
     batches::{Pace, by_parties, cut, send_all, waits_for},
     consent::{ConsentGuard, may_ask},
+    corrections::Corrections,
     error::{Error, REFUSED_BY_KEEPER, Reason, Result, RowError},
     host::Host,
     inbox::{Offer, offers, sign_crossed},
@@ -78,6 +80,7 @@ pub trait UpgradeSender<E> {
     fn commit(&self, part: &[Change]) -> impl Future<Output = Result<Hash, E>>;
     fn propose(&self, part: &[Change]) -> impl Future<Output = Result<Hash, E>>;
     fn sign(&self, offer: &Offer) -> impl Future<Output = Result<(), E>>;
+    fn withdraw(&self, withdrawal: Withdrawal) -> impl Future<Output = Result<(), E>>;
 }
 
 /// The upgrades of a run, before any is signed.
@@ -88,6 +91,8 @@ pub struct UpgradePlan<'a, H> {
     direct: Vec<Vec<Change>>,
     waiting: Vec<Vec<Change>>,
     offers: Vec<Offer>,
+    /// They end the user's earlier proposals that these upgrades correct.
+    withdrawals: Vec<Withdrawal>,
     /// What sending it is expected to do.
     pub report: UpgradeReport,
 }
@@ -116,6 +121,7 @@ impl UpgradeRun {
         sheet.options.amend = Amend::All;
         // The content may equal that of an earlier revision.
         sheet.options.force = true;
+        sheet.options.accept_keys = true;
         sheet.options.compute = sheet.options.compute.and(Some(Compute::Unchanged));
         sheet.options.signer = None;
         sheet.options.sends_waiting = true;
@@ -152,14 +158,19 @@ impl UpgradeRun {
             .payments(changes.iter().map(|change| &change.edit), own, own)
             .map_err(Error::unfit)?;
 
+        let corrections = Corrections { host, types: &types, author: user };
+        let withdrawals = corrections.of_changes(&changes, sheet.options.force).await?;
+
         let offers = offers((host, &types, own), &changes).await?;
         let offered: BTreeSet<_> = offers.iter().flat_map(|offer| &offer.rows).collect();
         changes.retain(|change| !offered.contains(&change.row));
         report.signed = offered.len();
         report.proposals.extend(offers.iter().map(|offer| offer.proposal));
-        for EarlierProposal { proposal, rows } in
-            skip_proposed(host, &sheet, user, Records::Keyed, &mut changes, Value::clone).await?
-        {
+
+        let records = Records::Keyed;
+        let earlier =
+            skip_proposed(host, &sheet, user, records, &mut changes, &withdrawals, Value::clone);
+        for EarlierProposal { proposal, rows } in earlier.await? {
             report.proposed += rows.len();
             report.proposals.extend(Hash::deserialize(&proposal["id"]));
         }
@@ -167,7 +178,7 @@ impl UpgradeRun {
             by_parties(changes).into_iter().partition(|batch| waits_for(batch).is_some());
         report.proposed += waiting.iter().flatten().count();
         report.upgraded = direct.iter().flatten().count();
-        Ok(UpgradePlan { host, user, sheet, direct, waiting, offers, report })
+        Ok(UpgradePlan { host, user, sheet, direct, waiting, offers, withdrawals, report })
     }
 
     fn target_version<E>(&self, Sheet { record_type, options }: &Sheet) -> Result<u64, E> {
@@ -240,6 +251,9 @@ impl<H: Host> UpgradePlan<'_, H> {
         let most = self.sheet.rows_per_transaction(COMPARED_ROWS);
         self.report.upgraded = 0;
         let report = RefCell::new(self.report);
+        for withdrawal in self.withdrawals {
+            sender.withdraw(withdrawal).await?;
+        }
         for offer in self.offers.iter().filter(|offer| offer.asks_you) {
             sender.sign(offer).await?;
         }

@@ -1,4 +1,5 @@
-//! An old file does not propose again what its organisation has corrected.
+//! A corrected row replaces its proposal, and an old file does not propose again what its
+//! organisation has corrected.
 
 use std::sync::Arc;
 
@@ -14,7 +15,7 @@ use crate::{
     world::World,
 };
 
-/// The amendments that loads have proposed, the oldest first.
+/// The edits that loads have proposed, the oldest first.
 #[derive(Clone, Default)]
 pub struct Breaks(Vec<Arc<Amendment>>);
 
@@ -23,6 +24,8 @@ struct Amendment {
     proposal: Arc<Transaction>,
     /// Identifies the revision that it replaces.
     subject: Value,
+    /// The version of its type.
+    version: Value,
     content: Value,
 }
 
@@ -48,10 +51,34 @@ impl Breaks {
                     let summary = "an old file revives a corrected break";
                     return Ok(Some(Promise::Intent.violation(summary, &new.content)));
                 }
+                if self.has_rival(&new, world)? {
+                    let summary = "a corrected row leaves its former proposal open";
+                    return Ok(Some(Promise::Repetition.violation(summary, &new.content)));
+                }
                 self.0.push(new.into());
             }
         }
         Ok(None)
+    }
+
+    /// Whether its author still offers other values for the same revision and state.
+    fn has_rival(&self, new: &Amendment, world: &World) -> Result<bool> {
+        let chain = &world.network.chain;
+        for old in &self.0 {
+            let is_rival = old.proposal.author == new.proposal.author
+                && old.subject == new.subject
+                && old.version == new.version
+                && old.content["status"] == new.content["status"]
+                && old.content != new.content;
+
+            if is_rival
+                && world.network.inbox.contains_key(&old.proposal.id)
+                && old.proposal.withdrawn(&*chain.state, &chain.registry)?.is_none()
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Whether the same amendment was withdrawn, and another one proposed in its place.
@@ -82,20 +109,23 @@ impl Breaks {
 }
 
 fn amendments(proposer: Org, proposal: &Arc<Transaction>, commit: &Commit) -> Vec<Amendment> {
-    let amendment = |subject, content: &Value| Amendment {
+    let amendment = |subject, consent: &Value, content: &Value| Amendment {
         proposer,
         proposal: proposal.clone(),
         subject,
+        version: consent["terms"].clone(),
         content: content.clone(),
     };
 
     let mut all = Vec::new();
-    for edit in commit.public_edits().filter(|edit| !edit["replaces"].is_null()) {
-        let subject = json!([edit["type"], edit["owner"], edit["before"]["id"], edit["replaces"]]);
-        all.push(amendment(subject, &edit["content"]));
+    for edit in commit.public_edits() {
+        let key = &edit["content"]["id"];
+        let subject = json!([edit["type"], edit["owner"], key, edit["replaces"]]);
+        all.push(amendment(subject, &edit["consent"]["after"], &edit["content"]));
     }
     for record in &commit.private {
-        all.push(amendment(json!([record["type"], record["keyed"]]), &record["content"]));
+        let subject = json!([record["type"], record["keyed"]]);
+        all.push(amendment(subject, &record["consent"], &record["content"]));
     }
     all
 }

@@ -24,6 +24,7 @@ use super::{
 };
 use crate::{
     catalog::TypeCatalog,
+    corrections::Corrections,
     edits::{EditOptions, HeldEdit, prepare, type_that_needs_own_node},
     error::Error,
     host::Host as _,
@@ -85,6 +86,9 @@ enum Task {
     /// Returns what the author's organisation pays and receives by a transaction, which is in
     /// base64 with its private contents. The sheet's type does not matter.
     Payments { transaction: String, network: Hash },
+    /// Withdraws the author's proposals that a transaction corrects, before that is proposed. It is
+    /// given as for `Payments`. Returns their ids.
+    Correct { transaction: String, network: Hash },
 }
 
 impl Start {
@@ -178,7 +182,10 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
         Task::Upgrade(run) => job.upgrade(&run).await,
         Task::Breaks {} => list_breaks(&job, &types).await,
         Task::Payments { transaction, network } => {
-            payments(job, &types, &transaction, &network).await
+            payments(job, &types, &decode_draft(&transaction, &network)?).await
+        }
+        Task::Correct { transaction, network } => {
+            correct(job, &types, &decode_draft(&transaction, &network)?).await
         }
     }
 }
@@ -312,25 +319,29 @@ async fn list_breaks(job: &Job, types: &TypeCatalog) -> Result<Value, Failure> {
     Ok(json!({ "breaks": breaks, "unmatched": conditions }))
 }
 
-async fn payments(
-    mut job: Job,
-    types: &TypeCatalog,
-    transaction: &str,
-    network: &Hash,
-) -> Result<Value, Failure> {
-    let Some(draft) = decode_draft(transaction, network) else {
-        return Err(Failure::Usage("this is no transaction of the network".into()));
-    };
-
+async fn payments(mut job: Job, types: &TypeCatalog, draft: &Draft) -> Result<Value, Failure> {
     // The transaction may have private records, whatever the sheet's type is.
     job.is_private = true;
     let private_edits = edits_of((&job, types), &draft.body.operation, draft.contents()).await?;
 
-    let payments = types.payments_of(&draft, &private_edits, &job.author.organisation);
+    let payments = types.payments_of(draft, &private_edits, &job.author.organisation);
     Ok(json!({ "payments": payments.map_err(Failure::Usage)? }))
 }
 
-fn decode_draft(base64: &str, network: &Hash) -> Option<Draft> {
-    let bytes = STANDARD.decode(base64).ok()?;
-    Draft::of(bytes.into(), network).ok()
+async fn correct(mut job: Job, types: &TypeCatalog, draft: &Draft) -> Result<Value, Failure> {
+    job.is_private = !draft.body.operation.private_records().is_empty();
+    let corrections = Corrections { host: &job, types, author: &job.author };
+
+    let mut withdrawn = Vec::new();
+    for withdrawal in corrections.of_draft(draft).await? {
+        withdrawn.push(withdrawal.proposal);
+        job.withdraw(withdrawal).await?;
+    }
+    Ok(json!({ "withdrawn": withdrawn }))
+}
+
+fn decode_draft(base64: &str, network: &Hash) -> Result<Draft, Failure> {
+    let bytes = STANDARD.decode(base64).ok();
+    let draft = bytes.and_then(|bytes| Draft::of(bytes.into(), network).ok());
+    draft.ok_or_else(|| Failure::Usage("this is no transaction of the network".into()))
 }

@@ -1,6 +1,7 @@
 //! A run of upgrades as a task.
 
 use minidlt_core::types::Hash;
+use minidlt_rules::withdrawal::Withdrawal;
 use serde_json::{Value, json};
 
 use super::{
@@ -44,5 +45,9 @@ impl UpgradeSender<RequestId> for Job {
 
     async fn sign(&self, offer: &Offer) -> Result<(), RequestId> {
         Job::sign(self, offer).await.map(drop)
+    }
+
+    async fn withdraw(&self, withdrawal: Withdrawal) -> Result<(), RequestId> {
+        Job::withdraw(self, withdrawal).await
     }
 }

@@ -31,11 +31,9 @@ use minidlt_client_core::{
     proposals::Records,
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
-use minidlt_protocol::record_type::RecordType;
 use thiserror::Error;
 
 use super::{
-    duplicates::warn_of_duplicates,
     flags::{Purpose, Submit},
     outcome::{MAX_IDS_PRINTED, RECEIPT_PATIENCE},
     proposal_report::{ProposalReport, signed_line},
@@ -59,7 +57,6 @@ enum NotLoaded {
 pub struct CommandLine<'a> {
     flags: &'a Submit,
     session: &'a Session,
-    definition: &'a RecordType,
     attached: &'a [AttachmentFile],
     sheet: &'a Sheet<'a>,
     load: Load<'a>,
@@ -108,10 +105,6 @@ impl FrontEnd for CommandLine<'_> {
         progress.finish();
         let changes = outcome.map_err(Failure::failed)?;
 
-        if self.flags.replaces.is_none() {
-            let name = self.sheet.record_type;
-            warn_of_duplicates(&node, name, self.definition, &changes, &self.load.places).await;
-        }
         self.proposal_node = Some(node);
         Ok(changes)
     }
@@ -182,7 +175,6 @@ impl<'a> CommandLine<'a> {
     pub fn new(
         flags: &'a Submit,
         session: &'a Session,
-        definition: &'a RecordType,
         attached: &'a [AttachmentFile],
         sheet: &'a Sheet<'a>,
         survey: Survey,
@@ -190,7 +182,6 @@ impl<'a> CommandLine<'a> {
         Self {
             flags,
             session,
-            definition,
             attached,
             sheet,
             load: Load::new(sheet, survey),

@@ -223,7 +223,7 @@ impl KeyedSubmission<'_> {
 
     /// Commits or proposes the rows, and prints the result.
     async fn load(&self, sheet: &Sheet<'_>, survey: Survey) -> Result<(), Failure> {
-        let Self { flags, session, definition, attached, .. } = self;
+        let Self { flags, session, attached, .. } = self;
         if let Some(people) = &survey.waits_for
             && !flags.propose
         {
@@ -243,7 +243,7 @@ impl KeyedSubmission<'_> {
             rows_per_transaction: flags.records_per_transaction.unwrap_or(COMPARED_ROWS),
         };
 
-        let mut front_end = CommandLine::new(flags, session, definition, attached, sheet, survey);
+        let mut front_end = CommandLine::new(flags, session, attached, sheet, survey);
         deliver(&mut front_end, options).await?;
         front_end.finish()
     }

@@ -12,7 +12,6 @@
 //! records without a key, so [`unkeyed`] keeps a journal of what it has signed from a file.
 
 mod check;
-mod duplicates;
 pub mod flags;
 mod front_end;
 mod keyed;

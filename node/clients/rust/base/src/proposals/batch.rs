@@ -14,7 +14,7 @@ use minidlt_import::Place;
 use minidlt_protocol::{draft::Draft, transaction::Content, types::Name};
 use serde_json::Value;
 
-use super::{offers::sign_offer, proposer::Proposer, withdrawal::withdraw};
+use super::{offers::sign_offer, proposer::Proposer, withdrawal::withdraw_corrected};
 use crate::{
     api::{attachments::AttachmentFile, patiently, proposals::Proposal},
     error::ClientError,
@@ -105,7 +105,7 @@ impl Batch<'_> {
         let round = self.round().await?;
 
         let withdraw = async |withdrawal| {
-            withdraw(session, withdrawal).await?;
+            withdraw_corrected(session, node, withdrawal).await?;
             Ok(())
         };
         let review = round.review(node, &sheet, &mut changes, withdraw, |row| self.reveal(row));

@@ -1,7 +1,7 @@
 //! Gives a signed transaction to a node as a proposal, with its files, perhaps in the place of
 //! another one.
 
-use minidlt_client_core::differences::files;
+use minidlt_client_core::{corrections::Corrections, differences::files};
 use minidlt_protocol::{
     draft::Draft,
     proposals::{NotKept, NoteKind},
@@ -12,7 +12,7 @@ use minidlt_wire::ProblemKind;
 
 use super::{
     review::{Review, add_note},
-    withdrawal::withdraw,
+    withdrawal::{withdraw, withdraw_corrected},
 };
 use crate::{
     api::{
@@ -50,6 +50,20 @@ impl Proposer<'_> {
             }
             proposed => proposed,
         }
+    }
+
+    /// Withdraws the user's proposals that have other values for the keyed records of a draft. A
+    /// load does this for all its rows at once.
+    pub async fn correct_earlier(&self, draft: &Draft) -> Result<(), ClientError> {
+        let Self { session, node, .. } = *self;
+        let types = node.type_catalog().await?;
+        let corrections = Corrections { host: node, types: &types, author: &session.user.identity };
+
+        let withdrawals = corrections.of_draft(draft).await;
+        for withdrawal in withdrawals.map_err(|error| node.error_of(error))? {
+            withdraw_corrected(session, node, withdrawal).await?;
+        }
+        Ok(())
     }
 
     /// Ends a proposal only for one that can take its place. No node gets the new signature until

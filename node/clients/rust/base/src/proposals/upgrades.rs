@@ -12,9 +12,10 @@ use minidlt_protocol::{
     draft::Draft,
     limits::PROPOSAL_LIFETIME_MILLIS,
     types::{Hash, Name},
+    withdrawal::Withdrawal,
 };
 
-use super::{offers::sign_offer, proposer::Proposer};
+use super::{offers::sign_offer, proposer::Proposer, withdrawal::withdraw_corrected};
 use crate::{
     api::patiently,
     error::ClientError,
@@ -95,6 +96,11 @@ impl UpgradeSender<ClientError> for Sender<'_> {
 
     async fn sign(&self, offer: &Offer) -> Result<(), Error<ClientError>> {
         sign_offer(self.session, self.node, offer).await?;
+        Ok(())
+    }
+
+    async fn withdraw(&self, withdrawal: Withdrawal) -> Result<(), Error<ClientError>> {
+        withdraw_corrected(self.session, self.node, withdrawal).await?;
         Ok(())
     }
 }

@@ -14,6 +14,7 @@ use crate::{
     session::Session,
     signer::Signer,
     time::now,
+    transport::node::NodeClient,
 };
 
 /// How long a withdrawal may wait for its commit.
@@ -28,6 +29,18 @@ pub fn withdrawal_of(draft: &Draft, user: &Identity) -> Withdrawal {
     let nearest =
         signers.min_by_key(|signer| (*signer != user, signer.organisation != user.organisation));
     Withdrawal { proposal: draft.id, user: nearest.unwrap_or(user).clone(), replaced: false }
+}
+
+/// Withdraws a proposal that newer edits correct, and tells the user so.
+pub(super) async fn withdraw_corrected(
+    session: &Session,
+    node: &NodeClient,
+    withdrawal: Withdrawal,
+) -> Result<(), ClientError> {
+    let id = withdrawal.proposal;
+    withdraw(session, withdrawal).await?;
+    node.notices.note(format_args!("withdrew proposal {id}, which has the former values"));
+    Ok(())
 }
 
 /// Signs and submits a withdrawal, and returns the block in which it took effect. It is safe to

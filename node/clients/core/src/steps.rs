@@ -159,6 +159,7 @@ impl StepRun {
         options.amend = Amend::All;
         // Without force, a record could not return to an earlier state.
         options.force = true;
+        options.accept_keys = true;
 
         // A run neither signs proposals nor makes any.
         options.signer = None;

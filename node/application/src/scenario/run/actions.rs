@@ -110,6 +110,7 @@ impl Author<'_, '_> {
             "fields": named,
             "amend": "all",
             "force": true,
+            "accept_keys": true,
             "consent": state.is_none(),
         });
         self.run(json!({"load": {"propose": true}}), sheet, vec![row])

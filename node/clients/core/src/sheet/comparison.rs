@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
-    api::rows::{ComparedRow, RowStatus, Rows, SheetRow},
+    api::rows::{ComparedRow, HELD_PRIVATELY, RowStatus, Rows, SheetRow},
     keyed::FieldChange,
 };
 use serde_json::Value;
@@ -49,6 +49,10 @@ impl Sheet {
         let lookup = if self.has_private_type() { Lookup::ByKey } else { Lookup::ByHolders };
         let mut verdicts = self.fetch_verdicts(host, rows, lookup).await?;
 
+        if self.options.force && !self.options.accept_keys {
+            self.check_new_keys(host, rows, lookup, &mut verdicts).await?;
+        }
+
         let is_run = rows.iter().any(|row| row.target.is_some());
         if is_run {
             self.compare_with_targets(host, rows, &mut verdicts).await?;
@@ -67,6 +71,31 @@ impl Sheet {
             }
         }
         Ok(verdicts)
+    }
+
+    /// Compares the new rows again without force, under which a node checks no key.
+    async fn check_new_keys<H: Host>(
+        &self,
+        host: &H,
+        rows: &[InputRow],
+        lookup: Lookup<'_>,
+        verdicts: &mut [ComparedRow],
+    ) -> Result<(), H::Error> {
+        let indices: Vec<_> =
+            (0..rows.len()).filter(|&index| verdicts[index].status == RowStatus::New).collect();
+        let new_rows: Vec<_> = indices.iter().map(|&index| rows[index].clone()).collect();
+
+        let mut unforced = self.clone();
+        unforced.options.force = false;
+        let checked = unforced.fetch_verdicts(host, &new_rows, lookup).await?;
+
+        for (index, verdict) in indices.into_iter().zip(checked) {
+            // Force is about just this refusal.
+            if verdict.refusal.as_ref().is_none_or(|refusal| refusal.kind != HELD_PRIVATELY) {
+                verdicts[index] = verdict;
+            }
+        }
+        Ok(())
     }
 
     /// Compares those rows of a run again, among their own holders, that may have met a namesake.

@@ -52,10 +52,10 @@ pub struct Options {
     /// The revisions that a run is limited to, as an earlier check has reported them.
     pub reviewed: Option<Vec<ReviewedRecord>>,
 
-    /// Whether a row may restore an earlier revision, or have a suspicious key. With
-    /// [`PrivateMatches::Ignore`], it may also publish a private record.
+    /// Whether a row may repeat what was submitted before: an earlier revision, a proposal that has
+    /// ended, or with [`PrivateMatches::Ignore`] a private record.
     pub force: bool,
-    /// Whether a row may have a suspicious key, even without `force`.
+    /// Whether a row may have a suspicious key.
     pub accept_keys: bool,
     pub amend: Amend,
     pub private_matches: PrivateMatches,

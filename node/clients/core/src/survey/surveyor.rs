@@ -288,7 +288,7 @@ impl<'a, H: Host> Surveyor<'a, H> {
 
     /// Notes the assets and sub-accounts that a row names, so that misspelt ones are found.
     fn add_names(&mut self, row: &InputRow, verdict: &ComparedRow) {
-        if self.sheet.options.force || self.sheet.options.accept_keys {
+        if self.sheet.options.accept_keys {
             return;
         }
         let is_bare_step = !verdict.changes.is_empty() && !self.changes_more_than_state(verdict);

@@ -21,11 +21,11 @@ export interface CompareOptions extends ConsentOptions {
   readonly fields?: readonly string[];
   /** Instead of `fields`, for columns such as `["address", "city"]`, or whose empty cells are `null`. */
   readonly columns?: readonly { readonly path: readonly string[]; readonly hasEmptyNulls?: boolean }[];
-  /** Allow a row to restore an earlier revision, have a suspicious key, or repeat a declined one. */
+  /** Allow a row to repeat what was submitted before: an earlier revision, or a declined or corrected proposal. */
   readonly force?: boolean;
   /** The rows are meant to be public. With `force`, even those that have the keys of private records. */
   readonly publicOnly?: boolean;
-  /** Allow suspicious keys, and nothing else that `force` allows. */
+  /** Allow suspicious keys. */
   readonly acceptKeys?: boolean;
   /** The version of the type that all these records get. Default: new ones get the current one, and others keep theirs. */
   readonly typeVersion?: number;

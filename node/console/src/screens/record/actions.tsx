@@ -94,5 +94,5 @@ function Condition(choice: Choice) {
 /** Returns the organisations that a change newly names, and that do not get the record. Nothing is signed. */
 async function outsidersOf(ledger: Ledger, record: AddressedRecord, change: Fields): Promise<readonly string[]> {
   const row = { ...record.content, ...change, _revision: record.revision, _owner: record.owner };
-  return (await recordsOf(ledger, record).preview([row], { force: true, consent: true })).outsiders;
+  return (await recordsOf(ledger, record).preview([row], { force: true, acceptKeys: true, consent: true })).outsiders;
 }

@@ -49,7 +49,13 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const { privateTo } = terms;
 
   const columns = batch.columns.length > 0 && { columns: batch.columns };
-  const options = { ...publishing, force: force || publication.includesHeld, ...optionsOf(consent), ...columns };
+  const options = {
+    ...publishing,
+    force: force || publication.includesHeld,
+    acceptKeys: force,
+    ...optionsOf(consent),
+    ...columns,
+  };
   const sheet = { type, terms, options };
   const inputs = [privateTo?.join(), force, consent, publication];
   const { answer, isCurrent, loaded, again } = useAnswer(batch, (...rest) => compare(ledger, sheet, ...rest), inputs);

@@ -8,7 +8,7 @@ import { Checkbox } from "../../ui/inputs.js";
 import { type Sheet, type Verdict, mayBePublic } from "./sheet.js";
 
 export const PUBLIC_ONLY = "Public only: all members can read this, permanently";
-/** The refusals that force overrides, besides `held-privately`. */
+/** The refusals that one checkbox overrides. */
 export const FORCEABLE = ["earlier-revision", "suspicious-key"];
 
 /** What the person has stated. */

@@ -33,7 +33,7 @@ export interface Sheet {
  * holders they mean public records, even if these have private namesakes.
  */
 export function sheetOfShown(type: RecordType, terms: Terms): Sheet {
-  return { type, terms, options: { force: true, publicOnly: !terms.privateTo } };
+  return { type, terms, options: { force: true, acceptKeys: true, publicOnly: !terms.privateTo } };
 }
 
 /** A type that has become private still has its public records. */

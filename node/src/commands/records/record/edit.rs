@@ -110,7 +110,7 @@ pub struct Apply {
     /// Read the edits from this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// With --public-only, publish a record even if your organisation signed a private one with the
+    /// With --public-only, publish a record even if your organisation wrote a private one with the
     /// same key
     #[arg(long)]
     force: bool,
@@ -239,7 +239,7 @@ impl Apply {
         let types: Vec<_> = requests.iter().map(|request| &request.record_type).collect();
 
         let options = EditOptions {
-            accept_keys: self.force || self.accept_keys,
+            accept_keys: self.accept_keys,
             public_only: self.public_only,
             force: self.force,
             ..EditOptions::default()

@@ -72,7 +72,7 @@ pub struct Survey {
 /// How rows are compared, besides what their [`Sheet`] says.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SurveyOptions {
-    /// Whether a row may have a suspicious key even without `insist`.
+    /// Whether a row may have a suspicious key.
     pub accept_keys: bool,
     /// Whether private rows of any type share transactions.
     pub batch: bool,

@@ -13,18 +13,7 @@ from unittest.mock import Mock
 
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_private_key
 
-from minidlt import (
-    AsyncLedger,
-    BadRows,
-    IncompleteBatch,
-    Ledger,
-    LedgerError,
-    TokenKey,
-    changes_of,
-    edits,
-    refusals,
-    verify_note,
-)
+from minidlt import AsyncLedger, BadRows, IncompleteBatch, Ledger, LedgerError, TokenKey, changes_of, edits, refusals, verify_note
 
 USERS = Path(sys.argv.pop())
 ORDER, HANDOVER = (f"{name}-{time.time_ns()}" for name in ("order", "handover"))
@@ -136,7 +125,9 @@ class Agreement(unittest.TestCase):
             async with AsyncLedger.open(USERS / "admin-Org02") as second:
                 return await second.sign_all(["0" * 64, *signed], on_progress=lambda done, _: progress.append(done))
 
-        unknown, *others = asyncio.run(sign())
+        with self.assertRaisesRegex(IncompleteBatch, "^1 of 4 failed") as raised:
+            asyncio.run(sign())
+        unknown, *others = raised.exception.results
         self.assertIsInstance(unknown.error, refusals.NotFound)
         self.assertEqual(
             ([one.error or one.proposal["complete"] for one in others], progress), ([True] * 3, [1, 2, 3, 4])
@@ -165,9 +156,9 @@ class Agreement(unittest.TestCase):
 
     def test_correction_replaces_its_proposal(self) -> None:
         row = {"number": "C-1", "to": "Org03"}
-        [first] = self.ledger.records(HANDOVER, public_only=True).load([row | {"kg": 9000}], propose=True).proposals
-        [second] = self.ledger.records(HANDOVER, public_only=True).load([row | {"kg": 900}], propose=True).proposals
-        self.ledger.propose({"revise": [edits.create(HANDOVER, row | {"kg": 90})]}, public_only=True)
+        [first] = self.ledger.records(HANDOVER).load([row | {"kg": 9000}], propose=True).proposals
+        [second] = self.ledger.records(HANDOVER).load([row | {"kg": 900}], propose=True).proposals
+        self.ledger.propose({"revise": [edits.create(HANDOVER, row | {"kg": 90})]})
         self.assertEqual(outcomes(self.ledger, first, second), ["replaced"] * 2)
 
     def test_rows_that_were_declined_are_skipped_with_a_warning_or_repeated(self) -> None:

@@ -90,7 +90,7 @@ class Clearing(unittest.TestCase):
         self.centre.revise([edits.create("measure", {"id": "M-2", "kind": "freeze", "firm": "Org02"})]).receipt()
         self.assertIs(book.balance("Org02", "EUR")["frozen"], True)
         self.assertIn("Org02 was frozen", self.prove(control="freeze")["says"])
-        self.assertIn("is frozen", charges.step("settled")["errors"][0]["detail"])
+        self.assertIn("is frozen", charges.step("settled", strict=False)["errors"][0]["detail"])
         measures.cancel("M-2")
         self.assertEqual(charges.step("settled")["stepped"], 1)
 

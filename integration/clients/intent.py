@@ -196,10 +196,9 @@ class Paying(Network):
         plan = self.charges.step("approved", keys=["C-1", "C-2"], consent=True, check=True)
         self.charges.set("C-2", {"note": "changed"}, no_consent=True, endorsers=[self.theirs.user])
 
-        with self.assertLogs("minidlt", "WARNING") as logged:
-            report = self.charges.step("approved", reviewed=plan["records"], consent=True)
-        self.assertEqual([error["name"] for error in report["errors"]], ["C-2@Org03"])
-        self.assertIn("1 (stale-revision)", logged.output[0])
+        with self.assertRaisesRegex(IncompleteRun, r"1 \(stale-revision\)") as caught:
+            self.charges.step("approved", reviewed=plan["records"], consent=True)
+        self.assertEqual([error["name"] for error in caught.exception.report["errors"]], ["C-2@Org03"])
         self.assertEqual(self.approved(), ["C-1"])
 
         seen = self.ours.records(self.type, typed=True).get("C-3")
@@ -207,18 +206,18 @@ class Paying(Network):
         self.charges.step("approved", reviewed=[seen], consent=True, strict=True)
         self.assertEqual(self.approved(), ["C-1", "C-3"])
 
-    def test_strict_run_raises_its_report(self) -> None:
+    def test_incomplete_run_raises_its_report(self) -> None:
         with self.assertNoLogs("minidlt"):
             self.assertEqual(len(self.charges.step("approved", check=True)["errors"]), 3)
 
         with self.assertRaises(IncompleteRun) as caught:
-            self.charges.step("approved", keys=["C-1", "C-9"], consent=True, strict=True)
+            self.charges.step("approved", keys=["C-1", "C-9"], consent=True)
         report = pickle.loads(pickle.dumps(caught.exception)).report
         self.assertEqual((report["stepped"], [error["name"] for error in report["errors"]]), (1, ["C-9"]))
 
     def test_upgrade_takes_keys_and_reviews(self) -> None:
         self.define_charge(90, self.type)
-        self.assertRaises(IncompleteRun, self.charges.upgrade, keys=["C-9"], strict=True)
+        self.assertRaises(IncompleteRun, self.charges.upgrade, keys=["C-9"])
 
         plan = self.charges.upgrade(keys=["C-1"], consent=True, check=True)
         self.assertEqual([record["name"] for record in plan["records"]], ["C-1@Org03"])

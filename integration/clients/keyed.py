@@ -18,7 +18,7 @@ from pathlib import Path
 
 import cbor2
 from minidlt import AsyncLedger, BadProof, BadRows, Failed, Ledger, LoadReport, Refused, edits, refusals, verify_record
-from minidlt import Draft, is_document_of, verify_statement
+from minidlt import Draft, IncompleteRun, is_document_of, verify_statement
 from minidlt.operations import signed_form
 
 USERS = Path(sys.argv.pop())
@@ -290,7 +290,9 @@ class Keyed(unittest.TestCase):
             page = ledger.proposal_page(changes=page["changes"])
         self.assertEqual(ours.load(rows).signed, 1)
 
-        run = ours.step("settled")
+        with self.assertRaisesRegex(IncompleteRun, "shortfall") as raised:
+            ours.step("settled")
+        run = raised.exception.report
         self.assertEqual(
             (run["stepped"], [(one["name"], one["kind"]) for one in run["errors"]]), (2, [("P-1", "shortfall")])
         )
@@ -313,9 +315,7 @@ class Keyed(unittest.TestCase):
         self.third.records(name).load([{"id": "1"}])
         next(self.ledger.blocks(self.third.status()["height"]))
         requests = self.ledger.records(name)
-        self.assertEqual(
-            [error["kind"] for error in requests.step("done", strict=False)["errors"]], ["consent-required"]
-        )
+        self.assertEqual([error["kind"] for error in requests.step("done", strict=False)["errors"]], ["consent-required"])
         self.assertEqual(requests.step("done", consent=True)["stepped"], 1)
 
     def test_record_keeps_its_version_until_it_is_upgraded(self) -> None:

@@ -120,6 +120,11 @@ impl Failure {
         Self { reported: true, ..self }
     }
 
+    /// Returns the error, if it is of this type.
+    pub fn cause<E: Error + 'static>(&self) -> Option<&E> {
+        self.error.downcast_ref()
+    }
+
     pub fn is_interruption(&self) -> bool {
         matches!(self.end, End::Interrupted(_))
     }
@@ -198,6 +203,9 @@ impl From<ClientError> for Failure {
             | ClientError::NoTransaction { .. }
             | ClientError::Undecided { .. }
             | ClientError::NotCommitted { .. }
+            | ClientError::Failed { .. }
+            | ClientError::IncompleteStep(_)
+            | ClientError::IncompleteUpgrade(_)
             | ClientError::NotWithdrawn { .. }
             | ClientError::NoEntry { .. }
             | ClientError::WouldFail { .. }

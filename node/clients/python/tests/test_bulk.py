@@ -10,7 +10,7 @@ from unittest import mock
 import cbor2
 from fake_node import FakeNode, problem, transactions, user
 
-from minidlt import AsyncLedger, Ledger, refusals
+from minidlt import AsyncLedger, Ledger, LedgerError, refusals
 
 
 class Chain:
@@ -116,12 +116,12 @@ class Bulk(unittest.TestCase):
             self.open(Chain()) as ledger,
             self.assertWarns(RuntimeWarning),
         ):
-            ledger.submit_all([1], public_only=True)
+            ledger.submit_all([1])
 
     def test_awaiting_submits_all(self):
         async def run():
             async with self.open(Chain(), AsyncLedger) as ledger:
-                return await ledger.submit_all([0, 1], public_only=True)
+                return await ledger.submit_all([0, 1])
 
         self.assertCountEqual([done.record for done in asyncio.run(run())], [0, 1])
 

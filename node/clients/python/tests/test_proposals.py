@@ -12,7 +12,18 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519
 from fake_node import GENESIS, FakeNode, problem, user
 
-from minidlt import BadDraft, BadProof, Draft, Identity, Ledger, Unreachable, changes_of, read_key, verify_note
+from minidlt import (
+    BadDraft,
+    BadProof,
+    Draft,
+    Identity,
+    IncompleteBatch,
+    Ledger,
+    Unreachable,
+    changes_of,
+    read_key,
+    verify_note,
+)
 from minidlt.notes import sign_note
 
 ADMIN = user()
@@ -81,11 +92,15 @@ class Proposals(unittest.TestCase):
 
     def test_nothing_is_signed_if_the_node_answers_with_another_one(self):
         node = self.showing(self.content)
-        [result] = self.open(node).sign_all(["0" * 64])
+        with self.assertRaises(IncompleteBatch) as raised:
+            self.open(node).sign_all(["0" * 64])
+        [result] = raised.exception.results
         self.assertEqual((str(result.error), node.bodies()), ("the node answered with another proposal", []))
 
     def test_not_all_are_waited_for_if_no_node_answers(self):
-        first, second = self.open(FakeNode(self, lambda *_: None), patience=0).sign_all(["0" * 64, "1" * 64])
+        with self.assertRaises(IncompleteBatch) as raised:
+            self.open(FakeNode(self, lambda *_: None), patience=0).sign_all(["0" * 64, "1" * 64])
+        first, second = raised.exception.results
         self.assertIsInstance(first.error, Unreachable)
         self.assertRegex(str(second.error), "^it was not tried")
 

@@ -104,8 +104,8 @@ export type { Block, ContractEvent, Found, Kinds, Outcome, PrivateRecord, Transa
 export type { Condition, Search } from "./queries/search.js";
 export type { BalanceProofOptions, PeriodOptions, StatementOptions } from "./queries/statements.js";
 export * as refusals from "./refusals.js";
-export type { SubmitAllOptions } from "./submissions/bulk.js";
+export type { BulkResults, SubmitAllOptions } from "./submissions/bulk.js";
 export type { Custody, Kept } from "./submissions/checkpoint.js";
 export { Draft, type DraftOptions } from "./submissions/draft.js";
 export type { Committed, KeepOptions, Submission, WaitOptions } from "./submissions/submission.js";
-export type { BatchOptions } from "./support/batch.js";
+export { type BatchOptions, IncompleteBatch } from "./support/batch.js";

@@ -9,7 +9,7 @@ import { checked, documentsIn, withDocuments } from "./encoding/documents.js";
 import { askedJson, memberAsWritten, parseJson, parseWithFloats, writeJson } from "./encoding/json.js";
 import { type Operation, structure } from "./encoding/operation.js";
 import { contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
-import { privateIdsOf, privateRecordsIn } from "./encoding/rows.js";
+import { editsIn, privateIdsOf, privateRecordsIn } from "./encoding/rows.js";
 import { type Signer, sign, signAny } from "./encoding/transaction.js";
 import { isBytes } from "./encoding/values.js";
 import { BadDraft, LedgerError, type Refused, Untrusted } from "./errors.js";
@@ -76,7 +76,7 @@ import { type Search, conditionsOf, find } from "./queries/search.js";
 import { type BalanceProofOptions, type PeriodOptions, fetchBalance, fetchPeriod } from "./queries/statements.js";
 import { type StreamOptions, follow } from "./queries/stream.js";
 import { NotFound, ReceiptNotReady } from "./refusals.js";
-import { Bulk, type SubmitAllOptions } from "./submissions/bulk.js";
+import { Bulk, type BulkResults, type SubmitAllOptions } from "./submissions/bulk.js";
 import { type Custody, type Kept, readCheckpoint } from "./submissions/checkpoint.js";
 import { Draft } from "./submissions/draft.js";
 import { type Committed, Submission, neverCommitted } from "./submissions/submission.js";
@@ -201,13 +201,11 @@ export class Ledger {
   /**
    * Submits many records, each in a transaction of its own, and yields each when it is committed.
    *
-   * Read the results in a loop: if 10,000 of them wait for you, no more records are taken. If you leave the loop, what was
-   * sent by then is committed all the same. Only `beforeSending` tells which records these are: do not submit them again.
+   * Await it to get them all, or read them in a loop: if 10,000 of them wait for you, no more records are taken. If you
+   * leave the loop, what was sent by then is committed all the same. Only `beforeSending` tells which records these are: do
+   * not submit them again.
    */
-  submitAll(
-    records: Iterable<unknown> | AsyncIterable<unknown>,
-    options: SubmitAllOptions = {},
-  ): AsyncGenerator<Committed, void> {
+  submitAll(records: Iterable<unknown> | AsyncIterable<unknown>, options: SubmitAllOptions = {}): BulkResults {
     const { recordType } = known(options, SUBMIT_ALL_OPTIONS);
     // Each character or byte would be a record.
     if (typeof records === "string" || isBytes(records)) throw new TypeError("a list of records is expected: parse it");
@@ -260,7 +258,8 @@ export class Ledger {
    * submit it. A private one stays with its holders.
    *
    * An operation, such as `{ revise: [edits.cancel(lot)] }`, is signed first, with `attachments` as its documents.
-   * If the same edits already wait for the user's signature, that proposal is signed instead.
+   * If the same edits already wait for the user's signature, that proposal is signed instead. An earlier proposal of the user
+   * with other values for these records is withdrawn.
    */
   async propose(
     what: Draft | Operation,
@@ -277,7 +276,7 @@ export class Ledger {
     } = options;
     if (!attachments && (what instanceof Draft || !what.revise)) {
       refuseEditOptions(options);
-      return this.#proposals.propose(what, proposing);
+      return this.#proposals.propose(what, proposing, (draft) => this.#correct(draft));
     }
     if (what instanceof Draft) throw new TypeError("a draft already has its attachments: omit the option");
 
@@ -289,7 +288,18 @@ export class Ledger {
       others.replaces === undefined ? (id) => this.#proposals.sign(id) : undefined,
     );
     if (!(signed instanceof Submission)) return signed;
-    return this.#proposals.propose(await Draft.ofKept(signed.kept, this.user.genesis), others);
+    const draft = await Draft.ofKept(signed.kept, this.user.genesis);
+    return this.#proposals.propose(draft, others, () => this.#correct(draft));
+  }
+
+  /** Withdraws the user's proposals that have other values for the keyed records of a new draft. */
+  async #correct({ network, signed, operation, isProposed }: Draft): Promise<void> {
+    const type = editsIn(operation)[0]?.type ?? privateRecordsIn(operation).find(({ keyed }) => keyed)?.type;
+    if (type === undefined || isProposed) return;
+
+    const table = this.#table(type, {});
+    const correct = { network, transaction: toBase64(signed.item) };
+    await table.run({ correct }, [], {}, { send: (withdrawal) => table.commit(withdrawal) });
   }
 
   /** Returns what the user's organisation pays and receives by a draft, now or upon a later step. See also `effects`. */
@@ -331,7 +341,7 @@ export class Ledger {
    * Proposes records of a type without a key, in one proposal for each of their `parties`. Each that needs nobody is
    * submitted, and waited for. Throws `BadRows`, and sends none, if the node refuses one.
    *
-   * Look at the `error` of each result. To repeat all would propose or commit the others twice.
+   * If some fail, throws `IncompleteBatch` with the `results`. To repeat all would propose or commit the others twice.
    */
   async proposeAll(type: string, records: Rows<unknown>, options: ProposeAllOptions = {}): Promise<RowsResult[]> {
     return proposeAll(this.#table(type, known(options, PROPOSE_ALL_OPTIONS)), records, options);
@@ -387,12 +397,15 @@ export class Ledger {
     return this.#proposals.remark(id, text);
   }
 
-  /** Signs proposals that the user has read. One failure stops no other: look at the `error` of each result. */
+  /**
+   * Signs proposals that the user has read, and waits for the commits of those that are then complete. One failure stops no
+   * other. At the end, it throws `IncompleteBatch` with the `results`.
+   */
   signAll(ids: readonly string[], options: BatchOptions = {}): Promise<ProposalResult[]> {
     return this.#proposals.signAll(ids, options);
   }
 
-  /** Declines proposals in the same way. */
+  /** Declines proposals. Failures are as for `signAll`. */
   declineAll(ids: readonly string[], reason: string, options: BatchOptions = {}): Promise<ProposalResult[]> {
     return this.#proposals.declineAll(ids, reason, options);
   }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 
-import { BadRows, Ledger, changesOf, refusals, verifyNote } from "minidlt";
+import { BadRows, Ledger, changesOf, edits, refusals, verifyNote } from "minidlt";
 
 import { Float } from "../dist/encoding/values.js";
 
@@ -119,7 +119,8 @@ describe("proposals", () => {
     ].map((some) => some.map(({ id }) => id));
     await found(second, "asks_you", ...signed, ...declined);
     const progress = [];
-    const results = await second.signAll(["0".repeat(64), ...signed], { onProgress: (done) => progress.push(done) });
+    const signing = second.signAll(["0".repeat(64), ...signed], { onProgress: (done) => progress.push(done) });
+    const { results } = await signing.catch((error) => error);
     assert.deepEqual(
       results.map(({ proposal, error }) => error?.name ?? proposal.complete),
       ["NotFound", true, true, true],
@@ -155,10 +156,9 @@ describe("proposals", () => {
 
   test("are replaced by their corrections", async () => {
     const row = { number: "C-1", to: "Org03" };
-    const load = async (kg) =>
-      (await ledger.records(HANDOVER, { publicOnly: true }).load([{ ...row, kg }], { propose: true })).proposals;
+    const load = async (kg) => (await ledger.records(HANDOVER).load([{ ...row, kg }], { propose: true })).proposals;
     const earlier = [...(await load(9000)), ...(await load(900))];
-    await ledger.propose({ revise: [edits.create(HANDOVER, { ...row, kg: 90 })] }, { publicOnly: true });
+    await ledger.propose({ revise: [edits.create(HANDOVER, { ...row, kg: 90 })] });
     assert.deepEqual(await outcomes(ledger, ...earlier), ["replaced", "replaced"]);
   });
 

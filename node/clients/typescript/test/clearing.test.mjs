@@ -88,7 +88,7 @@ test("a ring is settled, a month is closed, and a debtor is frozen", async () =>
   await (await centre.revise([edits.create(MEASURE, { id: "M-2", kind: "freeze", firm: "Org02" })])).receipt();
   assert.equal((await book.balance("Org02", "EUR")).frozen, true);
   assert.match((await prove({ control: "freeze" })).says, /Org02 was frozen/);
-  assert.match((await charges.step("settled")).errors[0].detail, /is frozen/);
+  assert.match((await charges.step("settled", { strict: false })).errors[0].detail, /is frozen/);
   await measures.cancel("M-2");
   assert.equal((await charges.step("settled")).stepped, 1);
 

@@ -117,9 +117,9 @@ describe("a type with private and public records", () => {
     assert.equal((await deals.step("closed", { keys: [] })).stepped, 0);
     assert.deepEqual(warnings(), []);
 
-    const report = await deals.step("closed", { reviewed });
+    const { report, message } = await deals.step("closed", { reviewed }).catch((error) => error);
     assert.deepEqual([report.stepped, kindsOf(report)], [2, [["R-2@Org01", "stale-revision"]]]);
-    assert.match(warnings().join(), /skips 1 record \(stale-revision\)/);
+    assert.match(message, /skips 1 record \(stale-revision\)/);
 
     const error = await deals.step("closed", { keys: ["R-3", "R-4"], strict: true }).catch((error) => error);
     assert.ok(error instanceof IncompleteRun, error);
@@ -181,7 +181,7 @@ describe("a payer", () => {
 
     const { records } = await bills.upgrade({ keys: ["U-1", "U-2"], check: true });
     await bills.set("U-2", { remark: "changed" });
-    const error = await bills.upgrade({ reviewed: records, strict: true }).catch((error) => error);
+    const error = await bills.upgrade({ reviewed: records }).catch((error) => error);
     assert.deepEqual([error.report.upgraded, kindsOf(error.report)], [1, [["U-2@Org01", "stale-revision"]]]);
   });
 });

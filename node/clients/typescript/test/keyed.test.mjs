@@ -132,7 +132,7 @@ describe("records with a key", () => {
       page = await ledger.proposalPage({ changes: page.changes });
     assert.equal((await ours.load(rows)).signed, 1);
 
-    const { stepped, errors } = await ours.step("settled");
+    const { stepped, errors } = (await ours.step("settled").catch((error) => error)).report;
     assert.deepEqual([stepped, errors.map(({ name, kind }) => `${name} ${kind}`)], [2, ["P-1 shortfall"]]);
     await ours.cancel("P-1", { endorsers: [third.user] });
     assert.equal((await cash.balance("Org01", "EUR")).available, "6.9");
@@ -155,7 +155,7 @@ describe("records with a key", () => {
     await catchUp(third);
     await third.records(name).load([{ id: "1" }]);
     await all(ledger.blocks({ start: (await third.status()).height }), 1);
-    assert.equal((await ledger.records(name).step("done")).errors[0].kind, "consent-required");
+    assert.equal((await ledger.records(name).step("done", { strict: false })).errors[0].kind, "consent-required");
     assert.equal((await ledger.records(name).step("done", { consent: true })).stepped, 1);
   });
 

@@ -4,11 +4,28 @@ import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 
 import { decode } from "cbor2";
-import { BadDraft, BadProof, Draft, Unreachable, changesOf, secretKey, toHex, verifyNote } from "minidlt";
+import {
+  BadDraft,
+  BadProof,
+  Draft,
+  IncompleteBatch,
+  Unreachable,
+  changesOf,
+  secretKey,
+  toHex,
+  verifyNote,
+} from "minidlt";
 
 import { signNote } from "../dist/proposals/note.js";
 import { vectors as shared } from "./core-vectors.mjs";
 import { closeAll, node, open, problem, status, vectors } from "./nodes.mjs";
+
+/** Returns the results of a batch that must fail. */
+async function resultsOf(batch) {
+  const error = await batch.catch((error) => error);
+  assert.ok(error instanceof IncompleteBatch, error);
+  return error.results;
+}
 
 const genesis = vectors["genesis bft, as JSON"];
 const admin = {
@@ -85,18 +102,18 @@ describe("many proposals", () => {
 
   test("are not signed if the node answers with another one", async () => {
     const one = await showing(await privateProposal());
-    const [{ error }] = await open([one]).signAll(["0".repeat(64)]);
+    const [{ error }] = await resultsOf(open([one]).signAll(["0".repeat(64)]));
     assert.deepEqual([error.message, posts(one)], ["the node answered with another proposal", []]);
   });
 
   test("are not all waited for if no node answers, or if the user stops", async () => {
     const ledger = open([await node(() => undefined)], { patienceMs: 0 });
     const ids = [..."0123456789"].map((digit) => digit.repeat(64));
-    const errors = (await ledger.signAll(ids)).map(({ error }) => error);
+    const errors = (await resultsOf(ledger.signAll(ids))).map(({ error }) => error);
     assert.equal(errors.filter((error) => error instanceof Unreachable).length, 4);
     assert.match(errors[9].message, /^it was not tried/);
     const signal = AbortSignal.abort(new Error("enough"));
-    assert.equal((await ledger.declineAll(ids, "no", { signal }))[0].error, signal.reason);
+    assert.equal((await resultsOf(ledger.declineAll(ids, "no", { signal })))[0].error, signal.reason);
   });
 });
 

@@ -149,7 +149,7 @@ class BadRows(LedgerError):
 
 
 class IncompleteRun(LedgerError):
-    """A `strict` step or upgrade skipped records. What it did with the others stands: see its `report`."""
+    """A step or an upgrade skipped records. What it did with the others stands: see its `report`."""
 
     def __init__(self, message: str, report: dict[str, Any]) -> None:
         super().__init__(message)
@@ -157,6 +157,20 @@ class IncompleteRun(LedgerError):
 
     def __reduce__(self) -> tuple[Any, ...]:
         return type(self), (str(self), self.report)
+
+
+class IncompleteBatch(LedgerError):
+    """Some of many proposals or records failed. The others stand: each of the `results` has its own `error`."""
+
+    def __init__(self, results: Sequence[Any]) -> None:
+        # Messages end up in logs, and an error may quote a private record.
+        names = [type(one.error).__name__ for one in results if one.error]
+        super().__init__(f"{len(names)} of {len(results)} failed ({', '.join(sorted(set(names)))}); see results")
+        self.results = list(results)
+        self.submissions = tuple(each for one in results if one.error for each in one.error.submissions)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.results,)
 
 
 class Expired(LedgerError):

@@ -206,7 +206,7 @@ class RowsResult:
 
 @dataclass
 class ProposalResult:
-    """What became of one of many proposals that were to be signed or declined. It has a `proposal`, or an `error`."""
+    """What became of one of many proposals that were to be signed or declined. With an `error`, it has failed."""
 
     id: str
     proposal: api.WholeProposal | None = field(default=None, repr=False)

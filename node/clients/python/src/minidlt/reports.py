@@ -6,7 +6,8 @@ import logging
 from collections.abc import Iterable
 from typing import Any
 
-from .errors import IncompleteRun
+from .errors import IncompleteBatch, IncompleteRun
+from .model import ProposalResult, RowsResult
 from .values import with_decimals
 
 _LOG = logging.getLogger("minidlt")
@@ -19,18 +20,23 @@ def warn_of_outsiders(record_type: str, outsiders: Iterable[str]) -> None:
         _LOG.warning(_OUTSIDER, party, record_type)
 
 
-def finish_run(record_type: str, report: dict[str, Any], *, check: bool, strict: bool) -> dict[str, Any]:
-    """Return the report of a step or an upgrade. Skipped records are a warning, or with `strict` an error."""
+def finish_run(record_type: str, report: dict[str, Any], *, check: bool, strict: bool | None) -> dict[str, Any]:
+    """Return the report of a step or an upgrade. Skipped records are an error, by default unless it is a check."""
     report = {**report, "payments": with_decimals(report["payments"])}
     warn_of_outsiders(record_type, report.get("outsiders", ()))
-    if not report["errors"]:
+
+    is_strict = not check if strict is None else strict
+    if not report["errors"] or not is_strict:
         return report
 
     # Messages end up in logs, so they name no record.
     kinds = ", ".join(sorted({error["kind"] for error in report["errors"]}))
     message = f"records of type {record_type} skipped: {len(report['errors'])} ({kinds}); see errors in the report"
-    if strict:
-        raise IncompleteRun(message, report)
-    if not check:
-        _LOG.warning(message)
-    return report
+    raise IncompleteRun(message, report)
+
+
+def finish_batch[Result: (RowsResult, ProposalResult)](results: list[Result]) -> list[Result]:
+    """Return the results of many proposals or records, unless one has failed."""
+    if any(one.error for one in results):
+        raise IncompleteBatch(results)
+    return results

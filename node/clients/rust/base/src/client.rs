@@ -59,7 +59,7 @@ pub struct Client {
 pub struct Commit {
     pub id: Hash,
     pub height: Height,
-    /// A change or a call of a contract can be committed as failed.
+    /// For a call of a contract, it has what the function returned.
     pub result: ExecutionResult,
 }
 
@@ -190,7 +190,8 @@ impl Client {
             .map(Some)
     }
 
-    /// Takes a step for all selected records that balances cover, and lists the others.
+    /// Takes a step for all selected records that balances cover. If any is left, it fails with
+    /// [`ClientError::IncompleteStep`], unless the run is a check.
     pub async fn step(&self, record_type: &Name, run: &StepRun) -> Result<StepReport, ClientError> {
         self.step_with(record_type, run, StepOptions::default()).await
     }
@@ -202,16 +203,25 @@ impl Client {
         run: &StepRun,
         options: StepOptions,
     ) -> Result<StepReport, ClientError> {
-        step_all(&self.session, record_type, run, options, &mut ()).await
+        let report = step_all(&self.session, record_type, run, options, &mut ()).await?;
+        if !run.check && !report.errors.is_empty() {
+            return Err(ClientError::IncompleteStep(report.into()));
+        }
+        Ok(report)
     }
 
     /// Takes open records to the current version of their type, and proposes what others must sign.
+    /// If any is left, it fails with [`ClientError::IncompleteUpgrade`], unless the run is a check.
     pub async fn upgrade(
         &self,
         record_type: &Name,
         run: &UpgradeRun,
     ) -> Result<UpgradeReport, ClientError> {
-        upgrade_all(&self.session, record_type, run, &()).await
+        let report = upgrade_all(&self.session, record_type, run, &()).await?;
+        if !run.check && !report.errors.is_empty() {
+            return Err(ClientError::IncompleteUpgrade(report.into()));
+        }
+        Ok(report)
     }
 
     /// Adds or changes a book, if the user's signature is enough for that.
@@ -326,5 +336,9 @@ async fn commit(
     let outcome = decide_with(&session.nodes, &signed.id, &signed.bytes, files).await?;
     let (height, result) =
         result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
+
+    if let ExecutionResult::Failed { reason } = result {
+        return Err(ClientError::Failed { id, height, reason });
+    }
     Ok(Commit { id, height, result })
 }

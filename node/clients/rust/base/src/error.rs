@@ -2,6 +2,7 @@
 
 use std::{fmt, io, path::PathBuf, time::Duration};
 
+use minidlt_client_core::{steps::StepReport, upgrades::UpgradeReport};
 use minidlt_config::ConfigError;
 use minidlt_import::{Place, RecordError};
 use minidlt_protocol::{
@@ -17,7 +18,7 @@ use minidlt_protocol::{
     statement::StatementError,
     types::{Hash, Height, Name},
 };
-use minidlt_wire::{Problem, ProblemKind};
+use minidlt_wire::{Objection, Problem, ProblemKind};
 use openssl::error::ErrorStack;
 use thiserror::Error;
 
@@ -87,6 +88,14 @@ pub enum ClientError {
     /// It was rejected, or it expired.
     #[error("transaction {id} is not committed: {reason}")]
     NotCommitted { id: Hash, reason: String },
+    /// It is in a block, but has changed nothing.
+    #[error("transaction {id} failed in block {height}: {reason}")]
+    Failed { id: Hash, height: Height, reason: String },
+    /// What the run did with the other records stands.
+    #[error("records that did not take the step: {}; see the report's errors", .0.errors.len())]
+    IncompleteStep(Box<StepReport<Hash, (String, Objection)>>),
+    #[error("records that were not upgraded: {}; see the report's errors", .0.errors.len())]
+    IncompleteUpgrade(Box<UpgradeReport>),
     #[error("the withdrawal of proposal {id} failed: {reason}")]
     NotWithdrawn { id: Hash, reason: String },
     /// A call of a contract that failed in the simulation.

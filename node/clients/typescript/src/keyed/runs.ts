@@ -1,7 +1,5 @@
 /** Takes many records to a state, or to the current version of their type. */
 
-import { platform } from "#platform";
-
 import { checkJson } from "../encoding/values.js";
 import { LedgerError, type RowFault } from "../errors.js";
 import type { TableOptions } from "../options.js";
@@ -37,7 +35,7 @@ interface RunOptions extends TableOptions {
   readonly consent?: boolean;
   /** Change the records without agreeing to pay. */
   readonly noConsent?: boolean;
-  /** Throw `IncompleteRun` if the report has `errors`. Default: a warning, unless this is a check. */
+  /** Throw `IncompleteRun` if the report has `errors`. Default: true, unless this is a check. */
   readonly strict?: boolean;
 }
 
@@ -77,7 +75,7 @@ export interface UpgradeReport extends Omit<StepReport, "stepped"> {
   readonly proposals: readonly string[];
 }
 
-/** A `strict` step or upgrade has skipped records. It has taken the others, as its `report` shows. */
+/** A step or an upgrade has skipped records. It has taken the others, as its `report` shows. */
 export class IncompleteRun extends LedgerError {
   declare readonly report: StepReport | UpgradeReport;
 
@@ -139,16 +137,14 @@ function sheetOf(options: RunOptions): object {
   return { ...consentOf(options), keys, reviewed: selectsNothing ? [] : revisions };
 }
 
-/** A run returns normally if it skips records, which is easy to overlook. */
-function reportProblems(run: string, report: StepReport | UpgradeReport, { check, strict }: RunOptions): void {
+/** A run that skips records fails, as its command does. */
+function reportProblems(run: string, report: StepReport | UpgradeReport, options: RunOptions): void {
+  const { check, strict = !check } = options;
   if (!check) logOutsiders(report.outsiders);
-  if (report.errors.length === 0) return;
+  if (report.errors.length === 0 || !strict) return;
 
   // Messages end up in logs, so they have no keys or contents.
   const kinds = [...new Set(report.errors.map(({ kind }) => kind))].join(", ");
   const count = report.errors.length === 1 ? "1 record" : `${report.errors.length} records`;
-  const message = `${run} skips ${count} (${kinds}): see the errors of its report`;
-
-  if (strict) throw new IncompleteRun(message, report);
-  if (!check) platform.log(message);
+  throw new IncompleteRun(`${run} skips ${count} (${kinds}): see the errors of its report`, report);
 }

@@ -4,7 +4,7 @@ import type { Table } from "../keyed/table.js";
 import type { Prepared, Rows } from "../keyed/task.js";
 import type { RecordsOptions, SubmitOptions } from "../options.js";
 import { readAttachments } from "../submissions/upload.js";
-import { BATCH_OPTIONS, type BatchOptions, circuitBreaker } from "../support/batch.js";
+import { BATCH_OPTIONS, type BatchOptions, circuitBreaker, finishBatch } from "../support/batch.js";
 import type { Names } from "../support/option-names.js";
 import { PROPOSE_OPTIONS, type ProposeOptions, checkReason } from "./proposals.js";
 
@@ -97,5 +97,5 @@ export async function proposeAll(table: Table, rows: Rows<unknown>, options: Pro
     { attachments },
     { send, sign, onProgress },
   );
-  return sent.map((one) => ({ ...toParties(one), ...outcomes[one.request] }));
+  return finishBatch(sent.map((one) => ({ ...toParties(one), ...outcomes[one.request] })));
 }

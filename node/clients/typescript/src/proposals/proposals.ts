@@ -18,7 +18,7 @@ import { NotFound, PolicyNotMet, PrivateNotHeld } from "../refusals.js";
 import { Draft } from "../submissions/draft.js";
 import { neverCommitted } from "../submissions/submission.js";
 import { withUploads } from "../submissions/upload.js";
-import { BATCH_OPTIONS, type BatchOptions, eachOf } from "../support/batch.js";
+import { BATCH_OPTIONS, type BatchOptions, eachOf, finishBatch } from "../support/batch.js";
 import { type Names, known } from "../support/option-names.js";
 import { pause } from "../support/pause.js";
 import { type Connection, type Request, route } from "../transport/connection.js";
@@ -158,13 +158,19 @@ export class Proposals {
     throw new BadDraft(`the node gave another file than the one in proposal ${draft.id}; sign nothing`);
   }
 
-  async propose(what: Draft | Operation, options: ProposeOptions = {}): Promise<api.WholeProposal> {
+  /** `correct` ends the proposals that the new one outdates. */
+  async propose(
+    what: Draft | Operation,
+    options: ProposeOptions = {},
+    correct?: (draft: Draft) => Promise<void>,
+  ): Promise<api.WholeProposal> {
     const { replaces, reason, lifetimeMs } = known(options, PROPOSE_OPTIONS);
     checkReason(options);
     if (what instanceof Draft && lifetimeMs !== undefined)
       throw new TypeError("a draft already has a lifetime: omit lifetimeMs");
     const draft = what instanceof Draft ? what : await this.#draft(what, lifetimeMs);
     if (replaces !== undefined) await this.#replace(replaces, draft, reason ?? "");
+    else await correct?.(draft);
     const [terms] = privateRecordsIn(draft.operation);
     // The node that told the tag has the revision before it.
     const only = terms && (terms.keyed || draft.isProposed ? this.#own : terms.holders);
@@ -182,8 +188,19 @@ export class Proposals {
     return this.#note(id, { kind: "remark", text }, this.#own);
   }
 
-  signAll(ids: readonly string[], options: BatchOptions): Promise<ProposalResult[]> {
-    return forAll(ids, options, (id) => this.sign(id));
+  async signAll(ids: readonly string[], options: BatchOptions): Promise<ProposalResult[]> {
+    const results = await forAll(ids, options, (id) => this.sign(id));
+
+    // They share one deadline, which each commit extends. So an absent author costs the timeout only once.
+    let end = performance.now() + COMMIT_TIMEOUT_MS;
+    const wait = async ({ id }: ProposalResult) => {
+      await this.#committed(id, end);
+      end = performance.now() + COMMIT_TIMEOUT_MS;
+    };
+    const complete = results.filter(({ proposal }) => proposal?.complete);
+    await eachOf(complete, wait, { signal: options.signal });
+
+    return finishBatch(results);
   }
 
   async sign(id: string): Promise<api.WholeProposal> {
@@ -194,26 +211,35 @@ export class Proposals {
     return this.propose(await draft.endorse(this.user));
   }
 
-  /** Signs a proposal. If that completes it, waits for the commit. Only its author's nodes may be allowed to submit it. */
+  /** Signs a proposal. If that completes it, waits for the commit. */
   async signAndWait(id: string): Promise<string> {
-    if (!(await this.sign(id)).complete) return id;
-    for (const end = performance.now() + COMMIT_TIMEOUT_MS; performance.now() < end;) {
-      await pause(POLL_MS, this.connection.closing);
+    if ((await this.sign(id)).complete) await this.#committed(id, performance.now() + COMMIT_TIMEOUT_MS);
+    return id;
+  }
+
+  /** Waits for the commit of a complete proposal. Only its author's nodes may be allowed to submit it. */
+  async #committed(id: string, end: number): Promise<void> {
+    for (;;) {
       const outcome = await this.connection.json<Outcome>(route`/v1/transactions/${id}`).catch((error: unknown) => {
         if (error instanceof NotFound) return undefined;
         throw error;
       });
-      if (!outcome || outcome.status === "pending") continue;
-      if (outcome.status !== "committed") throw neverCommitted(outcome);
-      if (outcome.result.status !== "failed") return id;
-      throw new Failed(id, outcome.height, outcome.result.reason ?? "", outcome.errors);
+      if (outcome && outcome.status !== "pending") {
+        if (outcome.status !== "committed") throw neverCommitted(outcome);
+        if (outcome.result.status !== "failed") return;
+        throw new Failed(id, outcome.height, outcome.result.reason ?? "", outcome.errors);
+      }
+
+      if (performance.now() >= end) break;
+      await pause(POLL_MS, this.connection.closing);
     }
+
     const [{ refusal }] = await this.get(id, true);
     throw new LedgerError(`proposal ${id} is signed, but not committed: ${refusal?.detail ?? "check it later"}`);
   }
 
-  declineAll(ids: readonly string[], reason: string, options: BatchOptions): Promise<ProposalResult[]> {
-    return forAll(ids, options, (id) => this.decline(id, reason));
+  async declineAll(ids: readonly string[], reason: string, options: BatchOptions): Promise<ProposalResult[]> {
+    return finishBatch(await forAll(ids, options, (id) => this.decline(id, reason)));
   }
 
   /** Withdraws the user's own signature, or else a colleague's. Nodes refuse what the user may not withdraw. */

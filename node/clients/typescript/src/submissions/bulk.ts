@@ -40,6 +40,9 @@ export interface SubmitAllOptions extends KeepOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Yields each record when it is committed. Awaiting it gives all of them. */
+export type BulkResults = AsyncGenerator<Committed, void> & PromiseLike<Committed[]>;
+
 interface PendingRecord {
   readonly submission: Submission;
   /** Which of the records it is, from 0. */
@@ -84,7 +87,7 @@ export class Bulk {
   }
 
   /** Begins to submit at once. Returns each record when it is committed. */
-  start(records: Iterable<unknown> | AsyncIterable<unknown>): AsyncGenerator<Committed, void> {
+  start(records: Iterable<unknown> | AsyncIterable<unknown>): BulkResults {
     const work = this.#work(records).finally(() => {
       this.#end.abort();
       this.#first[Symbol.dispose]();
@@ -92,7 +95,7 @@ export class Bulk {
     });
     // The reader gets the error, as soon as there is one.
     work.catch(() => undefined);
-    return this.#read(work);
+    return awaitable(this.#read(work));
   }
 
   async *#read(work: Promise<void>): AsyncGenerator<Committed, void> {
@@ -272,6 +275,19 @@ export class Bulk {
     if (this.#onRefused) this.#onRefused(record, reason);
     else this.#failure ??= { reason: about(record, place, reason) };
   }
+}
+
+/** Without `then`, `await` would return at once, and a program could end before anything is sent. */
+function awaitable(results: AsyncGenerator<Committed, void>): BulkResults {
+  let all: Promise<Committed[]> | undefined;
+  const then: BulkResults["then"] = (resolve, reject) => (all ??= collect(results)).then(resolve, reject);
+  return Object.assign(results, { then });
+}
+
+async function collect(results: AsyncIterable<Committed>): Promise<Committed[]> {
+  const all = [];
+  for await (const one of results) all.push(one);
+  return all;
 }
 
 /** Has an error say which record it is about, unless it comes from the caller's own functions. */

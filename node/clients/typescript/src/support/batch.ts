@@ -16,6 +16,28 @@ export interface BatchOptions {
 
 export const BATCH_OPTIONS: Names<BatchOptions> = { onProgress: true, signal: true };
 
+/** Some of many proposals or records have failed. The others stand: each of the `results` has its own `error`. */
+export class IncompleteBatch<Result extends { readonly error?: Error }> extends LedgerError {
+  declare readonly results: Result[];
+
+  /** @internal */
+  constructor(results: Result[]) {
+    // Messages end up in logs, and an error may quote a private record.
+    const errors = results.flatMap(({ error }) => error ?? []);
+    const names = [...new Set(errors.map(({ name }) => name))].join(", ");
+    super(`${errors.length} of ${results.length} failed (${names}): see the results`);
+
+    Object.defineProperty(this, "results", { value: results });
+    this.submissions = errors.flatMap((error) => (error instanceof LedgerError ? error.submissions : []));
+  }
+}
+
+/** Returns the results of many proposals or records, unless one has failed. */
+export function finishBatch<Result extends { readonly error?: Error }>(results: Result[]): Result[] {
+  if (results.some(({ error }) => error !== undefined)) throw new IncompleteBatch(results);
+  return results;
+}
+
 /** One failure stops no other work, unless the nodes have timed out: each of the rest would wait as long. */
 export function circuitBreaker(signal: AbortSignal | undefined) {
   let obstacle: Error | undefined;

@@ -9,6 +9,7 @@ import { useMemo, useState } from "preact/hooks";
 import { href } from "../../browser/router.js";
 import { privateRowsOf, withContents } from "../../formats/operation.js";
 import { counted, nameOf } from "../../formats/words.js";
+import { resultsOf } from "../../ledger/batch.js";
 import { inParallel } from "../../ledger/parallel.js";
 import { type Session, useSession } from "../../ledger/session.js";
 import { audienceOf } from "../../operations/audience.js";
@@ -47,6 +48,8 @@ interface Failure {
   readonly id: string;
   readonly title: string | undefined;
   readonly error: Error;
+  /** Whether it has all signatures, and only its commit has failed. */
+  readonly isSigned?: boolean;
 }
 
 interface ReviewProps {
@@ -69,11 +72,13 @@ export function Review({ ids, verb, end }: ReviewProps) {
     setDone(0);
     const { ledger } = session;
     const [shown, options] = [drafts.map(({ id }) => id), { onProgress: (done: number) => setDone(done) }];
-    const results = await (verb === "sign"
-      ? ledger.signAll(shown, options)
-      : ledger.declineAll(shown, reason, options));
+    const results = await resultsOf(
+      verb === "sign" ? ledger.signAll(shown, options) : ledger.declineAll(shown, reason, options),
+    );
     const titles = new Map(drafts.map(({ id, operation }) => [id, titleOf(operation)]));
-    const failures = results.flatMap(({ id, error }) => (error ? { id, title: titles.get(id), error } : []));
+    const failures = results.flatMap(({ id, proposal, error }) =>
+      error ? { id, title: titles.get(id), error, isSigned: proposal !== undefined } : [],
+    );
     end({ verb, done: results.length - failures.length, failures: [...unread, ...failures] });
   };
   return (
@@ -185,7 +190,8 @@ export function ReportNotice({ of: { verb, done, failures } }: { readonly of: Re
           You have {WORDS[verb].done} {counted(done, "proposal")}.
         </Notice>
       )}
-      <Failures title={`These were not ${WORDS[verb].done}:`} of={failures} />
+      <Failures title={`These were not ${WORDS[verb].done}:`} of={failures.filter(({ isSigned }) => !isSigned)} />
+      <Failures title="These were signed, but not committed:" of={failures.filter(({ isSigned }) => isSigned)} />
     </>
   );
 }

@@ -3,6 +3,7 @@
 import { type RowsResult, Unreachable } from "minidlt/browser";
 
 import type { Terms } from "../../journal/store.js";
+import { resultsOf } from "../../ledger/batch.js";
 import type { Session } from "../../ledger/session.js";
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
@@ -51,7 +52,7 @@ export class ProposalRun extends Observable {
       [this.done, this.total] = [done, total];
       this.tell();
     };
-    return ledger.proposeAll(recordType, records, { ...terms, ...options, onProgress });
+    return resultsOf(ledger.proposeAll(recordType, records, { ...terms, ...options, onProgress }));
   }
 
   #recordsOf(test: (result: RowsResult) => boolean): readonly unknown[] {

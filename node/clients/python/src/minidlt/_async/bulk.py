@@ -13,7 +13,7 @@ from .. import api
 from ..encoding import Signed
 from ..errors import Expired, LedgerError, Refused, Unanswered
 from ..values import Json
-from .io import Empty, Lock, Queue, Records, Worker, arriving, finish, sleep, take
+from .io import Empty, Lock, Queue, Records, ResultIterator, Worker, arriving, finish, sleep, take
 from .node import AsyncNode
 from .stream import AsyncStream
 from .submission import AsyncCommitted, AsyncSession, AsyncSubmission, SendingHook
@@ -21,6 +21,8 @@ from .submission import AsyncCommitted, AsyncSession, AsyncSubmission, SendingHo
 RefusalHandler = Callable[[Json, Exception], None]
 
 _Answer = api.Pending | api.Committed | api.RefusedTransaction
+
+NOTHING_SUBMITTED = "submit_all submitted nothing: loop over its results"
 
 _SEQUENCE = {"content-type": "application/cbor-seq"}
 # Of a user's 25,000 transactions that may wait for a block.
@@ -278,17 +280,20 @@ def _is_about(answer: _Answer, one: _Entry) -> bool:
     return "problem" in answer or answer.get("id") == one.submission.id
 
 
-class AsyncResults(AsyncIterator[AsyncCommitted]):
-    """The records that are committed, as they are. Records are submitted only while you loop over this."""
+class AsyncResults(ResultIterator[AsyncCommitted]):
+    """The records that are committed, as they are. Records are submitted only while you read this."""
 
-    def __init__(self, results: AsyncIterator[AsyncCommitted]) -> None:
+    def __init__(self, results: AsyncIterator[AsyncCommitted], unsent: set[object]) -> None:
         self._results = results
-        self._begun = False
+        self._unsent = unsent
+        self._token = object()
+        unsent.add(self._token)
 
     async def __anext__(self) -> AsyncCommitted:
-        self._begun = True
+        self._unsent.discard(self._token)
         return await anext(self._results)
 
     def __del__(self) -> None:
-        if not self._begun:
-            warnings.warn("submit_all submitted nothing: loop over its results", RuntimeWarning, stacklevel=2)
+        # Not every program closes its ledger.
+        if self._token in self._unsent:
+            warnings.warn(NOTHING_SUBMITTED, RuntimeWarning, stacklevel=2)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import ssl
-from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Iterable
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Generator, Iterable
 from inspect import isawaitable
 from typing import Any
 
@@ -109,6 +109,16 @@ async def take(queue: Queue[Any], timeout: float) -> Any:
         return queue.get_nowait() if queue.qsize() else await asyncio.wait_for(queue.get(), timeout)
     except TimeoutError:
         return None
+
+
+class ResultIterator[T](AsyncIterator[T]):
+    """Work that yields its results. Awaiting it does all the work, and returns them as a list."""
+
+    def __await__(self) -> Generator[Any, None, list[T]]:
+        return self._all().__await__()
+
+    async def _all(self) -> list[T]:
+        return [one async for one in self]
 
 
 class Worker:

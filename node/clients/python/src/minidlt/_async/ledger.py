@@ -32,7 +32,8 @@ from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import ReceiptNotReady
-from ..rows import private_ids_of, private_records_in
+from ..reports import finish_batch
+from ..rows import edits_in, private_ids_of, private_records_in
 from ..sheet import Per
 from ..statements import Statement
 from ..user import User
@@ -40,12 +41,12 @@ from ..values import Json, plain, text, with_decimals
 from ..verifier import ask
 from .batch import Progress
 from .book import AsyncBook, Control
-from .bulk import AsyncBulk, AsyncResults, RefusalHandler
+from .bulk import NOTHING_SUBMITTED, AsyncBulk, AsyncResults, RefusalHandler
 from .connection import AsyncConnection, route
 from .io import Records, aside, begin
 from .node import AsyncNode
 from .privacy import AsyncPrivacy
-from .proposals import AsyncProposals, for_all
+from .proposals import AsyncProposals
 from .reader import AsyncReader, Outcome
 from .records import AsyncKeyedRecords
 from .schemas import AsyncSchemas
@@ -92,6 +93,8 @@ class AsyncLedger:
         self._schemas = AsyncSchemas(self.connection)
         self._lifetime = lifetime
         self._network: bytes | None = None
+        # It has an item for each call of `submit_all` that has not begun to submit.
+        self._unsent: set[object] = set()
 
     @classmethod
     def open(
@@ -105,8 +108,11 @@ class AsyncLedger:
         return cls(User.read(directory, key=key, passphrase=passphrase), **settings)
 
     async def close(self) -> None:
-        """Close all connections. What still waits ends with an error."""
+        """Close all connections. What still waits ends with an error, and so does a `submit_all` that never began."""
         await self.connection.close()
+        if self._unsent:
+            self._unsent.clear()
+            raise LedgerError(NOTHING_SUBMITTED)
 
     async def __aenter__(self) -> AsyncLedger:
         return self
@@ -114,6 +120,9 @@ class AsyncLedger:
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
+        # The program has failed already, and must see the cause.
+        if error is not None:
+            self._unsent.clear()
         await self.close()
 
     # Submitting
@@ -202,8 +211,10 @@ class AsyncLedger:
         on_refused: RefusalHandler | None = None,
         before_sending: SendingHook | None = None,
         public_only: bool = False,
-    ) -> AsyncIterator[AsyncCommitted]:
+    ) -> AsyncResults:
         """Submit many records, each in a transaction of its own, and yield each when it is committed.
+
+        They are submitted while you loop over the result. With asyncio, you can also await it, and get a list.
 
         `on_refused` gets each record that was not committed, and the reason. Only after `Unreachable` it may still be:
         wait for the error's `submissions`. Without it, no more records are taken after the first of these. The error is
@@ -237,7 +248,8 @@ class AsyncLedger:
             network.append(await self._network_id())
             return await self._next_height()
 
-        return AsyncResults(AsyncBulk(self, all_pass, signed, on_refused, before_sending).run(records, begin(start())))
+        bulk = AsyncBulk(self, all_pass, signed, on_refused, before_sending)
+        return AsyncResults(bulk.run(records, begin(start())), self._unsent)
 
     def resume(self, kept: str, record: Json = None) -> AsyncSubmission:
         """Return a submission of which another one was `kept`. `committed()` sends the same bytes again, and waits.
@@ -354,7 +366,7 @@ class AsyncLedger:
 
         An operation, such as ``{"revise": [edits.cancel(lot)]}``, is signed first. It waits for `lifetime` seconds: at
         most 90 days, and by default `proposal_lifetime`. If the same edits already wait for the user's signature, that
-        proposal is signed instead.
+        proposal is signed instead. An earlier proposal of the user with other values for these records is withdrawn.
 
         `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why. The other
         options are for edits, as in `revise`.
@@ -368,7 +380,18 @@ class AsyncLedger:
                 if waiting := prepared.get("waiting"):
                     return await self._proposals.sign(waiting)
             draft, lifetime = await self._draft_edits(draft["revise"], stated, (), lifetime), None
-        return await self._proposals.propose(await self._schemas.operation(draft), replaces, reason, lifetime)
+        operation = await self._schemas.operation(draft)
+        return await self._proposals.propose(operation, replaces, reason, lifetime, self._correct)
+
+    async def _correct(self, draft: Draft) -> None:
+        """Withdraw the user's proposals that have other values for the keyed records of a new draft."""
+        private = [one["type"] for one in private_records_in(draft.operation) if "keyed" in one]
+        types = [one["type"] for one in edits_in(draft.operation)] + private
+        if not types or draft._is_proposed or draft.author != self.user.identity:
+            return
+
+        question = {"network": draft.network, "transaction": b64encode(draft.signed.item).decode()}
+        await AsyncTask(self, self._table(types[0], None).sheet).run({"correct": question}, [])
 
     async def payments(self, draft: Draft) -> list[dict[str, Any]]:
         """Return what the user's organisation pays and receives by a draft. Show each `text` to whoever signs.
@@ -420,7 +443,7 @@ class AsyncLedger:
         send none, if the node refuses one. With `replaces`, they must make one proposal. `public_only` is as for
         `submit`.
 
-        Look at the `error` of each result. To repeat all would propose or commit the others twice.
+        If some fail, raise `IncompleteBatch` with the `results`. To repeat all would send the others twice.
         """
         sheet = self._table(record_type, private_to, public_only=public_only).sheet
         task = AsyncTask(self, sheet, (), (), lifetime, replaces, reason)
@@ -431,10 +454,11 @@ class AsyncLedger:
             how["keep_for"], task.max_lifetime = int(keep_for.total_seconds() * 1000), keep_for.total_seconds() / 2
         rows = await self._schemas.rows(record_type, records)
         parts = await task.run({"propose_all": how}, rows, lambda counts: on_progress(*counts))
-        return [
+        results = [
             RowsResult(one["rows"], one["waits_for"], task.ids.get(one["request"]), task.errors.get(one["request"]))
             for one in parts
         ]
+        return finish_batch(results)
 
     async def proposals(
         self, *, folder: Folder | None = None, complete: bool = False, on_gaps: GapHandler | None = None
@@ -491,14 +515,17 @@ class AsyncLedger:
     async def sign_all(
         self, transactions: Iterable[str], *, on_progress: Progress = lambda _done, _total: None
     ) -> list[ProposalResult]:
-        """Sign proposals that the user has read. One failure stops no other: look at the `error` of each result."""
-        return await for_all(transactions, self._proposals.sign, on_progress)
+        """Sign proposals that the user has read, and wait for the commits of those that are then complete.
+
+        One failure stops no other. At the end, it raises `IncompleteBatch` with the `results`.
+        """
+        return await self._proposals.sign_all(transactions, on_progress)
 
     async def decline_all(
         self, transactions: Iterable[str], reason: str, *, on_progress: Progress = lambda _done, _total: None
     ) -> list[ProposalResult]:
-        """Decline proposals in the same way."""
-        return await for_all(transactions, lambda one: self.decline(one, reason), on_progress)
+        """Decline proposals. Failures are as for `sign_all`."""
+        return await self._proposals.decline_all(transactions, reason, on_progress)
 
     async def withdraw(self, transaction: str | Draft) -> None:
         """Withdraw the user's signature on a proposal or a draft, or as an admin those of the organisation.

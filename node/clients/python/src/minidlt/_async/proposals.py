@@ -19,6 +19,7 @@ from ..gaps import GapHandler, GapReport
 from ..model import ProposalResult
 from ..notes import sign_note
 from ..refusals import NotFound, PolicyNotMet, PrivateNotHeld
+from ..reports import finish_batch
 from ..rows import private_records_in
 from ..user import User
 from .batch import Progress, each_of
@@ -134,8 +135,9 @@ class AsyncProposals:
         replaces: str | None = None,
         reason: str = "",
         lifetime: float | None = None,
+        correct: Callable[[Draft], Awaitable[None]] | None = None,
     ) -> api.WholeProposal:
-        """Propose a draft, or add its endorsements to those that are there."""
+        """Propose a draft, or add its endorsements to those that are there. `correct` ends those that it outdates."""
         check_reason(replaces, reason)
         if not isinstance(draft, Draft):
             draft = await aside(partial(Draft.sign, lifetime=await self.lifetime(lifetime)), self._user, draft)
@@ -143,6 +145,8 @@ class AsyncProposals:
             raise ValueError("a draft has its lifetime: leave it out")
         if replaces is not None:
             await self._replace(replaces, draft, reason)
+        elif correct is not None:
+            await correct(draft)
         is_keyed = any("keyed" in one for one in private_records_in(draft.operation))
         # The node that told the tag has the revision before it.
         only = self._nodes_for(draft) if is_keyed or draft._is_proposed else draft.holders
@@ -172,18 +176,43 @@ class AsyncProposals:
         return await self.propose(await aside(draft.endorse, self._user))
 
     async def sign_and_wait(self, transaction: str) -> None:
-        """Also wait for the commit, if it is complete. Only its author's nodes may be allowed to submit it."""
-        if not (await self.sign(transaction))["complete"]:
-            return
+        """Also wait for the commit, if it is complete."""
+        if (await self.sign(transaction))["complete"]:
+            await self._committed(transaction, time.monotonic() + _COMMIT_TIMEOUT)
+
+    async def sign_all(self, transactions: Iterable[str], on_progress: Progress) -> list[ProposalResult]:
+        """Sign many proposals. Then wait for the commits of those that are complete."""
+        results = await _for_all(transactions, self.sign, on_progress)
         end = time.monotonic() + _COMMIT_TIMEOUT
-        while time.monotonic() < end:
-            await sleep(_POLL)
+
+        # They share one deadline, which each commit extends. So an absent author costs the timeout only once.
+        async def wait(result: ProposalResult) -> None:
+            nonlocal end
+            await self._committed(result.id, end)
+            end = time.monotonic() + _COMMIT_TIMEOUT
+
+        await each_of([one for one in results if one.proposal and one.proposal["complete"]], wait)
+        return finish_batch(results)
+
+    async def decline_all(
+        self, transactions: Iterable[str], reason: str, on_progress: Progress
+    ) -> list[ProposalResult]:
+        """Decline many proposals."""
+        return finish_batch(await _for_all(transactions, lambda one: self.decline(one, reason), on_progress))
+
+    async def _committed(self, transaction: str, end: float) -> None:
+        """Wait for the commit of a complete proposal. Only its author's nodes may be allowed to submit it."""
+        while True:
             with suppress(NotFound):
                 found: Any = await self._connection.json(route("transactions", transaction))
                 if check(found)["status"] == "committed":
                     if found["result"]["status"] == "failed":
                         raise Failed(transaction, found["height"], found["result"]["reason"], found.get("errors", ()))
                     return
+            if time.monotonic() >= end:
+                break
+            await sleep(_POLL)
+
         refusal = (await self.get(transaction, ended=True))[0].get("refusal")
         why = refusal["detail"] if refusal else "check it later"
         raise LedgerError(f"proposal {transaction} is signed, but not committed: {why}")
@@ -235,7 +264,7 @@ def check_reason(replaces: str | None, reason: str) -> None:
         raise ValueError("a reason is for a replacement: give replaces")
 
 
-async def for_all(
+async def _for_all(
     transactions: Iterable[str], work: Callable[[str], Awaitable[Any]], on_progress: Progress
 ) -> list[ProposalResult]:
     """Do the same with many proposals."""

@@ -114,9 +114,9 @@ class AsyncKeyedRecords:
         """Create the records that are not there, and wait until they are committed. It is always safe to repeat.
 
         All rows are compared before any is signed. Raise `BadRows` if one is refused, has the key of another, differs
-        from its record without `amend`, or without `force` has a suspicious key or would bring an earlier revision
+        from its record without `amend`, has a suspicious key, or without `force` would bring an earlier revision
         back. Rows may name each other in any order. Many rows take several transactions, and `on_progress` gets the
-        report after each. `accept_keys` allows suspicious keys, and nothing else.
+        report after each. `accept_keys` allows suspicious keys.
 
         `consent`, `no_consent` and `public_only` are as for `Ledger.revise`. `consent` also accepts the other party's
         terms that a matching row does not state. Only `public_only` with `force` publishes a private record.
@@ -126,7 +126,8 @@ class AsyncKeyedRecords:
 
         What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is an error. `per`,
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
-        proposals are not proposed again, and declined ones only with `repeat_declined` or `force`.
+        proposals are not proposed again, and declined ones only with `repeat_declined` or `force`. A row with other
+        values replaces its earlier proposal.
 
         New records get the current version of their type, and others keep theirs, unless `type_version` names one.
 
@@ -196,14 +197,14 @@ class AsyncKeyedRecords:
         reviewed: Iterable[Mapping[str, Json]] | None = None,
         private_to: Sequence[str] | None = None,
         public_only: bool = False,
-        strict: bool = False,
+        strict: bool | None = None,
     ) -> dict[str, Any]:
         """Take records to a state, the oldest first, as far as balances cover it. It is safe to repeat.
 
         `fields` are those of the step. With `check`, only report. Return the number `stepped`, the `transactions`, the
         `payments`, and in `errors` each skipped record's `name`, `detail` and `kind`, such as ``shortfall``.
 
-        Skipped records are logged as a warning, except in a check. With `strict`, they raise `IncompleteRun`.
+        If a record is skipped, raise `IncompleteRun` with this report. A check returns it, as does ``strict=False``.
 
         `keys` limits the run to these records, each ``KEY`` or ``KEY@OWNER``. `reviewed` limits it to revisions that
         you have seen: the `records` of a check's report, or records that you have read. One that has changed since is
@@ -232,7 +233,7 @@ class AsyncKeyedRecords:
         reviewed: Iterable[Mapping[str, Json]] | None = None,
         private_to: Sequence[str] | None = None,
         public_only: bool = False,
-        strict: bool = False,
+        strict: bool | None = None,
     ) -> dict[str, Any]:
         """Take open records to the current version of their type. It is safe to repeat.
 

@@ -55,8 +55,6 @@ class AsyncSender(AsyncSession, Protocol):
 
     def _holders(self, private_to: Sequence[str]) -> list[str]: ...
 
-    async def propose(self, draft: Draft, *, replaces: str | None = None, reason: str = "") -> api.WholeProposal: ...
-
     async def _network_id(self) -> bytes: ...
 
     def _frames(
@@ -176,7 +174,7 @@ class AsyncTask:
             self._sent.append({"id": request["id"], "sent": signed})
             return None
         draft = await aside(Draft._of_signed, signed.signed.item, self.ledger.user.genesis, signed._files)
-        await self.ledger.propose(draft, replaces=self.replaces, reason=self.reason)
+        await self.ledger._proposals.propose(draft, self.replaces, self.reason)
         return signed.id
 
     async def _http(self, http: Json) -> str:

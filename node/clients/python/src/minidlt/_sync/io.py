@@ -173,6 +173,10 @@ def take(queue: Queue[Any], timeout: float) -> Any:
         return None
 
 
+class ResultIterator[T](Iterator[T]):
+    """Work that yields its results."""
+
+
 class Worker:
     """Something that goes on beside the rest, in a thread."""
 

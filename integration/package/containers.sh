@@ -13,6 +13,7 @@ compose=("$engine" compose)
 "$engine" run --rm --entrypoint test minidlt -s /etc/ssl/certs/ca-certificates.crt || die "the container has no public CAs"
 
 cp --recursive "$root/node/compose" "$work/compose"
+cp "$root/node/samples/trades.csv" "$work/compose"
 export OWNER=1000
 chown --recursive "$OWNER" "$work/compose"
 chmod 755 "$work"
@@ -22,5 +23,5 @@ here=("$engine" run --rm --user "$OWNER" --volume "$PWD:/here" --workdir /here)
 trap '"${compose[@]}" down >&2; clean_up' EXIT
 "${compose[@]}" up --detach >&2
 await "four organisations in containers commit" \
-    "${here[@]}" --network compose_default minidlt submit --as network/users/trader --wait /usr/share/minidlt/trades.csv
+    "${here[@]}" --network compose_default minidlt submit --as network/users/trader trades.csv
 say "four organisations in containers committed the sample trades"

@@ -66,7 +66,7 @@ join() {
 # commit: Org01's trader has records committed, and keeps their receipts.
 commit() {
     rm -rf "$work/Org01/root/receipts"
-    at Org01 minidlt submit --as network/users/trader --wait --receipts receipts /usr/share/minidlt/trades.csv
+    at Org01 minidlt submit --as network/users/trader --force --receipts receipts /usr/share/minidlt/trades.csv
 }
 
 # keys_stayed: is there a private key that is in two roots?

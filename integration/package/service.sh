@@ -76,7 +76,7 @@ equals() { [ "$2" = "$3" ] || die "$1: '$3', not '$2'"; }
 
 # commit: the sample trades are committed once more, and all nodes have the same chain.
 commit() {
-    within minidlt submit --as network/users/trader --wait /usr/share/minidlt/trades.csv >&2
+    within minidlt submit --as network/users/trader --force /usr/share/minidlt/trades.csv >&2
     within minidlt compare --as network/users/trader "${urls[@]}" >&2
 }
 

@@ -77,12 +77,12 @@ fn proposals_are_signed_by_every_client() {
 fn hidden_fields_are_opened_by_every_client() {
     let cluster = Cluster::start(4, Mode::Bft);
     let path = |name: &str| cluster.directory.path().join(name).display().to_string();
-    let file = path("trade.json");
     let hidden = json!({"price": 27.0, "terms": {"rate": 1e-7, "from": null, "total": 1e22}});
     let mut trade = hidden.clone();
     trade["ISIN"] = "US0378331005".into();
-    fs::write(&file, trade.to_string()).expect("written");
     for (at, hides) in TOOLS.iter().enumerate() {
+        let file = path(&format!("trade-{at}.json"));
+        fs::write(&file, trade.to_string()).expect("written");
         let openings = path(&format!("openings-{at}"));
         let words = ["submit", &file, "--hash", "price,terms", "--openings", &openings, "--wait"];
         let said = hides(&cluster, "trader", &words);

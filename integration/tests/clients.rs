@@ -349,7 +349,11 @@ fn clients_accept_sound_receipts_and_refuse_edited_ones() {
 /// Submits records, and returns the files of their receipts.
 fn receipts_in(cluster: &Cluster, directory: &Path) -> Vec<PathBuf> {
     let trades = cluster.first_trades(40).display().to_string();
-    done(cluster, "trader", &["submit", "--receipts", &directory.display().to_string(), &trades]);
+    done(
+        cluster,
+        "trader",
+        &["submit", "--force", "--receipts", &directory.display().to_string(), &trades],
+    );
     fs::read_dir(directory).expect("a directory").map(|one| one.expect("a file").path()).collect()
 }
 

@@ -19,16 +19,12 @@ use serde_json::{Value, json};
 const NODES: usize = 4;
 const ENDORSERS: &[&str] = &["admin-Org02", "admin-Org03"];
 
-/// Submits sample trades, and verifies their receipts with the genesis alone.
+/// Submits the sample trades, perhaps again, and verifies their receipts with the genesis alone.
 fn trades(cluster: &Cluster, name: &str) {
     let receipts = cluster.directory.path().join(name).display().to_string();
     let count = figures::size(40, 560);
     let trades = cluster.first_trades(count).display().to_string();
-    let said = done(
-        cluster,
-        "trader",
-        &["submit", "--force", "--public-only", "--receipts", &receipts, &trades],
-    );
+    let said = done(cluster, "trader", &["submit", "--force", "--receipts", &receipts, &trades]);
     assert!(said.contains(&format!("{count} committed, 0 rejected, 0 dumped")), "{said}");
     let files =
         fs::read_dir(&receipts).expect("receipts").map(|entry| entry.expect("a receipt").path());
@@ -100,7 +96,7 @@ fn rotate_node_key(cluster: &Cluster, kind: &str) {
     let one = record(cluster, "one.json", &json!({"after": "the change"}));
     let receipt = cluster.directory.path().join("one.receipt.json");
     until("it signs blocks with it", || {
-        let id = submit(cluster, &["--public-only", &one]);
+        let id = submit(cluster, &["--force", "--public-only", &one]);
         done(cluster, "trader", &["receipt", &id, "--out", &receipt.display().to_string()]);
         let receipt: Value =
             serde_json::from_slice(&fs::read(&receipt).expect("written")).expect("JSON");

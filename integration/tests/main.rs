@@ -85,6 +85,7 @@ mod recovery;
 mod recovery_clients;
 mod released;
 mod renewal;
+mod repetition;
 mod revival;
 mod rotation;
 mod rules;

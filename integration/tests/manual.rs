@@ -175,7 +175,7 @@ fn manual_program_in_python_submits_and_verifies() {
         printed.strip_prefix("block ").and_then(|rest| rest.split(' ').next()).expect("a height");
     let record = "{'ISIN': 'US0378331005', 'price': 27.18}";
     let history = "1 []\n2 [{'field': 'kg', 'from': 500, 'to': 480}]\n";
-    let parties = "[0, 2] a submitter of Org02 None\n[1] a submitter of Org03 None\n";
+    let parties = "[0, 2] a submitter of Org02\n[1] a submitter of Org03\n";
     let expected = format!(
         "block {height} result ok\n{height} [{record}]\n1 new, 2 unchanged\n{history}{parties}"
     );

@@ -70,7 +70,7 @@ fn shown(said: &str) -> Value {
 /// Submits a record to Org01, whose trader it is, and Org03. Returns the transaction's id.
 fn submit(cluster: &Cluster, record: &Value) -> String {
     let file = file(cluster, "trade.json", record);
-    let said = done(cluster, "trader", &["submit", "--private-to", "Org03", "--wait", &file]);
+    let said = done(cluster, "trader", &["submit", "--private-to", "Org03", "--force", &file]);
     let id = said.lines().find_map(|line| line.strip_prefix("transaction "));
     // Only node 0 is known to have the block by now, and the tests ask others, too.
     cluster.wait_agreed();

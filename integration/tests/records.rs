@@ -31,7 +31,7 @@ fn trades(cluster: &Cluster, name: &str, rows: usize) -> String {
 
 fn submit(cluster: &Cluster, words: &[&str]) -> Child {
     let mut command = Command::new(binary());
-    command.args(["submit", "--wait", "--as"]).arg(cluster.user("trader")).args(words);
+    command.args(["submit", "--as"]).arg(cluster.user("trader")).args(words);
     command
         .stdin(Stdio::null())
         .stdout(Stdio::null())
@@ -71,12 +71,13 @@ fn interrupted_submission_is_resumed_without_duplicates() {
     let said = done(&cluster, "trader", &["submit", "--wait", &path]);
     assert!(said.contains(&format!("{ROWS} committed, 0 rejected, 0 dumped")), "{said}");
 
-    // A file that was submitted completely is submitted again as new records.
-    let said = done(&cluster, "trader", &["submit", "--wait", &later]);
-    assert!(
-        said.contains("the same records were submitted at ") && said.contains("1 committed"),
-        "{said}"
-    );
+    // A file that was submitted completely is submitted again only on purpose.
+    for flags in [&[][..], &["--check"], &["--no-wait"]] {
+        let (code, said) = minidlt(&cluster, "trader", &[&["submit", &later], flags].concat());
+        assert!(code == 2 && said.contains("a second time, add --force"), "{said}");
+    }
+    let said = done(&cluster, "trader", &["submit", "--force", &later]);
+    assert!(said.contains("1 committed"), "{said}");
     cluster.wait_agreed();
     for node in 0..4 {
         let verified = cluster.stop_and_verify(node);
@@ -135,7 +136,7 @@ fn interrupted_submission_goes_on_after_its_author_has_another_key() {
     lost(&mut cluster, &path);
     replace_key(&cluster, &first);
     let journal = cluster.directory.path().join(".more.csv.submission");
-    let signed = || fs::metadata(&journal).expect("a journal").len();
+    let signed = || fs::metadata(&journal).map_or(u64::MAX, |journal| journal.len());
     let before = signed();
     let mut run = submit(&cluster, &[&path]);
     until("records are signed anew", || signed() > before + (rows as u64) * 50);

@@ -105,7 +105,7 @@ fn halted(mode: Mode, keys: &str, gone: &[usize]) -> Revival {
     let before = cluster.height(0);
     let file = cluster.directory.path().join("late.jsonl");
     fs::write(&file, "{\"late\": true}\n").expect("written");
-    done(&cluster, &[&"submit", &"--as", &trader, &file]);
+    done(&cluster, &[&"submit", &"--no-wait", &"--as", &trader, &file]);
     sleep(HALTED_FOR);
     assert_eq!(cluster.height(0), before, "without them nothing is decided");
     let left: Vec<usize> = (0..NODES).filter(|node| !gone.contains(node)).collect();

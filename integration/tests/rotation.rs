@@ -104,7 +104,7 @@ fn key_rotation_stops_votes_until_the_new_key_is_installed() {
     fs::write(&file, "{\"number\": 1}\n").expect("written");
     let submit = || {
         run(program(&[])
-            .args(["submit", "--wait", "--node", &cluster.api(0), "--as", &trader])
+            .args(["submit", "--force", "--node", &cluster.api(0), "--as", &trader])
             .arg(&file))
     };
     submit();

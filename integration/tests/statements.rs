@@ -87,7 +87,7 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
     agree(&cluster, 0, &["private", "purge", &private], "admin", &["admin-Org02"]);
     let leaves = ["node", "change", "node3@Org04", "--roles", "peer"];
     agree(&cluster, 3, &leaves, "admin-Org04", &["admin", "admin-Org02", "admin-Org03"]);
-    says(&cluster, "minidlt submit sale.json --type trade --public-only --wait $trader", &[]);
+    says(&cluster, "minidlt submit sale.json --type trade --public-only --force $trader", &[]);
     let height = cluster.wait_agreed();
     until("it has pruned", || cluster.metric(0, "minidlt_pruned_height") >= height as f64);
     let both = format!(
@@ -117,7 +117,7 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
     [0, 1].iter().for_each(|node| cluster.wait_ready(*node));
     says(
         &cluster,
-        "$verify second none first; minidlt submit sale.json --type trade --public-only --wait $trader",
+        "$verify second none first; minidlt submit sale.json --type trade --public-only --force $trader",
         &proven,
     );
     let said = says(&cluster, &both, &proven);

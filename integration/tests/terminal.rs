@@ -51,7 +51,7 @@ fn control_characters_of_others_are_escaped_and_programs_get_the_same_values() {
         said.lines().find_map(|line| line.strip_prefix("transaction ")).expect("an id").to_owned()
     };
     submit(&[]);
-    let id = submit(&["--private-to", "Org01"]);
+    let id = submit(&["--private-to", "Org01", "--force"]);
     fs::write(path("contract.wasm"), wat::parse_str(CONTRACT).expect("WebAssembly"))
         .expect("written");
     let policy = r#"{"organisation": "Org01", "role": "admin"}"#;

@@ -8,7 +8,7 @@ pub const FIRST_STEPS: &str = "\
 First steps:
   minidlt demo --detach                  Start a local network with sample data
   minidlt use minidlt-demo/users/trader  Choose your user
-  minidlt submit --wait FILE             Submit a spreadsheet, CSV or JSON file
+  minidlt submit FILE                    Submit a spreadsheet, CSV or JSON file
   minidlt app new DIR                    Begin an application of your own
   minidlt demo stop                      Stop the network";
 

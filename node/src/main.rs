@@ -225,9 +225,9 @@ mod tests {
             said(&["compare", "--as", "u", "foo", "https://h:1"]).contains("invalid value 'foo'")
         );
         assert!(said(&["verify"]).contains("<PATH>"));
-        let said = said(&["submit", "--wiat", "--as", "u", "f"]);
+        let said = said(&["submit", "--no-wiat", "--as", "u", "f"]);
         assert!(
-            said.contains("'--wiat'") && said.contains("'--wait'") && !said.contains('\n'),
+            said.contains("'--no-wiat'") && said.contains("'--no-wait'") && !said.contains('\n'),
             "{said}"
         );
     }

@@ -83,6 +83,8 @@ fn handovers_become_one_proposal_for_each_receiver() {
         "the author's own signature is enough for one: {said}"
     );
 
+    run(&cluster, SENDER, propose, 2, "1 of its 81 records were submitted at ");
+
     write_sheet(&cluster, 41, 0);
     let again = run(&cluster, SENDER, propose, 0, "82 records wait in 4 proposals");
     assert!(
@@ -173,7 +175,7 @@ fn handovers_with_a_proposal_each_are_signed_at_once_but_for_one() {
         )
         .expect("written");
         let said = run(&cluster, SENDER, propose, 0, "proposed");
-        assert_eq!(said.contains("--replaces"), is_changed, "{said}");
+        assert_eq!(said.contains("withdrew proposal"), is_changed, "{said}");
     }
 }
 

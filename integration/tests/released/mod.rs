@@ -159,7 +159,7 @@ fn commits_more(cluster: &Cluster) -> Memory {
     let most = new_records() as u64;
     let load = Load::start(cluster, Plan { per_second: 100, most, ..Plan::default() });
     let sale = cluster.network().join("sale.json").display().to_string();
-    done(cluster, "trader", &["submit", "--wait", "--type", "trade", &sale]);
+    done(cluster, "trader", &["submit", "--force", "--type", "trade", &sale]);
 
     let document = |number: u8| format!("{number:064}");
     let new = format!(r#"{{"hash": "{}", "title": "document 4"}}"#, document(4));
@@ -249,7 +249,7 @@ fn is_copied(cluster: &Cluster) {
 fn adopts_new_rules(cluster: &Cluster) -> Memory {
     if rules_in_force(cluster, 0).is_retired() {
         let advice = format!("minidlt rules adopt {}", RulesVersion::LATEST);
-        let sale = "submit --wait --type trade network/sale.json";
+        let sale = "submit --force --type trade network/sale.json";
         let (code, said) = minidlt(cluster, "trader", &sale.split(' ').collect::<Vec<_>>());
         assert!(code != 0 && said.contains(&advice), "{said}");
 
@@ -287,7 +287,7 @@ fn uses_new_rules(cluster: &Cluster) {
     done(cluster, "trader", &["user", "rotate-key", "trader@Org01", "--key", &path]);
     fs::rename(next, cluster.user("trader").join("user.key")).expect("renamed");
     let sale = cluster.network().join("sale.json").display().to_string();
-    done(cluster, "trader", &["submit", "--wait", "--type", "trade", &sale]);
+    done(cluster, "trader", &["submit", "--force", "--type", "trade", &sale]);
 }
 
 /// Of each block of the release, the contract's values and one receipt; and the history of a
@@ -393,7 +393,7 @@ fn released_network_starts_and_commits() {
         adopt_newest_rules(&cluster);
         let before = cluster.wait_agreed();
         let sale = cluster.network().join("sale.json").display().to_string();
-        done(&cluster, "trader", &["submit", "--wait", "--type", "trade", &sale]);
+        done(&cluster, "trader", &["submit", "--force", "--type", "trade", &sale]);
         assert!(cluster.wait_agreed() > before);
     });
 }

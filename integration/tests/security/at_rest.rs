@@ -77,7 +77,8 @@ fn data_directory_is_useless_without_the_wrapping_key() {
         wait_shown(cluster, &first);
         sh(cluster, "minidlt record show deal D-1 --private-to Org01 $T", 0, PRICE);
         sh(cluster, "minidlt proposals show $(cat id) $A", 0, "quoted-price");
-        wait_shown(cluster, &submit_with_attachment(cluster, "after"));
+        let number = format!("after-{}", cluster.height(0));
+        wait_shown(cluster, &submit_with_attachment(cluster, &number));
         assert_eq!(cluster.stop_node(0), 0);
     };
     cluster.stop_node(0);

@@ -320,6 +320,8 @@ describe("the screen Submit", { skip }, () => {
     await other.locator(".tally").getByRole("button").click();
     const dialog = other.getByRole("dialog", { name: "Submit 2 records" });
     await dialog.getByText("All of these records were submitted from this browser already").waitFor();
+    assert.ok(await dialog.getByRole("button", { name: "Sign and submit" }).isDisabled());
+    await dialog.getByLabel("Commit them a second time").waitFor();
     assert.deepEqual([...faultsOf(page), ...faultsOf(other)], []);
     await other.close();
     const found = await recordsOf(ledger, { where: [["batch", "eq", batch]], from });

@@ -138,6 +138,10 @@ impl Delivery {
         self.propose || self.out.is_some()
     }
 
+    pub fn writes_file(&self) -> bool {
+        self.out.is_some()
+    }
+
     /// Whether signing an equal proposal that already waits does what was asked.
     pub fn may_sign_equal(&self) -> bool {
         self.propose && self.replaces.is_none()
@@ -149,6 +153,17 @@ impl Delivery {
         node: &NodeClient,
         operation: Operation,
     ) -> Result<(), Failure> {
+        let draft = self.prepare(&session, node, operation).await?;
+        self.deliver(&session, node, &draft).await
+    }
+
+    /// Tells the user what an operation entails, and signs it.
+    pub async fn prepare(
+        &self,
+        session: &Session,
+        node: &NodeClient,
+        operation: Operation,
+    ) -> Result<Draft, Failure> {
         check_ca(&operation, node).await?;
         // Who approves a contract has seen what is proposed: its id is given. Who purges has named
         // the record.
@@ -159,8 +174,7 @@ impl Delivery {
         }
         warn_if_cut_off(&operation, node).await;
         impact::show(&operation, || Ok(session.clone())).await;
-        let draft = self.sign(&session, operation).await?;
-        self.deliver(&session, node, &draft).await
+        self.sign(session, operation).await
     }
 
     pub async fn deliver(

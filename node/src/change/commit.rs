@@ -109,7 +109,15 @@ pub async fn submit(
         }
         fate => fate?,
     };
+    report(nodes, draft, fate).await
+}
 
+/// Prints what became of a submitted transaction, and fails unless it took effect.
+pub async fn report(
+    nodes: &[NodeClient],
+    draft: &Draft,
+    fate: TransactionOutcome,
+) -> Result<(), Failure> {
     let line =
         described(summary(nodes, &draft.body.operation).await, fate).map_err(Failure::failed)?;
     let standing = match &draft.body.operation {
@@ -122,6 +130,18 @@ pub async fn submit(
     // might repeat it.
     writeln!(say::out(), "{line}").inspect_err(|_| say::note(&line))?;
     Ok(())
+}
+
+/// Whether a command that ends with this failure has told what became of its transaction.
+pub fn is_decided(failure: &Failure) -> bool {
+    if let Some(error) = failure.cause::<ClientError>() {
+        let is_refusal = matches!(error, ClientError::Refused { .. } | ClientError::Usage(_));
+        return is_refusal && !error.may_be_this_nodes();
+    }
+
+    let has_no_effect =
+        matches!(failure.cause(), Some(NotDone::Failed { .. } | NotDone::Undone { .. }));
+    has_no_effect || failure.code() == 0
 }
 
 async fn waits_for_people(nodes: &[NodeClient], draft: &Draft) -> bool {
@@ -223,7 +243,7 @@ pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failu
         let PolicyReport { refusal, waits_for, .. } = node.explain(draft).await?;
         match refusal {
             Some(refusal) if !is_lack_of_signatures(&refusal.kind) => warn_if_hopeless(&refusal),
-            Some(_) if !waits_for.is_empty() => {}
+            Some(_) if !waits_for.is_empty() => proposer.correct_earlier(draft).await?,
             _ => return submit(&session.nodes, draft, proposer.attached).await,
         }
     }

@@ -10,6 +10,7 @@ pub mod impact;
 pub mod lifetime;
 pub mod member;
 mod months;
+mod once;
 pub mod overview;
 mod phrases;
 mod readers;

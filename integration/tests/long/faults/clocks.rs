@@ -67,7 +67,7 @@ fn clock_slightly_ahead_is_reported_and_moves_no_block() {
     until("it has proposed some blocks", || {
         // With the time of that clock, this would expire at once.
         let (code, said) =
-            minidlt(&cluster, "trader", &["submit", "--wait", "--lifetime", "5s", &record]);
+            minidlt(&cluster, "trader", &["submit", "--force", "--lifetime", "5s", &record]);
         assert_eq!(code, 0, "{said}");
         // No block is older than the one before, so the last one shows whether any was ahead.
         let last = cluster.get(0, "/v1/blocks/latest");

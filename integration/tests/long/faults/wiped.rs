@@ -40,7 +40,7 @@ fn submission(cluster: &Cluster, transactions: u64) -> Command {
     fs::write(&file, lines).expect("the records are written");
     let mut submit = program(&[]);
     submit
-        .args(["submit", "--wait", "--node", &cluster.api(0), "--as"])
+        .args(["submit", "--force", "--node", &cluster.api(0), "--as"])
         .arg(cluster.user("trader"))
         .arg(&file);
     submit

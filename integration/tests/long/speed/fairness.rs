@@ -164,7 +164,7 @@ fn large_attachment_does_not_delay_users() {
         calm.push(latency(&cluster, 0, &admin, "admin", first, "without an attachment").median);
         let mut submitting = Command::new(binary());
         submitting
-            .args(["submit", "--wait", "--private-to", "Org03", "--as"])
+            .args(["submit", "--force", "--private-to", "Org03", "--as"])
             .arg(cluster.user("trader"));
         submitting
             .arg("--attach")

@@ -106,7 +106,12 @@ function Preview({ records, alone, plan, terms, warning, asksToPublish, leftOut,
         </>
       )}
       <PlanView of={plan} />
-      {warning !== undefined && <Notice tone="warn">{warning}</Notice>}
+      {warning !== undefined && (
+        <>
+          <Notice tone="warn">{warning}</Notice>
+          <Confirmation label="Commit them a second time" />
+        </>
+      )}
       {changed > 0 && (
         <Notice tone="warn">
           {counted(changed, "record")} of the interrupted submission {changed === 1 ? "is" : "are"} on the ledger, but

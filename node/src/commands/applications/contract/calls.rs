@@ -28,6 +28,9 @@ use crate::{
 };
 
 /// Call a contract function and wait until the call is committed
+///
+/// After an interruption, run the same command again. It resumes the first call, which it keeps in
+/// $XDG_STATE_HOME/minidlt, normally under ~/.local/state.
 #[derive(Debug, clap::Args)]
 pub struct Invoke {
     #[command(flatten)]
@@ -128,7 +131,15 @@ impl Invoke {
         }
         let needs = self.needs.as_deref().map(policy::parse).transpose()?;
         let Self { author, call, fuel, endorsers, .. } = self;
-        author.make(async |node| {
+        let invoke = contract::Invoke {
+            contract: call.name.clone(),
+            function: call.function.clone(),
+            arguments: arguments.as_ref().map(Content::from_json),
+            fuel: 0,
+            needs,
+        };
+
+        author.make_once(invoke.clone(), async |node| {
             let fuel = match fuel {
                 Some(fuel) => fuel,
                 None => {
@@ -140,9 +151,7 @@ impl Invoke {
                     declared
                 }
             };
-            let Call { name: contract, function, .. } = call;
-            let arguments = arguments.as_ref().map(Content::from_json);
-            Ok(contract::Invoke { contract, function, arguments, fuel, needs })
+            Ok(contract::Invoke { fuel, ..invoke })
         })
     }
 

@@ -41,7 +41,8 @@ pub struct Deploy {
 /// Update a contract
 ///
 /// The update takes effect immediately if your signature and the endorsements satisfy the
-/// contract's policy. Otherwise it must be approved.
+/// contract's policy. Otherwise it must be approved. After an interruption, the same command
+/// resumes the first update, so that a migration runs once.
 #[derive(Debug, clap::Args)]
 pub struct Update {
     #[command(flatten)]
@@ -115,18 +116,23 @@ impl Update {
         let policy = parsed(self.policy.as_deref())?;
         let invokers = parsed(self.invokers.as_deref())?;
         let in_force = author.asks_others();
-        author.change(EntryKey::Contract(name.clone()), |revision| {
-            let update = contract::Update {
-                name,
-                revision,
-                version,
-                module,
-                policy,
-                invokers,
-                migrate,
-                in_force,
+        let key = EntryKey::Contract(name.clone());
+        let update = contract::Update {
+            name,
+            revision: 0,
+            version,
+            module,
+            policy,
+            invokers,
+            migrate,
+            in_force,
+        };
+
+        author.make_once(ContractChange::Update(update.clone()), async |node| {
+            let Some(revision) = node.revision(&key).await? else {
+                return Err(ClientError::NoEntry { url: node.url().to_string(), key });
             };
-            ContractChange::Update(update)
+            Ok(ContractChange::Update(contract::Update { revision, ..update }))
         })
     }
 }

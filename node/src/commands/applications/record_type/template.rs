@@ -62,7 +62,7 @@ impl Template {
             let out = out.display();
             Ok(writeln!(
                 say::out(),
-                "{count} in {out}; fill it in, then: minidlt submit {out} --type {name} --wait"
+                "{count} in {out}; fill it in, then: minidlt submit {out} --type {name}"
             )?)
         })
     }

@@ -10,7 +10,7 @@ use minidlt_client::{
     },
     counted,
     lineage::networks,
-    submission::{Requirements, Survey, input::Input, signed_before, warn_if_submitted},
+    submission::{Requirements, Survey, input::Input, signed_before},
 };
 use minidlt_import::{RecordError, Records};
 use minidlt_protocol::{
@@ -97,12 +97,16 @@ impl Submit {
             );
             return Err(ClientError::Usage(what).into());
         }
+        // The journal refuses a repetition, too. But a check opens none, and proposals come first.
+        if (self.check || self.propose) && !opened.is_copy {
+            self.submitted(&seen, &session.user, attached).check_repetition()?;
+        }
         let records = fill(opened.records(&layout).map_err(ClientError::from)?);
         if !self.check {
             return Ok(Some((records, (!opened.is_copy).then_some(seen))));
         }
         self.check_unsent(session).await?;
-        self.print_check(seen, session, attached).await?;
+        self.print_check(&seen, session).await?;
         Ok(None)
     }
 
@@ -113,12 +117,7 @@ impl Submit {
         found.inspect_err(|error| say::warn(format_args!("no field is computed: {error}"))).ok()?
     }
 
-    async fn print_check(
-        &self,
-        seen: Survey,
-        session: &Session,
-        attached: &[AttachmentFile],
-    ) -> Result<(), Failure> {
+    async fn print_check(&self, seen: &Survey, session: &Session) -> Result<(), Failure> {
         if !self.private_to.is_empty() {
             match session.first_alive().await {
                 Ok((node, _)) => {
@@ -132,7 +131,6 @@ impl Submit {
         let mut out = say::out();
         seen.first.iter().try_for_each(|record| writeln!(out, "{record}"))?;
         writeln!(out, "{} can be submitted; nothing was", counted(seen.count, "record"))?;
-        warn_if_submitted(&self.submitted(seen, &session.user, attached), &say::notices());
         Ok(())
     }
 

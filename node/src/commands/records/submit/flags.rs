@@ -33,14 +33,15 @@ use crate::{
 
 /// Sign and submit records from a spreadsheet, CSV, JSON or XML
 ///
-/// Reports the first ten rejected transactions with the reason and their position in the file, and
-/// every transaction that expired before it was committed ("dumped"). If interrupted, it reports
-/// the first ten undecided transactions, which may still be committed. Run the same command again
-/// to resume.
+/// Waits, and exits with 0 only if all records are committed or proposed. Reports the first ten
+/// rejected transactions with the reason and their position in the file, and every transaction that
+/// expired before it was committed ("dumped"). If interrupted, it reports the first ten undecided
+/// transactions, which may still be committed. Run the same command again to resume. Once it is
+/// complete, the file's records are refused if they come again.
 ///
 /// If the record type has a key, all rows are first compared with the ledger. Unchanged rows are
 /// skipped, changed rows are listed, and nothing is submitted unless every row is acceptable. Such
-/// a load is safe to repeat, with any file and from any machine, and implies --wait. Fields without
+/// a load is safe to repeat, with any file and from any machine, and always waits. Fields without
 /// a column keep their values.
 ///
 /// With --propose, rows that equal a proposal waiting for you sign it. If the type has a `match`
@@ -69,16 +70,18 @@ pub struct Submit {
     /// Validate the file and preview its first records without submitting
     #[arg(
         long,
-        conflicts_with_all = ["wait", "blocks", "receipts", "out"],
+        conflicts_with_all = ["no_wait", "blocks", "receipts", "out"],
         help_heading = "Submitting"
     )]
     pub check: bool,
     /// Update existing records that differ from their rows
     #[arg(long, requires = "record_type", help_heading = "Keyed records")]
     pub amend: bool,
-    /// Accept rows that restore an earlier revision or have a suspicious key, and propose declined
-    /// or committed rows again
-    #[arg(long, help_heading = "Keyed records")]
+    /// Submit records again that were submitted before
+    ///
+    /// These are the records of a finished file, rows that restore an earlier revision, and rows of
+    /// a proposal that was declined, corrected or committed.
+    #[arg(long, help_heading = "Submitting")]
     pub force: bool,
     /// Confirm that the records are meant for all members, permanently
     ///
@@ -94,13 +97,17 @@ pub struct Submit {
     /// it
     #[arg(long, value_name = "N", requires = "record_type", help_heading = "Keyed records")]
     pub type_version: Option<u64>,
-    /// Wait for the result; exit with 0 only if all records are committed, or proposed as breaks
-    #[arg(long, help_heading = "Submitting")]
-    pub wait: bool,
-    /// Print blocks as they are committed; implies --wait
+    /// Exit once a node has the records in memory, where a crash can lose them; only for records
+    /// without a key
+    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts"], help_heading = "Submitting")]
+    pub no_wait: bool,
+    /// States the default.
+    #[arg(long, hide = true, help_heading = "Submitting")]
+    wait: bool,
+    /// Print blocks as they are committed
     #[arg(long, help_heading = "Submitting")]
     pub blocks: bool,
-    /// Verify each transaction's receipt and save it as DIR/ID.json; implies --wait
+    /// Verify each transaction's receipt and save it as DIR/ID.json
     #[arg(long, value_name = "DIR", help_heading = "Submitting")]
     pub receipts: Option<PathBuf>,
     /// Number of records that share one transaction, and so its signature and result; if omitted,
@@ -115,7 +122,7 @@ pub struct Submit {
     #[arg(
         long,
         value_name = "FILE",
-        conflicts_with_all = ["wait", "blocks", "receipts"],
+        conflicts_with_all = ["no_wait", "blocks", "receipts"],
         help_heading = "Signing"
     )]
     pub out: Option<PathBuf>,
@@ -126,7 +133,7 @@ pub struct Submit {
     /// are submitted directly. Records already in one of your pending proposals are skipped.
     #[arg(
         long,
-        conflicts_with_all = ["wait", "blocks", "receipts", "out"],
+        conflicts_with_all = ["no_wait", "blocks", "receipts", "out"],
         help_heading = "Signing"
     )]
     pub propose: bool,
@@ -218,7 +225,7 @@ impl Submit {
     }
 
     pub fn waits(&self) -> bool {
-        self.wait || self.blocks || self.receipts.is_some() || self.propose
+        self.wait || !self.no_wait
     }
 
     /// Who gets the records, unless their type is private.
@@ -248,7 +255,7 @@ impl Submit {
     /// Identifies this submission among others of the same file.
     pub fn submitted(
         &self,
-        seen: Survey,
+        seen: &Survey,
         user: &UserSettings,
         attached: &[AttachmentFile],
     ) -> Submission<'_> {
@@ -274,10 +281,12 @@ impl Submit {
         Submission {
             file: &self.file,
             header,
-            records: seen.digests,
+            records: seen.digests.clone(),
+            prints: seen.prints.clone(),
             networks,
             author: user.identity.clone(),
             openings: (!self.hash.is_empty()).then(|| self.openings()),
+            force: self.force,
         }
     }
 

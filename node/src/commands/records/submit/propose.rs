@@ -7,7 +7,7 @@ use minidlt_client::{
     keyed::ProposalLimit,
     proposals::{Batch, Proposer, check_public},
     signer::{Envelope, Private, Signer},
-    submission::{Hider, Openings},
+    submission::{Hider, Openings, Survey},
     time::now,
 };
 use minidlt_client_core::{proposals, sheet::Change};
@@ -55,10 +55,11 @@ impl Submit {
     }
 
     /// Proposes those records without a key that people must sign. Returns the others, if there are
-    /// any.
+    /// any. Only these keep their prints in the survey, because a proposal may never be committed.
     pub async fn propose_records(
         &self,
         records: Records,
+        survey: Option<&mut Survey>,
         definition: Option<RecordType>,
         attached: &[AttachmentFile],
         session: &mut Session,
@@ -94,6 +95,10 @@ impl Submit {
 
         if rest.is_empty() {
             return Ok(None);
+        }
+
+        if let Some(Survey { prints, .. }) = survey {
+            *prints = rest.iter().filter_map(|change| prints.get(change.row).copied()).collect();
         }
         Ok(Some(Box::new(rest.into_iter().map(move |change| Ok(record_of(&change, &places))))))
     }

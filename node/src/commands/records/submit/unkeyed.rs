@@ -79,11 +79,17 @@ impl UnkeyedSubmission<'_> {
         let checked = flags
             .check_input(input, definition.as_ref(), &self.session, self.attached, signs_anew)
             .await?;
-        let Some((mut records, survey)) = checked else { return Ok(()) };
+        let Some((mut records, mut survey)) = checked else { return Ok(()) };
         if flags.propose {
             flags.check_publication(&self.session.first_alive().await?.0).await?;
             match flags
-                .propose_records(records, definition.clone(), self.attached, &mut self.session)
+                .propose_records(
+                    records,
+                    survey.as_mut(),
+                    definition.clone(),
+                    self.attached,
+                    &mut self.session,
+                )
                 .await?
             {
                 Some(rest) => records = rest,
@@ -163,7 +169,6 @@ impl UnkeyedSubmission<'_> {
         };
         self.check_excused(&excused, &checkpoint)?;
 
-        checkpoint.begin()?;
         let source = self.source(unsigned, &mut checkpoint)?;
         let keep_ids = if flags.receipts.is_some() { usize::MAX } else { IDS_KEPT };
         let options = Options {
@@ -190,7 +195,7 @@ impl UnkeyedSubmission<'_> {
         let Some(survey) = survey else { return Ok(Checkpoint::default()) };
         let user = &self.session.user;
         check_old_networks(&self.flags.file, &user.genesis)?;
-        Ok(Checkpoint::open(self.flags.submitted(survey, user, self.attached), say::notices())?)
+        Ok(Checkpoint::open(self.flags.submitted(&survey, user, self.attached), say::notices())?)
     }
 
     /// Finds a node, and asks it what became of earlier runs.

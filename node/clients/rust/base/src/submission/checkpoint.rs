@@ -2,10 +2,12 @@
 //!
 //! The *journal* beside the file keeps its signed transactions, so that an interrupted submission
 //! can send the same bytes again. A transaction is identified by its offset in the journal. A
-//! *misfit* is an earlier transaction with records that the file no longer has.
+//! *misfit* is an earlier transaction with records that the file no longer has. A
+//! complete submission removes its journal, and is remembered as [`Finished`].
 
 use std::{
-    fs::File,
+    collections::HashSet,
+    fs::{self, File},
     io, iter,
     path::{Path, PathBuf},
 };
@@ -13,12 +15,13 @@ use std::{
 use minidlt_protocol::{
     crypto::PublicKey,
     genesis::Genesis,
-    types::{Hash, Height, Identity},
+    types::{Hash, Height, Identity, Timestamp},
 };
 
 use super::{
+    finished::{Finished, Print, print_of},
     hiding::Openings,
-    journal::{Backlog, Fate, Header, Journal, interrupted, open, path_for},
+    journal::{Backlog, Fate, Header, Journal, interrupted, open, path_for, signed_before},
     matching::{Counts, Mismatches, count},
 };
 use crate::{
@@ -30,18 +33,89 @@ use crate::{
 
 /// Most characters of a record that are shown.
 const SHOWN: usize = 200;
+/// Most repeated records that are listed.
+const LISTED: usize = 20;
 
 /// The facts about a submission that show whether it was made before.
 pub struct Submission<'a> {
     pub file: &'a Path,
     pub header: Header,
-    /// The digest of each record.
+    /// The digest of each record, if the file has a journal already.
     pub records: Vec<Hash>,
+    /// The print of each record.
+    pub prints: Vec<Print>,
     /// The network ids that the chain has had. Records are signed for the last one.
     pub networks: Vec<Hash>,
     pub author: Identity,
     /// The file that opens the hidden fields, if there are any.
     pub openings: Option<PathBuf>,
+    /// Whether the user wants the records even if they were submitted before.
+    pub force: bool,
+}
+
+impl Submission<'_> {
+    /// Refuses a file with records of its complete submissions, unless the user wants them again.
+    /// An equal record may be a new one, so they are not simply skipped.
+    pub fn check_repetition(&self) -> Result<(), ClientError> {
+        if self.force {
+            return Ok(());
+        }
+        let repeated = self.repeated()?;
+        let Some(time) = repeated.iter().map(|(_, time)| *time).max() else { return Ok(()) };
+
+        let time = rfc3339(time);
+        let what = if repeated.len() == self.prints.len() {
+            format!(
+                "its records were submitted at {time}; nothing was sent now. To commit them a \
+                 second time, add --force"
+            )
+        } else {
+            let numbers: Vec<_> =
+                repeated.iter().take(LISTED).map(|(number, _)| number.to_string()).collect();
+            format!(
+                "{} of its {} records were submitted at {time} or before: number {}{}; nothing was \
+                 sent now. Leave those out, or add --force to commit them a second time",
+                repeated.len(),
+                self.prints.len(),
+                numbers.join(", "),
+                if repeated.len() > LISTED { ", …" } else { "" },
+            )
+        };
+        Err(ClientError::Content { path: self.file.into(), what })
+    }
+
+    /// Returns the records that were submitted before: the number of each, from 1, and the time.
+    fn repeated(&self) -> Result<Vec<(usize, Timestamp)>, ClientError> {
+        let journal = path_for(self.file, &self.networks).and_then(|path| File::open(path).ok());
+        if let Some((earlier, _)) = journal.and_then(|it| Header::read(&it).ok().flatten())
+            && let Some(time) = earlier.finished
+            && earlier.contents == self.header.contents
+        {
+            return Ok((1..=self.prints.len()).map(|number| (number, time)).collect());
+        }
+
+        let Some(path) = self.finished_path() else { return Ok(Vec::new()) };
+        let finished = Finished::read(&path)?;
+
+        let mut repeated: Vec<(usize, Timestamp)> = Vec::new();
+        for (number, print) in (1..).zip(&self.prints) {
+            repeated.extend(finished.time_of(print).map(|time| (number, time)));
+        }
+        if repeated.is_empty() {
+            return Ok(repeated);
+        }
+
+        // What an interrupted run has signed is only resumed.
+        let signed = signed_before(self.file, &self.networks, self.openings.as_deref());
+        let signed: HashSet<Print> = signed.iter().flatten().map(print_of).collect();
+        repeated.retain(|(number, _)| !signed.contains(&self.prints[number - 1]));
+        Ok(repeated)
+    }
+
+    fn finished_path(&self) -> Option<PathBuf> {
+        let organisation = &self.author.organisation;
+        Finished::path(self.file, self.networks.first()?, organisation, self.header.record_type())
+    }
 }
 
 /// The journal of a file, if it can have one.
@@ -58,9 +132,9 @@ struct JournalFile {
     path: PathBuf,
     file: PathBuf,
     header: Header,
-    /// The header of an earlier, completed submission. It stays in the journal until something is
-    /// signed.
-    finished: Option<Header>,
+    /// Where the `prints` are stored once the submission is complete.
+    finished_path: Option<PathBuf>,
+    prints: Vec<Print>,
     networks: Vec<Hash>,
     /// How often the file has each record.
     records: Counts,
@@ -72,32 +146,30 @@ struct JournalFile {
 }
 
 impl Checkpoint {
-    /// Opens the journal beside a file. If none can be created, the submission begins without it,
-    /// and cannot be continued after an interruption. If one exists and cannot be used, this is an
-    /// error, because it may name transactions that were sent.
+    /// Opens the journal beside a file, and refuses a repetition. Only by force does a submission
+    /// begin without a journal. If one exists and cannot be used, this is always an error, because
+    /// it may name transactions that were sent.
     pub fn open(submitted: Submission, notices: Notices) -> Result<Self, ClientError> {
-        let Submission { file, header, records, networks, author, openings } = submitted;
-        if !header.fits() {
+        if !submitted.header.fits() {
             return Err(ClientError::Usage(
                 "--hash and --attach list too many items for one submission".into(),
             ));
         }
 
-        let Some(path) = path_for(file, &networks) else { return Ok(Self::default()) };
-        let Some(journal) = lock(file, &path, &notices)? else { return Ok(Self::default()) };
+        let file = submitted.file;
+        let Some(path) = path_for(file, &submitted.networks) else { return Ok(Self::default()) };
+        let Some(journal) = lock(file, &path, submitted.force)? else { return Ok(Self::default()) };
         let unusable = |reason| unusable(file, &path, &reason);
 
-        let mut finished = None;
+        // This needs the lock, because another run may be about to finish.
+        submitted.check_repetition()?;
+        let finished_path = submitted.finished_path();
+        let Submission { header, records, prints, networks, author, openings, .. } = submitted;
+
         let mut is_alike = match Header::read(&journal).map_err(unusable)? {
             Some((earlier, true)) if earlier.finished.is_none() => earlier.is_alike(&header),
-            earlier => {
-                finished = earlier
-                    .map(|(earlier, _)| earlier)
-                    .filter(|earlier| earlier.finished.is_some());
-                finished
-                    .iter()
-                    .for_each(|earlier| warn_of(earlier, &header, file, "are", &notices));
-                finished.as_ref().unwrap_or(&header).write(&journal).map_err(unusable)?;
+            _ => {
+                header.write(&journal).map_err(unusable)?;
                 true
             }
         };
@@ -134,7 +206,8 @@ impl Checkpoint {
             path,
             file,
             header,
-            finished,
+            finished_path,
+            prints,
             networks,
             records,
             is_alike,
@@ -241,13 +314,6 @@ impl Checkpoint {
         Ok(())
     }
 
-    /// Resets the journal if an earlier submission was complete. Call this before signing anything:
-    /// transactions after the header of a completed submission are never resumed.
-    pub fn begin(&self) -> Result<(), ClientError> {
-        let Some(of) = self.of.as_ref().filter(|of| of.finished.is_some()) else { return Ok(()) };
-        of.header.write(&of.journal).map_err(|reason| unusable(&of.file, &of.path, &reason))
-    }
-
     /// Tells the user how to continue after an early end.
     pub fn tell(&self) {
         if self.of.is_some() {
@@ -262,26 +328,43 @@ impl Checkpoint {
     /// options.
     pub fn begin_anew(self) {
         if let Some(of) = self.of
-            && let Err(reason) = of.finished.as_ref().unwrap_or(&of.header).write(&of.journal)
+            && let Err(reason) = of.header.write(&of.journal)
         {
             self.notices
                 .warn(format_args!("the journal of the submission could not be emptied: {reason}"));
         }
     }
 
-    /// Notes in the journal that all was done.
+    /// Remembers that all was done, and removes the journal. If either fails, the journal stays,
+    /// and the next run finds that nothing is left to do.
     pub fn finish(self) {
-        let Some(of) = self.of else { return };
-        let finished = Header { finished: Some(now()), ..of.header };
-        if let Err(reason) = finished.write(&of.journal) {
-            self.notices
-                .warn(format_args!("cannot record that the submission is complete: {reason}"));
+        let notices = self.notices.clone();
+        if let Err(error) = self.remember().and_then(|()| self.remove()) {
+            notices.warn(format_args!("cannot record that the submission is complete: {error}"));
         }
+    }
+
+    fn remember(&self) -> Result<(), ClientError> {
+        let Some(JournalFile { finished_path: Some(path), prints, .. }) = &self.of else {
+            return Ok(());
+        };
+
+        // Only a forced submission gets here if the file is damaged.
+        let mut finished = Finished::read(path).unwrap_or_default();
+        finished.add(prints, now());
+        finished.write(path)
+    }
+
+    /// Removes the journal. It is emptied first, because another run may have opened it.
+    pub(super) fn remove(self) -> Result<(), ClientError> {
+        let Some(JournalFile { journal, path, .. }) = self.of else { return Ok(()) };
+        let removed = journal.set_len(0).and_then(|()| fs::remove_file(&path));
+        removed.map_err(|reason| ClientError::File { path, action: "be removed", reason })
     }
 }
 
-/// Opens the journal for this run alone. `None` if there is none, and none can be created.
-fn lock(file: &Path, path: &Path, notices: &Notices) -> Result<Option<File>, ClientError> {
+/// Opens the journal for this run alone. `None` if none can be created, and `force` accepts that.
+fn lock(file: &Path, path: &Path, force: bool) -> Result<Option<File>, ClientError> {
     let was_there = path.exists();
     match open(path) {
         Ok(Some(journal)) => Ok(Some(journal)),
@@ -293,12 +376,17 @@ fn lock(file: &Path, path: &Path, notices: &Notices) -> Result<Option<File>, Cli
         Err(reason) if was_there => Err(unusable(file, path, &reason)),
         Err(reason) => {
             // The next run would mistake an empty file for an unusable journal.
-            let _is_removed = std::fs::remove_file(path);
-            notices.warn(format_args!(
-                "{}: {reason}; if this is interrupted, it cannot be resumed",
+            let _is_removed = fs::remove_file(path);
+            if force {
+                return Ok(None);
+            }
+
+            let what = format!(
+                "its journal {} cannot be created: {reason}; nothing was sent. Copy the file to a \
+                 directory that you can write to, or add --force if it was never submitted",
                 path.display()
-            ));
-            Ok(None)
+            );
+            Err(ClientError::Content { path: file.into(), what })
         }
     }
 }
@@ -333,38 +421,8 @@ pub fn check_old_networks(file: &Path, genesis: &Genesis) -> Result<(), ClientEr
     Err(ClientError::Content { path: file.into(), what })
 }
 
-/// Warns if a file was submitted completely before. Leaves the journal unchanged.
-pub fn warn_if_submitted(
-    Submission { file, header, networks, .. }: &Submission,
-    notices: &Notices,
-) {
-    let journal = path_for(file, networks).and_then(|path| File::open(path).ok());
-    if let Some((earlier, _)) = journal.and_then(|journal| Header::read(&journal).ok().flatten()) {
-        warn_of(&earlier, header, file, "would be", notices);
-    }
-}
-
-/// Warns if the file was submitted completely before, with its current or earlier contents. `are`
-/// is the verb for the warning: "are" if the records are submitted again, and otherwise "would be".
-fn warn_of(earlier: &Header, header: &Header, file: &Path, are: &str, notices: &Notices) {
-    let Some(then) = earlier.finished.map(rfc3339) else { return };
-    let file = file.display();
-    if earlier.contents == header.contents {
-        notices.warn(format_args!(
-            "the same records were submitted at {then}; they {are} submitted once more"
-        ));
-    } else {
-        notices.warn(format_args!(
-            "{file} was submitted before, at {then}; its current records {are} all submitted, \
-             including those sent earlier"
-        ));
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use std::fs;
-
     use minidlt_protocol::{
         codec,
         limits::{MAX_ATTACHMENTS, MAX_BULK_TRANSACTION_BYTES},
@@ -394,17 +452,34 @@ mod tests {
         options: &str,
         author: &str,
     ) -> Result<Checkpoint, ClientError> {
+        Checkpoint::open(submission(networks, file, records, options, author), Notices::default())
+    }
+
+    fn submission<'a>(
+        networks: &[Hash],
+        file: &'a Path,
+        records: &[Value],
+        options: &str,
+        author: &str,
+    ) -> Submission<'a> {
         let digests: Vec<Hash> =
             records.iter().map(|record| digest(&Content::from_json(record))).collect();
+        let prints = digests.iter().map(print_of).collect();
         let records = digests.len() as u64;
         let options = options.to_owned();
         let header = Header { contents: Hash::ZERO, options, records, finished: None };
         let networks = networks.to_vec();
         let author = author.parse().unwrap();
-        Checkpoint::open(
-            Submission { file, header, records: digests, networks, author, openings: None },
-            Notices::default(),
-        )
+        Submission {
+            file,
+            header,
+            records: digests,
+            prints,
+            networks,
+            author,
+            openings: None,
+            force: false,
+        }
     }
 
     /// Submits three records, of which the second is rejected. Returns what the next run finds.
@@ -576,34 +651,87 @@ mod tests {
         }
     }
 
-    /// A run that fails before it signs anything must not hide from the next one that all was
-    /// submitted before.
+    fn priced(prices: &[u8]) -> Vec<Value> {
+        prices.iter().map(|price| json!({"price": price})).collect()
+    }
+
+    /// Returns why a file with these prices is refused, if it is.
+    fn refusal(file: &Path, prices: &[u8], options: &str, author: &str) -> Option<String> {
+        open(file, &priced(prices), options, author).err().map(|error| error.to_string())
+    }
+
     #[test]
-    fn complete_submission_is_remembered_until_something_is_signed() {
+    fn records_of_a_finished_submission_are_refused() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("trades.csv");
-        let records = [json!({"price": 1})];
-        let run = || open(&file, &records, "trade 1 ", "trader@Org01").unwrap();
-        let is_finished = || {
-            let journal = File::open(path_for(&file, &[NETWORK]).unwrap()).unwrap();
-            Header::read(&journal).unwrap().unwrap().0.finished.is_some()
-        };
-        run().finish();
-        drop(run());
-        assert!(is_finished(), "no node was there");
-        let refused = run();
-        refused.begin().unwrap();
-        assert!(!is_finished());
-        refused.begin_anew();
-        assert!(is_finished(), "all was refused");
+        let trader = "trader@Org01";
+        open(&file, &priced(&[1, 2]), "trade 1 ", trader).unwrap().finish();
+        assert!(!path_for(&file, &[NETWORK]).unwrap().exists());
 
-        let mut interrupted = run();
-        interrupted.begin().unwrap();
+        // Runs that sign nothing must not hide it from the next one.
+        open(&file, &priced(&[3]), "trade 1 ", trader).unwrap().begin_anew();
+        for (options, author) in [("trade 1 ", trader), ("trade 9 price", "admin@Org01")] {
+            let said = refusal(&file, &[2, 1], options, author).unwrap();
+            assert!(said.ends_with("To commit them a second time, add --force"), "{said}");
+        }
+
+        // A later submission adds to the earlier ones.
+        open(&file, &priced(&[5]), "trade 1 ", trader).unwrap().finish();
+        let said = refusal(&file, &[1, 2, 3, 5], "trade 1 ", trader).unwrap();
+        assert!(
+            said.contains("3 of its 4 records") && said.contains(": number 1, 2, 4;"),
+            "{said}"
+        );
+
+        // These are other records.
+        assert_eq!(refusal(&file, &[3, 4], "trade 1 ", trader), None);
+        assert_eq!(refusal(&file, &[1, 2], "order 1 ", trader), None);
+        assert_eq!(refusal(&file, &[1, 2], "trade 1 ", "trader@Org02"), None);
+        let other_chain = [Hash::from_bytes([1; 32])];
+        open_for(&other_chain, &file, &priced(&[1, 2]), "trade 1 ", trader).unwrap().finish();
+        assert!(refusal(&file, &[1, 2], "trade 1 ", trader).is_some());
+    }
+
+    #[test]
+    fn forced_repetition_is_resumed_like_any_submission() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("trades.csv");
+        let records = priced(&[1]);
+        let run = |force| {
+            let submission = submission(&[NETWORK], &file, &records, "trade 1 ", "trader@Org01");
+            Checkpoint::open(Submission { force, ..submission }, Notices::default()).unwrap()
+        };
+        run(false).finish();
+
+        let mut interrupted = run(true);
         let journal = interrupted.journal.as_mut().unwrap();
         journal.add(0, &signed(0, vec![Content::from_json(&records[0])])).unwrap();
         journal.keep().unwrap();
         drop(interrupted);
-        assert_eq!(run().left.transactions.len(), 1);
+
+        for force in [true, false] {
+            assert_eq!(run(force).left.transactions.len(), 1);
+        }
+    }
+
+    #[test]
+    fn file_is_refused_if_a_repetition_cannot_be_ruled_out() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("trades.csv");
+        let refused = |file: &Path| refusal(file, &[1], "trade 1 ", "trader@Org01").unwrap();
+        let submission = submission(&[NETWORK], &file, &priced(&[1]), "trade 1 ", "trader@Org01");
+
+        // Release 0.6.0 has finished it.
+        let journal = File::create(path_for(&file, &[NETWORK]).unwrap()).unwrap();
+        Header { finished: Some(now()), ..submission.header.clone() }.write(&journal).unwrap();
+        assert!(refused(&file).contains("its records were submitted at "));
+
+        journal.set_len(0).unwrap();
+        fs::write(submission.finished_path().unwrap(), [0; 11]).unwrap();
+        assert!(refused(&file).contains("it is damaged"));
+
+        let without_journal = directory.path().join("missing/trades.csv");
+        assert!(refused(&without_journal).contains("cannot be created"));
     }
 
     #[test]

@@ -54,7 +54,7 @@ pub struct Header {
     /// and the rest.
     pub options: String,
     pub records: u64,
-    /// When all was done.
+    /// When all was done. Only 0.6.0 and earlier releases leave such a journal.
     pub finished: Option<Timestamp>,
 }
 
@@ -192,10 +192,14 @@ impl Header {
         Ok(Some((header, has_more)))
     }
 
-    /// Whether [`Header::read`] can read it, also when it says that all was done.
+    /// Whether [`Header::read`] can read it.
     pub fn fits(&self) -> bool {
-        let finished = Self { finished: Some(Timestamp::from_millis(u64::MAX)), ..self.clone() };
-        codec::encode(&finished).len() <= MAX_HEADING_BYTES
+        codec::encode(self).len() <= MAX_HEADING_BYTES
+    }
+
+    /// The name of the records' type. It is empty if they have none.
+    pub fn record_type(&self) -> &str {
+        self.options.split(' ').next().unwrap_or_default()
     }
 
     /// Whether both make the same of a record. How many records share a transaction does not
@@ -213,15 +217,10 @@ impl Header {
         self.options.split(' ').nth(1)?.parse().ok()
     }
 
-    /// Replaces all that a journal holds. A header that says that all was done is written before
-    /// the rest is cut off, so that a crash in between does not lose it.
+    /// Replaces all that a journal holds.
     pub fn write(&self, file: &File) -> io::Result<()> {
-        if self.finished.is_none() {
-            file.set_len(0)?;
-        }
-        let bytes = codec::encode(self);
-        file.write_all_at(&bytes, 0)?;
-        file.set_len(bytes.len() as u64)?;
+        file.set_len(0)?;
+        file.write_all_at(&codec::encode(self), 0)?;
         // A journal that was opened already goes on from here.
         (&*file).seek(SeekFrom::End(0))?;
         file.sync_data()

@@ -14,6 +14,7 @@
 //! their commit.
 
 mod checkpoint;
+mod finished;
 mod hiding;
 pub mod input;
 mod journal;
@@ -21,6 +22,7 @@ pub mod mapped;
 mod matching;
 mod pipeline;
 mod recovery;
+mod single;
 mod source;
 mod tally;
 #[cfg(test)]
@@ -29,11 +31,12 @@ mod validation;
 
 pub(crate) use self::validation::SHOWN;
 pub use self::{
-    checkpoint::{Checkpoint, Submission, check_old_networks, warn_if_submitted},
+    checkpoint::{Checkpoint, Submission, check_old_networks},
     hiding::{Hider, Openings},
     journal::{Backlog, Header, signed_before},
     pipeline::{Options, Outcome, submit_all},
     recovery::{Carryover, settle},
+    single::SingleJournal,
     source::Source,
     tally::Tally,
     validation::{Requirements, Survey, look_through},

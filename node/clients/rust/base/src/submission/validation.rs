@@ -13,7 +13,10 @@ use minidlt_protocol::{
 use openssl::sha::Sha256;
 use serde_json::Value;
 
-use super::journal::digest;
+use super::{
+    finished::{Print, print_of},
+    journal::digest,
+};
 use crate::time::now;
 
 /// How many records are kept to be shown.
@@ -41,8 +44,10 @@ pub struct Survey {
     pub count: u64,
     /// The first records, as they would be on the ledger.
     pub first: Vec<Value>,
-    /// Digest of all records in their order. It recognises records that were submitted before.
+    /// Digest of all records in their order.
     pub digest: Hash,
+    /// The print of each record, which recognises it if it is submitted again.
+    pub prints: Vec<Print>,
     /// The digest of each record, if they are needed.
     pub digests: Vec<Hash>,
     /// The faults of records that an earlier run signed. They matter if these are signed anew.
@@ -81,16 +86,16 @@ pub fn look_through(
         }
         let read = Content::from_json(&value);
         hasher.update(read.as_bytes());
-        let digest = wanted.signed.map(|_| digest(&read));
-        seen.digests.extend(digest);
+        let digest = digest(&read);
+        seen.prints.push(print_of(&digest));
+        if wanted.signed.is_some() {
+            seen.digests.push(digest);
+        }
         // The type may be stricter by now, and what is on the ledger must stay in the file.
-        let before =
-            digest.filter(|digest| wanted.signed.is_some_and(|signed| signed.contains(digest)));
+        let was_signed = wanted.signed.is_some_and(|signed| signed.contains(&digest));
         match wanted.hidden(read, &mut value).and_then(|content| wanted.check(&content, of)) {
-            Err(what) => match before {
-                Some(digest) => seen.excused.push((digest, format!("{place}: {what}"))),
-                None => faults.add(place, what),
-            },
+            Err(what) if was_signed => seen.excused.push((digest, format!("{place}: {what}"))),
+            Err(what) => faults.add(place, what),
             Ok(()) if seen.first.len() < SHOWN => seen.first.push(value),
             Ok(()) => {}
         }

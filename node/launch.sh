@@ -116,7 +116,7 @@ within "$what" "$MAX_NODES" || misuse "'$what' is neither a number of nodes from
 count="$((10#$what))"
 if [ -n "$data" ]; then
     [[ -r "$data" && ! -d "$data" ]] || misuse "--data $data is not a file that can be read"
-    [[ "${data,,}" =~ \.(json|jsonl|ndjson|csv|tsv|xlsx|ods)$ ]] ||
+    [[ "${data,,}" =~ \.(json|jsonl|ndjson|csv|tsv|xlsx|xls|ods)$ ]] ||
         misuse "--data $data: its name must end in .json, .jsonl, .csv, .xlsx or .ods"
 fi
 case "$consensus" in

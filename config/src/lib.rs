@@ -56,7 +56,7 @@ pub use keys::{
     uri_in,
 };
 pub use layers::{ENVIRONMENT_PREFIX, Flags, USER_VARIABLE};
-pub use limits::{Limits, PrivateLimits};
+pub use limits::{Limits, MAX_ATTACHMENT_BYTES, PrivateLimits};
 pub use lock::Lock;
 pub use mail::{Mail, MailLogin, MailSecurity};
 pub use minidlt_parse::yaml;

@@ -126,6 +126,18 @@ fn work(office: &Office) {
     errors_of_moves_name_their_line(office);
     a_sheet_grows_while_its_records_take_steps(office);
     a_run_skips_the_records_of_others(office);
+    a_doubt_stops_the_load_until_a_flag_settles_it(office);
+}
+
+fn a_doubt_stops_the_load_until_a_flag_settles_it(office: &Office) {
+    let rows =
+        format!("{NOTES} T-1,TIN,Shop,100 T-2,TIN,Shop,250 Subtotal,TIN,Shop,350 T-3,TIN,Shop,60");
+    office.load(SHOP, "note", &rows, 2, &["line 4", "--skip 4", "--accept totals"]);
+    office.load(SHOP, "note --skip 4", &rows, 0, &["3 new"]);
+    office.run(SHOP, "balance list stock --asset TIN", 0, &["410"]);
+
+    let misspelt = "id,slips May,S-2";
+    office.load(SHOP, "reading --amend", misspelt, 2, &[r#"no field for column "slips""#]);
 }
 
 fn suspicious_names_open_a_balance_only_on_purpose(office: &Office) {

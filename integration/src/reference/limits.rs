@@ -12,7 +12,7 @@ use super::{
 const MARK: &str = "Limit: ";
 
 /// The title of each part, the file whose comment opens it, and its folders.
-const PARTS: [(&str, &str, &[&str]); 7] = [
+const PARTS: [(&str, &str, &[&str]); 8] = [
     ("Protocol", "protocol/core/src/limits.rs", &["protocol/"]),
     ("Long reads", "actors/wire/src/limits/long_reads.rs", &["actors/wire/src/limits/"]),
     (
@@ -21,6 +21,7 @@ const PARTS: [(&str, &str, &[&str]); 7] = [
         &["actors/api/src/mail/", "actors/api/src/routes/inbox/"],
     ),
     ("YAML", "config/parse/src/yaml/limits.rs", &["config/parse/src/yaml/"]),
+    ("Sheets", "node/import/src/limits.rs", &["node/import/"]),
     ("Mappings", "node/mapping/src/tree.rs", &["node/mapping/"]),
     (
         "API",
@@ -36,7 +37,7 @@ const PARTS: [(&str, &str, &[&str]); 7] = [
 
 pub fn page(code: &Code) -> String {
     let mut page = "# Limits\n\nThe limits of [the protocol](#protocol), of [long \
-                    reads](#long-reads), of [mail](#mail), of [YAML](#yaml), of \
+                    reads](#long-reads), of [mail](#mail), of [YAML](#yaml), of [sheets](#sheets), of \
                     [mappings](#mappings), of [the API](#api) and of [a node](#node). An operator can change only those that are \
                     [settings](settings.md). What is refused or dropped is [counted](metrics.md).\n"
         .to_owned();

@@ -15,7 +15,7 @@ use crate::root;
 
 #[test]
 fn generated_reference_is_that_of_the_source() {
-    let code = Code::read(&["protocol", "config", "actors", "node/mapping"]);
+    let code = Code::read(&["protocol", "config", "actors", "node/import", "node/mapping"]);
     let pages = [
         ("settings", "the comments in config/src", settings::page(&code)),
         (

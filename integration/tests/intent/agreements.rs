@@ -23,7 +23,7 @@ fn keyed(moves: Value, first: &str, posted: &[&str], steps: Value) -> Value {
     let number = json!({"type": "integer"});
     let states = json!({"field": "status", "first": [first], "posted": posted, "steps": steps});
     json!({
-        "schema": {"properties": {"amount": number, "fee": number, "pieces": number, "note": {}, "review": {}}},
+        "schema": {"properties": {"amount": number, "fee": number, "pieces": number, "note": {}, "review": {}, "status": {}}},
         "keyed": {"key": ["id"], "moves": moves, "states": states},
     })
 }

@@ -17,6 +17,7 @@ const HIDDEN = new URL("hidden.xlsx", WORKBOOK);
 const TRADE = {
   type: "object",
   required: ["price", "qty"],
+  additionalProperties: true,
   properties: {
     price: { type: "number", maximum: 40 },
     qty: { type: "integer", minimum: 60 },
@@ -282,8 +283,14 @@ describe("the screen Submit", { skip }, () => {
     await drop(page, "hidden.xlsx", await readFile(HIDDEN));
     await page.getByText("to submit a hidden one, use “Sheet” NAME, of: Orders, Rates (hidden)").waitFor();
     await choose({ Sheet: "Rates" });
-    await page.getByText("line 4 and 1 more are hidden").waitFor();
+    await page.getByText("line 4: this row and 1 more are hidden; use “Leave out” hidden").waitFor();
     await page.getByText('column "discount" is hidden').waitFor();
+    await choose({ "Leave out": "hidden" });
+    await page.getByRole("columnheader", { name: "partner" }).waitFor();
+    assert.equal(await page.getByRole("columnheader", { name: "discount" }).count(), 0);
+    await page.getByText("How the file is read").click();
+    await choose({ "Leave out": "", Accept: "hidden" });
+    await page.getByRole("columnheader", { name: "discount" }).waitFor();
 
     await drop(page, "broker.csv", '"Price, net",,Fee\n5,EUR,1\n6,USD,2\n');
     const names = String.raw`Price\, net,column 2,Fee`;

@@ -1,13 +1,17 @@
 //! Reads files as records: JSON, JSON lines, tables and workbooks.
 //!
 //! What is on the ledger stays there, so nothing is guessed silently. A file is either read as it
-//! is plainly meant, with notes about each decision, or refused with the line and what to do. The
-//! crate does no I/O of its own, and builds for WebAssembly.
+//! is plainly meant, with notes about each decision, or refused with the line and what to do. A
+//! doubt about what would be committed is such a refusal. The crate does no I/O of its own, and
+//! builds for WebAssembly.
 
 mod audience;
+mod doubt;
 mod envelope;
 pub mod formulas;
 mod json;
+pub mod limits;
+mod note;
 mod schema;
 mod table;
 pub mod text;
@@ -19,7 +23,7 @@ use std::{
     str::FromStr,
 };
 
-use encoding_rs::Encoding;
+use encoding_rs::{Encoding, UTF_8};
 use minidlt_client_core::merge;
 pub use minidlt_parse::{exact, names};
 use serde_json::Value;
@@ -27,17 +31,16 @@ use thiserror::Error;
 
 pub use self::{
     audience::Audience,
+    doubt::{Accept, Skip},
+    limits::MAX_VALUE_BYTES,
+    note::Note,
     schema::{Field, Fields, Moment, Type, with_order},
     table::{
         Book, CONTENT, CellWriter, DateOrder, Day, Decimal, FLOAT_FORMAT, Kind, OWNER, Offset,
         Options, PLACE, REVISION, ReadColumn, RowWriter,
     },
 };
-use self::{names::typed, text::Utf8Reader};
-
-/// Longest text of one record, in bytes. An encoded record is much smaller, but escapes can make
-/// its text long.
-pub const MAX_VALUE_BYTES: usize = 1 << 20;
+use self::{doubt::Doubt, note::shortened, text::Utf8Reader};
 
 /// The format of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,8 +75,11 @@ impl FromStr for Format {
             "csv" => Ok(Self::Table),
             "tsv" => Ok(Self::Tabs),
             "xlsx" => Ok(Self::Workbook(Book::Xlsx)),
+            "xls" => Ok(Self::Workbook(Book::Xls)),
             "ods" => Ok(Self::Workbook(Book::Ods)),
-            other => Err(format!("{other:?} is not a format; use json, jsonl, csv, xlsx or ods")),
+            other => {
+                Err(format!("{other:?} is not a format; use json, jsonl, csv, xlsx, xls or ods"))
+            }
         }
     }
 }
@@ -101,250 +107,6 @@ pub struct Record {
     pub value: Value,
 }
 
-/// A decision about a file that people should know.
-#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
-#[serde(tag = "code", rename_all = "kebab-case")]
-pub enum Note {
-    Encoding {
-        line: u64,
-        encoding: &'static str,
-    },
-    Title {
-        line: u64,
-        cell: String,
-    },
-    /// The heading has a value of a column as its name.
-    Heading {
-        line: u64,
-        cell: String,
-    },
-    /// The first record of a table whose columns the user named may be a heading.
-    FirstRecord {
-        line: u64,
-    },
-    /// A record may be a total.
-    Total {
-        line: u64,
-        cell: String,
-    },
-    /// A column is text although some cells are numbers.
-    Text {
-        column: String,
-        line: u64,
-        cell: String,
-        why: &'static str,
-    },
-    /// What could be a whole number is read as a fraction, because of a cell in another column.
-    Fraction {
-        column: String,
-        line: u64,
-        cell: String,
-        decider: String,
-    },
-    /// Headings that are not the names of their fields, and these.
-    Matched {
-        columns: Vec<(String, String)>,
-    },
-    /// Columns that the type has no fields for.
-    Unknown {
-        columns: Vec<String>,
-    },
-    /// Each row is an item of this list.
-    Lines {
-        list: String,
-    },
-    /// A column is read as a field of the record, although lines have such a field.
-    PossibleLines {
-        column: String,
-        field: String,
-    },
-    /// The table is an export of the chain.
-    Export,
-    /// The JSON is an export of records.
-    Envelope,
-    /// The file is an export from which the records cannot be taken.
-    WholeExport,
-    HiddenRows {
-        line: u64,
-        more: usize,
-    },
-    HiddenColumn {
-        column: String,
-    },
-    /// The results of formulas may not be those that a spreadsheet program would compute.
-    Formula {
-        line: u64,
-    },
-    /// A spreadsheet program has taken only some cells of a column for dates.
-    SwappedDate {
-        column: String,
-        line: u64,
-        cell: String,
-    },
-    /// A field with a unit gets the fraction that a workbook stores for a percentage.
-    Percentage {
-        column: String,
-        line: u64,
-        cell: String,
-        shown: String,
-    },
-    /// A number format shows a word that the unit of the field does not confirm.
-    FormatWord {
-        column: String,
-        line: u64,
-        word: String,
-    },
-}
-
-impl Note {
-    /// Opening and saving is not enough: LibreOffice keeps the results that it finds.
-    const RECALCULATE: &str = "open the file in a spreadsheet program, have it recalculate all \
-                               (Excel: Ctrl+Alt+F9, LibreOffice: Ctrl+Shift+F9), and save it";
-}
-
-impl fmt::Display for Note {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Encoding { line, encoding } => {
-                write!(
-                    f,
-                    "line {line} is not UTF-8, so the file is read as {encoding}; use --encoding \
-                     to override this"
-                )
-            }
-            Self::Title { line, cell } => write!(f, "line {line} is skipped as a title: {cell:?}"),
-            Self::Heading { line, cell } => {
-                write!(
-                    f,
-                    "line {line} is taken as the heading, with {cell:?} as a name; if the heading \
-                     is missing, use --names NAME,…"
-                )
-            }
-            Self::FirstRecord { line } => {
-                write!(
-                    f,
-                    "line {line} is taken as a record; if it is a heading, use --rows {}-",
-                    line + 1
-                )
-            }
-            Self::Total { line, cell } => {
-                write!(
-                    f,
-                    "line {line} is taken as a record; if {cell:?} is a total or a note, remove \
-                     it, or use --rows"
-                )
-            }
-            Self::Text { column, line, cell, why } => {
-                write!(
-                    f,
-                    "column {column:?} is text, as line {line} has {cell:?}{why}; use --number {} \
-                     to override this",
-                    typed(&[column])
-                )
-            }
-            Self::Fraction { column, line, cell, decider } => {
-                let sign = if cell.contains(',') { "point" } else { "comma" };
-                write!(
-                    f,
-                    "line {line} has a fraction in column {column:?}, {cell:?}, as another column \
-                     has {decider:?}; --decimal {sign} reads it as a whole number"
-                )
-            }
-            Self::Matched { columns } => {
-                let matched =
-                    columns.iter().map(|(heading, field)| format!("{heading:?} is {field:?}"));
-                write!(
-                    f,
-                    "column {}; use --map HEADING=FIELD to override this",
-                    matched.collect::<Vec<_>>().join(", ")
-                )
-            }
-            Self::Unknown { columns } => {
-                let headings: Vec<_> =
-                    columns.iter().map(|heading| format!("{heading:?}")).collect();
-                write!(
-                    f,
-                    "the type has no field for column {}; use --map HEADING=FIELD to choose one, \
-                     or --map HEADING= to skip a column",
-                    headings.join(", ")
-                )
-            }
-            Self::Lines { list } => {
-                write!(f, "rows with the same key are one record, with a line of {list:?} in each")
-            }
-            Self::PossibleLines { column, field } => {
-                let flag = typed(&[format!("{column}={field}")]);
-                write!(
-                    f,
-                    "no key repeats, so each row is a record without lines; to read lines, use \
-                     --map {flag}"
-                )
-            }
-            Self::Export => write!(
-                f,
-                "it is an export, so the columns from {} to {CONTENT} are left out",
-                PLACE[0]
-            ),
-            Self::Envelope => {
-                write!(f, "it is an export, so the records are taken from {CONTENT:?}")
-            }
-            Self::WholeExport => f.write_str(
-                "it is an export, but each row is read whole, with its place on the ledger; to \
-                 load the records themselves, use a file from: minidlt export records --format \
-                 jsonl",
-            ),
-            Self::HiddenRows { line, more: 0 } => {
-                write!(
-                    f,
-                    "line {line} is hidden, but is read like all others; delete it if it is not to \
-                     be submitted"
-                )
-            }
-            Self::HiddenRows { line, more } => write!(
-                f,
-                "line {line} and {more} more are hidden, but are read like all others; delete them \
-                 if they are not to be submitted"
-            ),
-            Self::HiddenColumn { column } => {
-                write!(
-                    f,
-                    "column {column:?} is hidden, but is read like all others; delete it if it is \
-                     not to be submitted"
-                )
-            }
-            Self::Percentage { column, line, cell, shown } => {
-                write!(
-                    f,
-                    "in column {column:?}, line {line} shows {shown}%, and is read as {cell}; to \
-                     load {shown}, remove the percent format and enter {shown}"
-                )
-            }
-            Self::FormatWord { column, line, word } => {
-                write!(
-                    f,
-                    "in column {column:?}, line {line} shows {word:?}, which is ignored; check \
-                     that the numbers are in the unit of the field"
-                )
-            }
-            Self::SwappedDate { column, line, cell } => {
-                write!(
-                    f,
-                    "column {column:?} has both dates and texts, so day and month may be swapped \
-                     in {cell:?} in line {line}, and in its other dates; compare them with their \
-                     source"
-                )
-            }
-            Self::Formula { line } => {
-                write!(
-                    f,
-                    "formulas, as in line {line}, may not have been computed; to be sure, {}",
-                    Self::RECALCULATE
-                )
-            }
-        }
-    }
-}
-
 /// Most refused records that are listed.
 const MAX_FAULTS: usize = 20;
 
@@ -359,7 +121,7 @@ pub struct Faults {
 impl Faults {
     pub fn add(&mut self, place: Place, what: String) {
         if self.listed.len() < MAX_FAULTS {
-            self.listed.push((place, what))
+            self.listed.push((place, shortened(what)))
         } else {
             self.more += 1
         }
@@ -390,13 +152,27 @@ pub enum RecordError {
         faults.listed.len() as u64 + faults.more
     )]
     Several { file: String, faults: Faults },
+    #[error(
+        "{file}: {} doubts about it remain; nothing was signed",
+        faults.listed.len() as u64 + faults.more
+    )]
+    Doubts { file: String, faults: Faults },
     #[error("{file}: {what}")]
     Unclear { file: String, what: String },
 }
 
 impl RecordError {
+    /// The errors that this one counts, or else itself.
+    pub fn into_each(self) -> Vec<Self> {
+        let (Self::Several { file, faults } | Self::Doubts { file, faults }) = &self else {
+            return vec![self];
+        };
+        let listed = faults.listed.iter().cloned();
+        listed.map(|(place, what)| Self::Invalid { file: file.clone(), place, what }).collect()
+    }
+
     fn at_line(file: &str, line: u64, what: impl Into<String>) -> Self {
-        Self::Invalid { file: file.into(), place: Place::Line(line), what: what.into() }
+        Self::Invalid { file: file.into(), place: Place::Line(line), what: shortened(what.into()) }
     }
 
     /// Turns an I/O error into one about the text, if the text caused it.
@@ -462,41 +238,64 @@ enum Plan {
     Table(table::Plan),
 }
 
-/// Reads a whole file to find out how to read its records. `file` is its name in errors. Show the
-/// notes to people.
+/// What the first reading of a file has found, besides how to read it.
+#[derive(Debug, Default)]
+struct Findings {
+    notes: Vec<Note>,
+    doubts: Vec<Doubt>,
+}
+
+/// Reads a whole file to find out how to read its records, and refuses it if a doubt remains.
+/// `file` is its name in errors. Show the notes to people.
 pub fn look(
     source: &mut (impl Read + Seek),
     file: &str,
     format: Format,
     options: &Options,
 ) -> Result<(Layout, Vec<Note>), RecordError> {
-    let (plan, notes) = match format {
-        Format::Table => table::look(source, file, options, options.separator)?,
-        Format::Tabs => table::look(source, file, options, options.separator.or(Some(b'\t')))?,
-        Format::Workbook(book) => table::look_at_sheet(source, book, file, options)?,
-        Format::Json | Format::JsonLines => {
-            let found = text::look_through(source, options.encoding)
-                .map_err(|reason| RecordError::io(file, reason))?;
-            let export = json::first(Utf8Reader::new(&mut *source, found.encoding))
-                .as_ref()
-                .and_then(envelope::note);
-            source.rewind().map_err(|reason| RecordError::io(file, reason))?;
-            (
-                Plan::Json { format, encoding: found.encoding },
-                found.note().into_iter().chain(export).collect(),
-            )
-        }
-    };
+    let (mut plan, mut findings) = survey(source, file, format, options)?;
+
     if let Plan::Table(table) = &plan
-        && let Some(doubt) = table.doubt()
+        && let Some(lines) = table.possible_lines()
     {
         drop(plan);
         source.rewind().map_err(|reason| RecordError::io(file, reason))?;
-        let schema = options.schema.clone().map(|fields| fields.with_key(Vec::new()));
-        let (layout, notes) = look(source, file, format, &Options { schema, ..options.clone() })?;
-        return Ok((layout, [notes, vec![doubt]].concat()));
+        let schema = options.schema.clone().map(Fields::without_lines);
+        (plan, findings) = survey(source, file, format, &Options { schema, ..options.clone() })?;
+        findings.doubts.iter_mut().for_each(|doubt| doubt.suggest(&lines));
     }
-    Ok((Layout { file: file.into(), plan, audience: options.audience.clone() }, notes))
+
+    doubt::settle(findings.doubts, &options.accepted, file)?;
+    let layout = Layout { file: file.into(), plan, audience: options.audience.clone() };
+    Ok((layout, findings.notes))
+}
+
+fn survey(
+    source: &mut (impl Read + Seek),
+    file: &str,
+    format: Format,
+    options: &Options,
+) -> Result<(Plan, Findings), RecordError> {
+    match format {
+        Format::Table => table::look(source, file, options, options.separator),
+        Format::Tabs => table::look(source, file, options, options.separator.or(Some(b'\t'))),
+        Format::Workbook(book) => table::look_at_sheet(source, book, file, options),
+        Format::Json | Format::JsonLines
+            if options.rows.is_some() || !options.skipped.is_empty() =>
+        {
+            let what = "--rows and --skip apply only to tables; remove the records from the file";
+            Err(RecordError::Unclear { file: file.into(), what: what.into() })
+        }
+        Format::Json | Format::JsonLines => {
+            let unreadable = |reason| RecordError::io(file, reason);
+            let (encoding, guess) = text::detect(source, options.encoding).map_err(unreadable)?;
+            let first = json::first(Utf8Reader::new(&mut *source, encoding));
+            source.rewind().map_err(unreadable)?;
+
+            let notes = guess.into_iter().chain(first.as_ref().and_then(envelope::note)).collect();
+            Ok((Plan::Json { format, encoding }, Findings { notes, doubts: Vec::new() }))
+        }
+    }
 }
 
 impl Layout {
@@ -593,5 +392,5 @@ pub fn stream(
     format: Format,
     audience: Audience,
 ) -> Records {
-    json::records(Utf8Reader::by_its_beginning(source), file, format, audience)
+    json::records(Utf8Reader::new(source, UTF_8), file, format, audience)
 }

@@ -15,11 +15,27 @@ pub struct Fields {
     lines: Option<String>,
     /// The paths of the fields that name holders, without positions in lists.
     pub(crate) holders: Vec<Vec<String>>,
+    /// Whether each row is a record, even if its columns fit the items of a list.
+    pub(crate) is_flat: bool,
+    /// Whether the schema says that records may have fields that it does not name.
+    invites_others: bool,
 }
 
 impl Fields {
     pub fn of(schema: &Value) -> Self {
-        Self { fields: schema::Fields::of(schema), ..Self::default() }
+        let keywords = ["additionalProperties", "unevaluatedProperties", "patternProperties"];
+        let invites_others =
+            keywords.iter().any(|keyword| schema.get(keyword).is_some_and(|rule| *rule != false));
+        Self { fields: schema::Fields::of(schema), invites_others, ..Self::default() }
+    }
+
+    /// Whether the type expects a column for which its schema names no field.
+    pub(crate) fn expects(&self, name: &str) -> bool {
+        self.invites_others || self.key.iter().any(|field| field == name) || self.names().is_empty()
+    }
+
+    pub(crate) fn without_lines(self) -> Self {
+        Self { is_flat: true, ..self }
     }
 
     /// With the type's key, a table that is read may have a row for each line of a record.

@@ -1,50 +1,25 @@
-//! Decodes text to UTF-8. The encoding comes from a byte order mark, from the user, or from the
-//! bytes themselves. Invalid text is refused, and never replaced.
+//! Decodes text to UTF-8. The encoding comes from the user, from a byte order mark, or from
+//! chardetng. Invalid text is refused, and never replaced.
 
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io::{self, BufRead as _, BufReader, Read, Seek};
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{Decoder, DecoderResult, UTF_8, WINDOWS_1252};
+pub use encoding_rs::Encoding;
+use encoding_rs::{Decoder, DecoderResult, UTF_8};
 pub use minidlt_parse::unicode::as_utf_8;
-use minidlt_parse::unicode::encoding_of;
 use thiserror::Error;
 
 use crate::Note;
 
 const CHUNK: usize = 16 << 10;
-/// The most text from a chunk: at most three bytes for each byte, and what the decoder held back.
-const TEXT_CHUNK: usize = 3 * CHUNK + 16;
 
 /// Why bytes cannot be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-pub enum TextError {
-    #[error("line {line} is not {encoding} text; save the file as UTF-8, or use --encoding NAME")]
-    Malformed { encoding: &'static str, line: u64 },
-    #[error(
-        "line {line} is not UTF-8 text; save the file as UTF-8, or use --encoding (perhaps \
-         {likely})"
-    )]
-    Unmarked { likely: &'static str, line: u64 },
-    #[error("line {line} is not UTF-8 text, though other lines are; fix it, or use --encoding")]
-    Mixed { line: u64 },
-    #[error(
-        "line {line} is not UTF-8 text, and its encoding cannot be detected; save the file as UTF-8"
-    )]
-    Unknown { line: u64 },
-    #[error(
-        "line {line} has a NUL character, so this is not a text file; check its format and \
-         extension"
-    )]
-    Binary { line: u64 },
+#[error("line {line} is not {encoding} text; check the file's format, or use --encoding NAME")]
+pub struct TextError {
+    encoding: &'static str,
+    line: u64,
 }
-
-impl From<TextError> for io::Error {
-    fn from(error: TextError) -> Self {
-        Self::new(io::ErrorKind::InvalidData, error)
-    }
-}
-
-pub use encoding_rs::Encoding;
 
 /// The encoding with this name, as browsers know it: `windows-1252`, `latin1`, `utf-16le`,
 /// `shift_jis`…
@@ -52,205 +27,88 @@ pub fn encoding(name: &str) -> Option<&'static Encoding> {
     Encoding::for_label(name.as_bytes())
 }
 
-/// The encoding of a text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Detection {
-    pub encoding: &'static Encoding,
-    /// If it was guessed, the first line that is not UTF-8.
-    pub guessed: Option<u64>,
-}
-
-impl Detection {
-    pub fn note(&self) -> Option<Note> {
-        self.guessed.map(|line| Note::Encoding { line, encoding: self.encoding.name() })
-    }
-}
-
-/// Reads a whole text to find its encoding, unless one is given. Leaves the source at its start.
-pub fn look_through(
+/// Returns the encoding of a text, with a note if it is a guess. Leaves the source at its start.
+pub fn detect(
     source: &mut (impl Read + Seek),
     named: Option<&'static Encoding>,
-) -> io::Result<Detection> {
-    let found = match named {
-        Some(encoding) => Detection { encoding, guessed: None },
-        None => search(source)?,
-    };
-    source.seek(SeekFrom::Start(0))?;
-    Ok(found)
-}
-
-fn search(source: &mut (impl Read + Seek)) -> io::Result<Detection> {
-    let mut first = Vec::new();
-    source.by_ref().take(4).read_to_end(&mut first)?;
-    if let Some(encoding) = encoding_of(&first) {
-        return Ok(Detection { encoding, guessed: None });
+) -> io::Result<(&'static Encoding, Option<Note>)> {
+    source.rewind()?;
+    if let Some(encoding) = named {
+        return Ok((encoding, None));
     }
-    source.seek(SeekFrom::Start(0))?;
-    let Some(line) = first_line_not_utf8(source)? else {
-        return Ok(Detection { encoding: UTF_8, guessed: None });
-    };
-    source.seek(SeekFrom::Start(0))?;
-    match guess(source)? {
-        Guess { has_utf_8: true, .. } => Err(TextError::Mixed { line }.into()),
-        // Such a file may have a code page of DOS, in which spreadsheets save "CSV (MS-DOS)".
-        Guess { encoding, has_unused: true, .. } if encoding == WINDOWS_1252 => {
-            Err(TextError::Unknown { line }.into())
-        }
-        Guess { encoding, .. } if encoding == WINDOWS_1252 => {
-            Ok(Detection { encoding, guessed: Some(line) })
-        }
-        Guess { encoding: other, .. } => {
-            Err(TextError::Unmarked { likely: other.name(), line }.into())
-        }
+
+    // This is many times faster than the detector.
+    let is_unicode = io::copy(&mut Utf8Reader::new(&mut *source, UTF_8), &mut io::sink()).is_ok();
+    source.rewind()?;
+    if is_unicode {
+        return Ok((UTF_8, None));
     }
-}
 
-fn first_line_not_utf8(source: &mut impl Read) -> io::Result<Option<u64>> {
-    let mut text = Utf8Reader::new(source, UTF_8);
-    let mut chunk = [0; CHUNK];
-    loop {
-        match text.read(&mut chunk) {
-            Ok(0) => return Ok(None),
-            Ok(_) => {}
-            Err(error) => {
-                return match error.get_ref().and_then(|inner| inner.downcast_ref()) {
-                    Some(TextError::Malformed { line, .. }) => Ok(Some(*line)),
-                    _ => Err(error),
-                };
-            }
-        }
-    }
-}
-
-struct Guess {
-    encoding: &'static Encoding,
-    /// Whether some parts are UTF-8.
-    has_utf_8: bool,
-    /// Whether it has bytes that stand for no character in windows-1252.
-    has_unused: bool,
-}
-
-/// Guesses the encoding by the frequency of letter pairs in languages.
-fn guess(source: &mut impl Read) -> io::Result<Guess> {
     let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
     let mut chunk = vec![0; CHUNK];
-    let mut has_utf_8 = false;
-    let mut has_unused = false;
     loop {
         let length = source.read(&mut chunk)?;
-        let read = &chunk[..length];
-        detector.feed(read, length == 0);
-        has_utf_8 |= read.utf8_chunks().any(|part| !part.valid().is_ascii());
-        has_unused |= read.iter().any(|byte| matches!(byte, 0x81 | 0x8d | 0x8f | 0x90 | 0x9d));
+        detector.feed(&chunk[..length], length == 0);
         if length == 0 {
-            return Ok(Guess {
-                encoding: detector.guess(None, Utf8Detection::Deny),
-                has_utf_8,
-                has_unused,
-            });
+            break;
         }
     }
+    source.rewind()?;
+
+    let encoding = detector.guess(None, Utf8Detection::Allow);
+    Ok((encoding, Some(Note::Encoding { encoding: encoding.name() })))
 }
 
-/// Reads text of any encoding as UTF-8 without a byte order mark. Invalid text is an error, and so
-/// is a NUL character.
+/// Reads text as UTF-8. A byte order mark overrides the given encoding, and is removed.
 pub struct Utf8Reader<R> {
-    source: R,
-    encoding: Option<&'static Encoding>,
+    source: BufReader<R>,
     decoder: Decoder,
-    raw: Box<[u8]>,
-    /// The part of `raw` that is not decoded yet.
-    left: std::ops::Range<usize>,
     text: Vec<u8>,
     /// The number of bytes of `text` that were returned.
     at: usize,
     line: u64,
-    ended: bool,
+    is_at_end: bool,
 }
 
 impl<R: Read> Utf8Reader<R> {
     pub fn new(source: R, encoding: &'static Encoding) -> Self {
         Self {
-            source,
-            encoding: Some(encoding),
-            decoder: encoding.new_decoder_with_bom_removal(),
-            raw: vec![0; CHUNK].into_boxed_slice(),
-            left: 0..0,
-            text: Vec::with_capacity(TEXT_CHUNK),
+            source: BufReader::with_capacity(CHUNK, source),
+            decoder: encoding.new_decoder(),
+            text: Vec::new(),
             at: 0,
             line: 1,
-            ended: false,
+            is_at_end: false,
         }
-    }
-
-    /// For a source that can be read only once: the encoding comes from the first bytes, and is
-    /// UTF-8 otherwise.
-    pub fn by_its_beginning(source: R) -> Self {
-        Self { encoding: None, ..Self::new(source, UTF_8) }
-    }
-
-    fn fill(&mut self) -> io::Result<()> {
-        self.text.clear();
-        self.at = 0;
-        while self.text.is_empty() && !self.ended {
-            if self.left.is_empty() {
-                self.left = 0..self.read_raw()?;
-            }
-            self.decode()?;
-        }
-        Ok(())
-    }
-
-    fn read_raw(&mut self) -> io::Result<usize> {
-        let mut length = self.source.read(&mut self.raw)?;
-        if self.encoding.is_none() {
-            // A pipe may return single bytes.
-            while (1..4).contains(&length) {
-                match self.source.read(&mut self.raw[length..])? {
-                    0 => break,
-                    more => length += more,
-                }
-            }
-            let encoding = encoding_of(&self.raw[..length]).unwrap_or(UTF_8);
-            self.encoding = Some(encoding);
-            self.decoder = encoding.new_decoder_with_bom_removal();
-        }
-        Ok(length)
     }
 
     fn decode(&mut self) -> io::Result<()> {
-        let last = self.left.is_empty();
-        self.text.resize(TEXT_CHUNK, 0);
-        let raw = &self.raw[self.left.clone()];
+        let raw = self.source.fill_buf()?;
+        self.is_at_end = raw.is_empty();
+        self.text.resize(CHUNK, 0);
         let (result, read, written) =
-            self.decoder.decode_to_utf8_without_replacement(raw, &mut self.text, last);
+            self.decoder.decode_to_utf8_without_replacement(raw, &mut self.text, self.is_at_end);
+        self.source.consume(read);
         self.text.truncate(written);
-        self.left.start += read;
-        if let Some(at) = self.text.iter().position(|byte| *byte == 0) {
-            return Err(TextError::Binary { line: self.line + lines(&self.text[..at]) }.into());
+        self.at = 0;
+
+        // A NUL is valid in every encoding, but only binary files have one.
+        let text = self.text.split(|byte| *byte == 0).next().unwrap_or_default();
+        self.line += text.iter().filter(|byte| **byte == b'\n').count() as u64;
+        if text.len() < written || matches!(result, DecoderResult::Malformed(..)) {
+            let error = TextError { encoding: self.decoder.encoding().name(), line: self.line };
+            return Err(io::Error::new(io::ErrorKind::InvalidData, error));
         }
-        if let DecoderResult::Malformed(..) = result {
-            let encoding = self.encoding.unwrap_or(UTF_8).name();
-            let line = self.line + lines(&self.text);
-            return Err(TextError::Malformed { encoding, line }.into());
-        }
-        self.line += lines(&self.text);
-        self.ended = last;
         Ok(())
     }
-}
-
-fn lines(text: &[u8]) -> u64 {
-    text.iter().filter(|byte| **byte == b'\n').count() as u64
 }
 
 impl<R: Read> Read for Utf8Reader<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        if self.at == self.text.len() {
-            self.fill()?;
+        while self.at == self.text.len() && !self.is_at_end {
+            self.decode()?;
         }
-        let length = into.len().min(self.text.len() - self.at);
-        into[..length].copy_from_slice(&self.text[self.at..self.at + length]);
+        let length = (&self.text[self.at..]).read(into)?;
         self.at += length;
         Ok(length)
     }
@@ -260,88 +118,52 @@ impl<R: Read> Read for Utf8Reader<R> {
 mod tests {
     use std::io::Cursor;
 
+    use encoding_rs::{GBK, SHIFT_JIS, WINDOWS_1251, WINDOWS_1252};
+
     use super::*;
 
-    fn utf16(text: &str, mark: bool, little: bool) -> Vec<u8> {
-        let marked = if mark { format!("\u{feff}{text}") } else { text.into() };
-        let bytes = |unit: u16| if little { unit.to_le_bytes() } else { unit.to_be_bytes() };
-        marked.encode_utf16().flat_map(bytes).collect()
-    }
-
-    fn read(bytes: &[u8]) -> Result<(String, Detection), String> {
+    fn read(bytes: &[u8], named: Option<&str>) -> Result<String, String> {
         let mut source = Cursor::new(bytes);
-        let found = look_through(&mut source, None).map_err(|error| error.to_string())?;
-        let mut text = String::new();
-        let mut decoded = Utf8Reader::new(source, found.encoding);
-        decoded.read_to_string(&mut text).map_err(|error| error.to_string())?;
-        Ok((text, found))
+        let (found, _) = detect(&mut source, named.and_then(encoding)).unwrap();
+        io::read_to_string(Utf8Reader::new(source, found)).map_err(|error| error.to_string())
     }
 
     #[test]
-    fn encoding_is_detected_for_utf8_utf16_and_windows_1252() {
+    fn encoding_is_that_of_the_mark_or_the_guess_of_the_detector() {
         let text = "day,name\n2026-03-02,Müller\n".repeat(2000);
-        let mut marked = b"\xef\xbb\xbf".to_vec();
-        marked.extend(text.as_bytes());
-        assert_eq!(
-            read(text.as_bytes()).unwrap(),
-            (text.clone(), Detection { encoding: UTF_8, guessed: None })
-        );
-        assert_eq!(read(&marked).unwrap().0, text);
-        for (mark, little) in [(true, true), (true, false), (false, true), (false, false)] {
-            assert_eq!(
-                read(&utf16(&text, mark, little)).unwrap().0,
-                text,
-                "mark {mark}, little {little}"
-            );
-        }
-        let latin = WINDOWS_1252.encode(&text).0;
-        assert_eq!(
-            read(&latin).unwrap(),
-            (text, Detection { encoding: WINDOWS_1252, guessed: Some(2) })
-        );
-    }
-
-    #[test]
-    fn encoding_errors_name_the_line_and_a_likely_encoding() {
-        let russian = encoding_rs::WINDOWS_1251.encode("имя\nМосковская биржа\n").0.into_owned();
-        let said = read(&russian).unwrap_err();
-        assert!(
-            said.starts_with("line 1 is not UTF-8 text") && said.contains("(perhaps windows-1251)"),
-            "{said}"
-        );
-        assert_eq!(read(b"a,b\n1,\0\n").unwrap_err(), TextError::Binary { line: 2 }.to_string());
-        assert_eq!(read("Müller\nM\u{fc}ller\n".as_bytes()).unwrap().0.lines().count(), 2);
-        let mixed = [b"name\n".as_slice(), "Müller\n".as_bytes(), b"M\xfcller\n"].concat();
-        assert_eq!(read(&mixed).unwrap_err(), TextError::Mixed { line: 3 }.to_string());
-        let mut source = Cursor::new(b"a\nb\n\xfc\n");
-        let named = look_through(&mut source, encoding("utf8")).unwrap();
-        let refused = io::read_to_string(Utf8Reader::new(source, named.encoding)).unwrap_err();
-        assert!(refused.to_string().starts_with("line 3 is not UTF-8 text"), "{refused}");
-    }
-
-    #[test]
-    fn encoding_of_a_stream_is_detected_from_its_first_bytes() {
-        struct Slow<'a>(&'a [u8]);
-        impl Read for Slow<'_> {
-            fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-                let length = self.0.len().min(1);
-                into[..length].copy_from_slice(&self.0[..length]);
-                self.0 = &self.0[length..];
-                Ok(length)
-            }
-        }
+        let marked = format!("\u{feff}{text}");
         for bytes in [
-            b"{}".to_vec(),
-            b"\xef\xbb\xbf{}".to_vec(),
-            utf16("{}", true, false),
-            utf16("{}", false, true),
+            text.clone().into_bytes(),
+            marked.clone().into_bytes(),
+            marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
         ] {
-            assert_eq!(
-                io::read_to_string(Utf8Reader::by_its_beginning(Slow(&bytes))).unwrap(),
-                "{}",
-                "{bytes:?}"
-            );
+            assert_eq!(read(&bytes, None).as_ref(), Ok(&text));
         }
-        assert_eq!(io::read_to_string(Utf8Reader::by_its_beginning(Slow(b""))).unwrap(), "");
+
+        for (encoding, text) in [
+            (WINDOWS_1252, text.as_str()),
+            (WINDOWS_1251, "имя\nМосковская биржа\n"),
+            (GBK, "交易时间,交易对方,商品说明\n2026-03-02,中国工商银行,转账收款\n"),
+            (SHIFT_JIS, "日付,お取引内容\n2026-03-02,振込のお知らせ\n"),
+        ] {
+            assert_eq!(read(&encoding.encode(text).0, None).as_deref(), Ok(text));
+        }
+    }
+
+    #[test]
+    fn invalid_text_is_refused_with_its_line() {
+        let said = read(b"a\nb\n\xfc\n", Some("utf8")).unwrap_err();
+        assert!(said.starts_with("line 3 is not UTF-8 text"), "{said}");
+
+        let unmarked: Vec<_> = "a,b\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert!(read(&unmarked, None).unwrap_err().ends_with("use --encoding NAME"));
+        assert_eq!(read(&unmarked, Some("utf-16le")).as_deref(), Ok("a,b\n"));
+    }
+
+    #[test]
+    fn mark_may_arrive_byte_by_byte() {
+        let source = (&b"\xff"[..]).chain(&b"\xfe"[..]).chain(&b"{\0}\0"[..]);
+        assert_eq!(io::read_to_string(Utf8Reader::new(source, UTF_8)).unwrap(), "{}");
     }
 }

@@ -12,8 +12,8 @@ use minidlt_client::{
     },
 };
 use minidlt_import::{
-    Audience, DateOrder, Decimal, Fields, Format, Kind, Layout, Offset, Options, RecordError,
-    Records, text,
+    Accept, Audience, DateOrder, Decimal, Fields, Format, Kind, Layout, Offset, Options,
+    RecordError, Records, Skip, text,
 };
 use minidlt_protocol::{limits::MAX_TRANSACTION_BYTES, record_type::RecordType};
 use serde_json::Value;
@@ -25,10 +25,10 @@ use crate::say;
 #[command(next_help_heading = "Input format")]
 pub struct InputFlags {
     /// Input format: json (an object, an array or a sequence of objects), jsonl, csv (also with
-    /// semicolons, tabs or pipes), xlsx or ods [default: from the file extension]
+    /// semicolons, tabs or pipes), xlsx, xls or ods [default: from the file extension]
     #[arg(long)]
     pub format: Option<Format>,
-    /// Text encoding, such as windows-1252 [default: UTF-8 or UTF-16, or detected]
+    /// Text encoding, such as windows-1252, instead of the detected one
     #[arg(long, value_name = "NAME", value_parser = encoding)]
     encoding: Option<Encoding>,
     /// CSV delimiter: a single character, or tab [default: detected]
@@ -41,6 +41,13 @@ pub struct InputFlags {
     /// first record)
     #[arg(long, value_name = "FIRST-LAST", value_parser = rows)]
     rows: Option<Rows>,
+    /// Leave out these lines, or the hidden rows and columns, as in 4,9 or hidden
+    #[arg(long, value_name = "LINE,…", value_delimiter = ',')]
+    skip: Vec<Skip>,
+    /// Load what is otherwise refused as doubtful: totals, hidden, formulas, dates, formats, percent
+    /// or statements. The refusal names the one that applies
+    #[arg(long, value_name = "DOUBT,…", value_delimiter = ',')]
+    accept: Vec<Accept>,
     /// Column names for a table without a heading; escape a comma in a name as \,
     #[arg(long, value_name = "NAME,…", value_parser = trimmed)]
     names: Vec<Names>,
@@ -61,8 +68,8 @@ pub struct InputFlags {
     /// 2068 [default: detected]
     #[arg(long, value_name = "ORDER")]
     dates: Option<DateOrder>,
-    /// UTC offset, such as +01:00 or Z, for values without one in the type's date-time and time
-    /// fields
+    /// Time zone or UTC offset, such as Europe/Berlin, +01:00 or Z, for values without one in the
+    /// type's date-time and time fields
     #[arg(long, value_name = "OFFSET", allow_hyphen_values = true)]
     utc_offset: Option<Offset>,
 }
@@ -71,8 +78,13 @@ type Encoding = &'static text::Encoding;
 type Rows = (u64, Option<u64>);
 
 impl InputFlags {
-    pub fn is_given(&self) -> bool {
-        *self != Self::default()
+    /// Whether a flag is given that documents do not take.
+    pub fn is_for_sheets(&self) -> bool {
+        *self != Self { accept: self.accept.clone(), ..Self::default() }
+    }
+
+    pub fn accepts(&self, doubt: Accept) -> bool {
+        self.accept.contains(&doubt)
     }
 
     /// The options, with the schema of the record type.
@@ -96,6 +108,8 @@ impl InputFlags {
             separator: self.separator,
             decimal: self.decimal,
             rows: self.rows,
+            skipped: self.skip.iter().copied().collect(),
+            accepted: self.accept.clone(),
             names: self.names.concat(),
             sheet: self.sheet.clone(),
             kinds: of(&text, Kind::Text).into_iter().chain(of(&number, Kind::Number)).collect(),
@@ -145,7 +159,7 @@ pub fn checked(path: &Path) -> Result<Records, ClientError> {
 
 /// Reports each refused record, before the line that says how many there are.
 pub fn list_faults(error: RecordError) -> ClientError {
-    if let RecordError::Several { file, faults } = &error {
+    if let RecordError::Several { file, faults } | RecordError::Doubts { file, faults } = &error {
         faults
             .listed
             .iter()

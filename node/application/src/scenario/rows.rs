@@ -99,7 +99,7 @@ pub fn import(path: &Path, fields: &Fields) -> Result<Rows, Vec<RecordError>> {
         audience: Audience::Unchecked,
         ..Options::default()
     };
-    let layout = file.look(&options, &Notices::default()).map_err(|error| vec![error])?;
+    let layout = file.look(&options, &Notices::default()).map_err(RecordError::into_each)?;
     let mut records = Vec::new();
     let mut errors = Vec::new();
     for record in file.records(&layout).map_err(|error| vec![error])?.take(MAX_ROWS + 1) {

@@ -24,6 +24,7 @@ fn schema() -> Fields {
             "to": {"type": "object"}, "any": {}, "side": {"enum": ["buy", "sell"]},
         },
         "required": ["id"],
+        "additionalProperties": true,
     }))
 }
 

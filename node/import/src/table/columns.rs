@@ -5,6 +5,8 @@
 
 use std::collections::HashMap;
 
+use serde_json::Number;
+
 use super::{
     Cell,
     conversion::Kind,
@@ -46,6 +48,8 @@ struct Interpretation {
     sign: Option<Example>,
     /// The sum of its numbers and amounts, to recognise a total below them.
     sum: f64,
+    /// The part of `sum` from the rows up to the last subtotal.
+    earlier_sum: f64,
 }
 
 impl Interpretation {
@@ -79,8 +83,8 @@ pub struct Evidence {
     pub units: Variants,
     /// The first word of a format that the unit of its field does not confirm.
     pub unconfirmed: Option<Example>,
-    /// The first number, other than zero, that is shown as a percentage.
-    pub percentage: Option<Example>,
+    /// The first number, other than zero, that is shown as a percentage, after its line.
+    pub percentage: Option<(u64, Number)>,
     /// The first number or amount that has two readings: `1.250`, `$1,250`.
     pub ambiguous: Option<Example>,
     /// Whether it has a text such as `2,50`. The texts of a workbook count, too.
@@ -244,7 +248,15 @@ impl Evidence {
         }
     }
 
-    /// Whether the sum of the column is the number in `cell` multiplied by `times`.
+    /// Begins the rows that a further subtotal would add up.
+    pub fn begin_group(&mut self) {
+        for reading in [&mut self.point, &mut self.comma] {
+            reading.earlier_sum = reading.sum;
+        }
+    }
+
+    /// Whether the sum of the column, or of its last group, is the number in `cell` multiplied by
+    /// `times`.
     pub fn has_sum(&self, cell: &Cell, times: f64) -> bool {
         [Decimal::Point, Decimal::Comma].into_iter().any(|decimal| {
             let value = if let Cell::Number(number) = cell {
@@ -252,8 +264,11 @@ impl Evidence {
             } else {
                 amount_in(&cell.text(), decimal)
             };
+            let Interpretation { sum, earlier_sum, .. } = *self.reading(decimal);
             let is_near = |value: f64| {
-                (times * value - self.reading(decimal).sum).abs() <= SUM_TOLERANCE * value.abs()
+                [sum, sum - earlier_sum]
+                    .into_iter()
+                    .any(|sum| (times * value - sum).abs() <= SUM_TOLERANCE * value.abs())
             };
             // If the column uses the other decimal sign, this sign yields no numbers, or wrong
             // ones.

@@ -124,6 +124,10 @@ impl Column {
         let text = cell.text();
         let is_text =
             self.kind == Kind::Text && field.is_none_or(|field| field.shape.moment.is_none());
+        // Only an export can mean an empty text where the type requires one.
+        if cell.is_blank() && !self.is_exported && field.is_some_and(|field| field.is_required) {
+            return Ok(None);
+        }
         if text.is_empty() || (cell.is_blank() && !is_text) {
             return Ok(
                 (is_text && self.has_empty_texts() && !self.has_empty_nulls()).then(|| text.into())

@@ -78,7 +78,7 @@ pub fn without_unit<'a>(text: &'a str, unit: &str) -> Option<&'a str> {
     let text = text.trim();
     let shown = if unit.starts_with('/') { codes(text).next()? } else { unit };
     // A unit such as `1000` could be a part of the number.
-    if !shown.starts_with(char::is_alphabetic) {
+    if !shown.starts_with(char::is_alphabetic) && shown != "%" {
         return None;
     }
     // The point in `Rs.500` is no decimal point.

@@ -3,6 +3,11 @@
 
 use std::str::FromStr;
 
+use jiff::{
+    civil::DateTime,
+    tz::{AmbiguousOffset, TimeZone},
+};
+
 use crate::schema::Moment;
 
 const MONTHS: [&str; 12] = [
@@ -46,29 +51,68 @@ impl FromStr for DateOrder {
     }
 }
 
-/// The difference of a local time from UTC: `Z` or `+01:00`.
+/// How local times differ from UTC.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Offset(String);
+pub enum Offset {
+    /// `Z` or `+01:00`.
+    Fixed(String),
+    /// A zone of the IANA database that the program holds, so that all machines agree.
+    Zone(TimeZone),
+}
 
 impl FromStr for Offset {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let numeric = || {
-            let rest = text.strip_prefix(['+', '-'])?;
-            let compact = || rest.split_at_checked(2).filter(|_| rest.len() == 4);
-            let (hours, minutes) = rest.split_once(':').or_else(compact).unwrap_or((rest, "00"));
-            let hours = number(hours, 1, 2)?;
-            let minutes = number(minutes, 2, 2)?;
-            (hours < 24 && minutes < 60).then(|| format!("{}{hours:02}:{minutes:02}", &text[..1]))
+        let zone = || TimeZone::get(text).ok().filter(|zone| !zone.is_unknown());
+        fixed_offset(text).map(Self::Fixed).or_else(|| zone().map(Self::Zone)).ok_or_else(|| {
+            format!(
+                "{text:?} is neither a UTC offset nor a time zone; use one such as +01:00, Z or \
+                 Europe/Berlin"
+            )
+        })
+    }
+}
+
+impl Offset {
+    /// The offset on a day such as `2026-03-02`, at a time such as `09:30:00`. The error completes
+    /// the sentence "the cell is not …".
+    fn at(&self, day: &str, time: &str) -> Result<String, &'static str> {
+        let zone = match self {
+            Self::Fixed(offset) => return Ok(offset.clone()),
+            Self::Zone(zone) => zone,
         };
 
-        let is_utc = ["Z", "UTC", "GMT"].iter().any(|name| text.eq_ignore_ascii_case(name));
-        let offset = if is_utc { Some("Z".into()) } else { numeric() };
-        offset
-            .map(Self)
-            .ok_or_else(|| format!("{text:?} is not a UTC offset; use one such as +01:00, or Z"))
+        let local: DateTime = format!("{day}T{time}")
+            .parse()
+            .map_err(|_| "a time on a day, as a zone needs it; use --utc-offset such as +01:00")?;
+        let AmbiguousOffset::Unambiguous { offset } = zone.to_ambiguous_timestamp(local).offset()
+        else {
+            return Err("a time that occurs once in its zone, as the clocks change then; add its \
+                        offset to the cell");
+        };
+        if offset.seconds() % 60 != 0 {
+            return Err("a time with an offset of whole minutes; add one to the cell");
+        }
+
+        let sign = if offset.seconds() < 0 { '-' } else { '+' };
+        let minutes = offset.seconds().unsigned_abs() / 60;
+        Ok(format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60))
     }
+}
+
+/// Converts an offset to the form `Z` or `+01:00`.
+fn fixed_offset(text: &str) -> Option<String> {
+    if ["Z", "UTC", "GMT"].iter().any(|name| text.eq_ignore_ascii_case(name)) {
+        return Some("Z".into());
+    }
+
+    let rest = text.strip_prefix(['+', '-'])?;
+    let compact = || rest.split_at_checked(2).filter(|_| rest.len() == 4);
+    let (hours, minutes) = rest.split_once(':').or_else(compact).unwrap_or((rest, "00"));
+    let hours = number(hours, 1, 2)?;
+    let minutes = number(minutes, 2, 2)?;
+    (hours < 24 && minutes < 60).then(|| format!("{}{hours:02}:{minutes:02}", &text[..1]))
 }
 
 /// A day of the calendar.
@@ -220,7 +264,7 @@ fn clock(text: &str) -> Option<(String, Option<Offset>)> {
     let is_fraction = !fraction.is_empty() && fraction.bytes().all(|byte| byte.is_ascii_digit());
     let is_time =
         hours < 24 && number(minutes, 2, 2)? < 60 && number(whole, 2, 2)? <= 60 && is_fraction;
-    let offset = if rest.is_empty() { None } else { Some(rest.parse().ok()?) };
+    let offset = if rest.is_empty() { None } else { Some(Offset::Fixed(fixed_offset(rest)?)) };
     is_time.then(|| (format!("{hours:02}:{minutes}:{seconds}"), offset))
 }
 
@@ -253,17 +297,15 @@ impl Calendar {
         };
 
         let offset = || match offset.as_ref().or(self.offset.as_ref()) {
-            Some(Offset(offset)) => Ok(offset),
-            None => {
-                Err("a time with its zone; set the zone with --utc-offset, such as +01:00, or \
-                         Z for UTC")
-            }
+            Some(offset) => offset.at(&day, &time),
+            None => Err("a time with its zone; set the zone with --utc-offset, such as \
+                         Europe/Berlin, +01:00, or Z for UTC"),
         };
         let read = match moment {
             Moment::Date if time.contains(|digit| matches!(digit, '1'..='9')) => {
                 return Err("a date alone, and its time would be lost; remove the time");
             }
-            Moment::Date => day,
+            Moment::Date => day.clone(),
             Moment::DateTime => format!("{day}T{time}{}", offset()?),
             Moment::Time => format!("{time}{}", offset()?),
         };

@@ -5,14 +5,49 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Cell, TableRow,
+    Cell, Options, TableRow,
     columns::Evidence,
+    matching::field_of,
     number::{self, Digits},
 };
-use crate::{Note, names::typed};
+use crate::{doubt::Subject, names::typed};
 
-/// Refuses a heading that is a record, with the reason, or notes that it may be one.
-pub fn check_heading(heading: &TableRow, evidence: &[Evidence]) -> Result<Option<Note>, String> {
+/// Returns the position of the first row that names the required fields of the type. A sheet of
+/// changes lacks some of them, so failing that, it is the first row that names two fields.
+pub fn find_by_type(rows: &[TableRow], options: &Options) -> Option<usize> {
+    let fields = options.schema.as_ref()?;
+    let mut required = fields.within(&[]);
+    required.retain(|field| field.is_required);
+
+    let mut partial = None;
+    for (at, row) in rows.iter().enumerate() {
+        let headings = row.cells.iter().filter(|cell| !cell.is_blank()).map(Cell::text);
+        let named: BTreeSet<_> =
+            headings.filter_map(|heading| field_of(heading.trim(), &options.map, fields)).collect();
+        if named.len() < 2 {
+            continue;
+        }
+
+        let is_complete = required.iter().all(|field| named.contains(&field.name));
+        if named.len() == row.filled() || (is_complete && !required.is_empty()) {
+            return Some(at);
+        }
+        partial.get_or_insert(at);
+    }
+    partial
+}
+
+/// Whether a row above the heading is filled like a record, as after sorting a sheet together with
+/// its heading.
+pub fn may_be_record(title: &TableRow, heading: &TableRow) -> bool {
+    let filled = title.filled();
+    let is_filled =
+        filled >= heading.filled().max(2) || (filled > 2 && 2 * filled > heading.filled());
+    is_filled && title.cells.len() == heading.cells.len()
+}
+
+/// Refuses a heading that is a record, with the reason, or returns that it may be one.
+pub fn check_heading(heading: &TableRow, evidence: &[Evidence]) -> Result<Option<Subject>, String> {
     let columns = || heading.cells.iter().zip(evidence);
     let is_plain_value = |cell: &Cell| cell.is_day() || is_number(cell);
     let stranger = columns()
@@ -40,16 +75,16 @@ pub fn check_heading(heading: &TableRow, evidence: &[Evidence]) -> Result<Option
             || below.has_only_its_pattern()
     };
     let doubtful = columns().find(|(cell, below)| is_doubtful(cell, below));
-    Ok(doubtful.map(|(cell, _)| Note::Heading { line: heading.line, cell: cell.text() }))
+    Ok(doubtful.map(|(cell, _)| Subject::Heading { cell: cell.text() }))
 }
 
-/// Where the user has named the columns: refuses a first record that is a heading, or notes that it
+/// Where the user has named the columns: refuses a first record that is a heading, or returns that it
 /// may be one.
 pub fn check_first_record(
     first: &TableRow,
     names: &[String],
     evidence: &[Evidence],
-) -> Result<Option<Note>, String> {
+) -> Result<Option<Subject>, String> {
     let mut columns =
         first.cells.iter().zip(names).zip(evidence).filter(|((cell, _), _)| !cell.is_blank());
     let name = columns.find(|((cell, name), column)| {
@@ -64,7 +99,7 @@ pub fn check_first_record(
              without this line, --rows {line}- with it",
             cell.text()
         )),
-        None => Ok((!first.cells.iter().any(is_value)).then_some(Note::FirstRecord { line })),
+        None => Ok((!first.cells.iter().any(is_value)).then_some(Subject::FirstRecord)),
     }
 }
 

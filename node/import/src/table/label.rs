@@ -1,8 +1,9 @@
 //! What the format of a workbook's cell shows beside its number. The number does not keep it.
 
 use super::{
-    TableRow,
+    Cell, TableRow,
     currency::{self, SIGNS, codes, confirms, is_known},
+    number::hundredfold,
 };
 
 /// What accounting programs show in place of a sign.
@@ -26,6 +27,18 @@ impl Label {
         match self {
             Self::Currency(word) | Self::Unit(word) | Self::Side(word) => Some(word),
             Self::Percent => None,
+        }
+    }
+}
+
+/// Gives the percentages in the wanted columns the numbers that they show.
+pub fn scale_percentages(row: &mut TableRow, is_wanted: impl Fn(usize) -> bool) {
+    for (at, label) in &row.labels {
+        if *label == Label::Percent
+            && is_wanted(*at)
+            && let Some(Cell::Number(number)) = row.cells.get_mut(*at)
+        {
+            *number = hundredfold(number);
         }
     }
 }

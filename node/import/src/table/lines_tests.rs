@@ -60,7 +60,9 @@ fn totals_and_rows_without_their_key_join_no_record() {
         assert_eq!(records[0]["lines"], json!([{"item": "x", "kg": 4}]));
     }
     assert!(
-        read("no,item,kg\nA,x,1\n,y,2\n,,3\n").unwrap_err().contains("line 4: looks like a total")
+        read("no,item,kg\nA,x,1\n,y,2\n,,3\n")
+            .unwrap_err()
+            .contains("line 4: \"3\" looks like a total")
     );
     assert!(read("no,currency,item,kg\nA,EUR,x,1\nB,EUR,y,1\nB,,z,2\n").is_ok());
 }
@@ -97,10 +99,15 @@ fn no_record_is_read_in_part() {
 
 #[test]
 fn tables_that_fit_without_lines_have_none() {
-    assert_eq!(read("no,lines,item\nA,[],x\n"), Ok(json!([{"no": "A", "lines": [], "item": "x"}])));
-    let (records, notes) = read_with_notes("no,kg\nA,1\n", &options(&schema())).unwrap();
-    assert_eq!(records, [json!({"no": "A", "kg": 1})]);
-    assert!(notes.concat().contains("kg=lines.kg"), "{notes:?}");
+    let mut open = schema();
+    open["additionalProperties"] = true.into();
+    for (text, record) in [
+        ("no,lines,item\nA,[],x\n", json!({"no": "A", "lines": [], "item": "x"})),
+        ("no,kg\nA,1\n", json!({"no": "A", "kg": 1})),
+    ] {
+        assert_eq!(read_with_notes(text, &options(&open)).unwrap().0, [record]);
+    }
+    assert!(read("no,kg\nA,1\n").unwrap_err().contains("kg=lines.kg"));
     assert_eq!(read("no,kg\nA,1\nA,2\n").unwrap()[0]["lines"], json!([{"kg": 1}, {"kg": 2}]));
 }
 

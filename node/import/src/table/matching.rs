@@ -136,30 +136,44 @@ impl Matching {
             Note::WholeExport
         };
         let export = has_place(headings).then_some(export);
-        let Some(fields) = fields else { return export.into_iter().collect::<Vec<_>>() };
+        if fields.is_none() {
+            return export.into_iter().collect();
+        }
 
-        let is_mapped =
-            |heading: &str| map.iter().any(|(mapped, _)| folded(mapped) == folded(heading));
         let columns =
-            || headings.iter().zip(&self.targets).filter(|(_, target)| !target.path.is_empty());
-        let matched: Vec<_> = columns()
+            headings.iter().zip(&self.targets).filter(|(_, target)| !target.path.is_empty());
+        let matched: Vec<_> = columns
             .map(|(heading, target)| (heading.clone(), target.name()))
-            .filter(|(heading, field)| heading != field && !is_mapped(heading))
+            .filter(|(heading, field)| heading != field && !is_mapped(heading, map))
             .collect();
-        let unknown: Vec<_> = columns()
-            .filter(|(heading, target)| target.field.is_none() && !is_mapped(heading))
-            .map(|(heading, _)| heading.clone())
-            .collect();
-        let is_unknown = !unknown.is_empty() && !fields.names().is_empty();
 
         let notes = [
             export,
             self.grouping.as_ref().map(|grouping| Note::Lines { list: grouping.list.name.clone() }),
             (!matched.is_empty()).then_some(Note::Matched { columns: matched }),
-            is_unknown.then_some(Note::Unknown { columns: unknown }),
         ];
         notes.into_iter().flatten().collect()
     }
+
+    /// Returns the headings that would add fields which neither the type nor the user names.
+    pub fn unknown(
+        &self,
+        headings: &[String],
+        map: &[(String, String)],
+        fields: &Fields,
+    ) -> Vec<String> {
+        let is_unknown = |(heading, target): &(&String, &Target)| {
+            let is_named = is_mapped(heading, map) || fields.expects(heading);
+            // A row with holders is refused as the export of a private record.
+            target.field.is_none() && !target.path.is_empty() && !is_named && *heading != "_holders"
+        };
+        let columns = headings.iter().zip(&self.targets);
+        columns.filter(is_unknown).map(|(heading, _)| heading.clone()).collect()
+    }
+}
+
+fn is_mapped(heading: &str, map: &[(String, String)]) -> bool {
+    map.iter().any(|(mapped, _)| folded(mapped) == folded(heading))
 }
 
 /// Whether these are the headings of an export of one type from the chain.
@@ -251,7 +265,7 @@ fn grouping(
 ) -> Result<Option<Grouping>, String> {
     let column = |name: &str| targets.iter().position(|target| target.name() == name);
     let key: Option<Vec<usize>> = fields.key.iter().map(|name| column(name)).collect();
-    let Some(key) = key.filter(|key| !key.is_empty()) else { return Ok(None) };
+    let Some(key) = key.filter(|key| !key.is_empty() && !fields.is_flat) else { return Ok(None) };
     let scope = if has_place(headings) {
         vec![0, 1, 2]
     } else {
@@ -352,6 +366,14 @@ fn nested(name: &str, fields: &Members) -> Result<Option<Target>, [String; 2]> {
         target.field = Some(field.clone());
     }
     Ok(Some(target))
+}
+
+/// Returns the field that a column with this heading would be for, such as `address.city`.
+pub fn field_of(heading: &str, map: &[(String, String)], fields: &Fields) -> Option<String> {
+    if let Some((_, field)) = map.iter().find(|(mapped, _)| folded(mapped) == folded(heading)) {
+        return Some(field.clone());
+    }
+    Some(find(heading, &fields.within(&[]), fields).ok()??.name())
 }
 
 /// Refuses a column that only a title leads to a holder's field. A majority can move titles, and

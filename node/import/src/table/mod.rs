@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A table is read twice, because a column has one type, which even its last cell may decide. Only
-//! workbooks are held in memory.
+//! the cells of a workbook's sheet are held in memory.
 
 mod assignment;
 mod columns;
@@ -29,7 +29,7 @@ mod total;
 mod workbook;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io::{Read, Seek},
     iter,
     ops::Range,
@@ -56,7 +56,10 @@ pub use self::{
     row_writer::RowWriter,
     workbook::{Book, FLOAT_FORMAT},
 };
-use crate::{Audience, Note, PartialRecord, RecordError, SiftedRecords, schema::Fields, text};
+use crate::{
+    Accept, Audience, Findings, PartialRecord, RecordError, SiftedRecords, Skip, doubt::Subject,
+    schema::Fields, text,
+};
 
 /// What the user says about a table. The rest is found out.
 #[derive(Debug, Clone, Default)]
@@ -67,6 +70,9 @@ pub struct Options {
     /// The line of the first row and, if given, of the last. The first is the heading, unless there
     /// are `names`.
     pub rows: Option<(u64, Option<u64>)>,
+    pub skipped: BTreeSet<Skip>,
+    /// The doubts that do not refuse the file.
+    pub accepted: Vec<Accept>,
     /// The names of the columns, in place of a heading.
     pub names: Vec<String>,
     pub sheet: Option<String>,
@@ -75,7 +81,7 @@ pub struct Options {
     /// Headings, each with its field. A column whose field is empty is left out.
     pub map: Vec<(String, String)>,
     pub dates: Option<DateOrder>,
-    /// The UTC offset for times that have none.
+    /// The UTC offset or the zone of times that have none.
     pub offset: Option<Offset>,
     /// The fields of the record type. Their columns may be missing.
     pub schema: Option<Fields>,
@@ -169,12 +175,16 @@ impl TableRow {
 /// The result of the survey of a table.
 #[derive(Debug, Default)]
 pub struct Layout {
+    /// The line of the heading or, without one, of the first record.
+    top: u64,
     /// The lines with records. Rows that are added below them later are ignored, because they were
     /// not checked.
     lines: Range<u64>,
     columns: Vec<Column>,
     grouping: Option<Grouping>,
     index: RowIndex,
+    /// Whether a field with a unit gets 19 from a cell that shows 19%.
+    reads_percent: bool,
 }
 
 /// How to read a table.
@@ -186,7 +196,7 @@ pub struct Plan {
 
 #[derive(Clone)]
 enum Source {
-    Text(Dialect),
+    Text(Dialect, BTreeSet<Skip>),
     Sheet(Arc<Sheet>),
 }
 
@@ -196,16 +206,20 @@ pub fn look(
     file: &str,
     options: &Options,
     separator: Option<u8>,
-) -> Result<(super::Plan, Vec<Note>), RecordError> {
-    let found = text::look_through(source, options.encoding)
-        .map_err(|reason| RecordError::io(file, reason))?;
-    let dialect = Dialect::find(source, found.encoding, separator, file)?;
-    let rows = Rows::new(&mut *source, dialect, file.into());
-    let (layout, notes) = survey(rows, file, options, Some(dialect.separator))?;
-    source.rewind().map_err(|reason| RecordError::io(file, reason))?;
-    let layout = layout.indexed(Rows::new(source, dialect, file.into()), file, options)?;
-    let plan = Plan { rows: Source::Text(dialect), layout: Arc::new(layout) };
-    Ok((super::Plan::Table(plan), found.note().into_iter().chain(notes).collect()))
+) -> Result<(super::Plan, Findings), RecordError> {
+    let unreadable = |reason| RecordError::io(file, reason);
+    let (encoding, guess) = text::detect(source, options.encoding).map_err(unreadable)?;
+    let dialect = Dialect::find(source, encoding, separator, file)?;
+
+    let rows = Rows::new(&mut *source, dialect, file.into()).without(&options.skipped);
+    let (layout, mut findings) = survey(rows, file, options, Some(dialect.separator))?;
+    findings.notes.splice(0..0, guess);
+
+    source.rewind().map_err(unreadable)?;
+    let rows = Rows::new(source, dialect, file.into()).without(&options.skipped);
+    let layout = Arc::new(layout.indexed(rows, file, options)?);
+    let rows = Source::Text(dialect, options.skipped.clone());
+    Ok((super::Plan::Table(Plan { rows, layout }), findings))
 }
 
 /// Surveys a sheet of a workbook.
@@ -214,14 +228,15 @@ pub fn look_at_sheet(
     book: Book,
     file: &str,
     options: &Options,
-) -> Result<(super::Plan, Vec<Note>), RecordError> {
-    let sheet = Arc::new(workbook::open(source, book, options.sheet.as_deref(), file)?);
+) -> Result<(super::Plan, Findings), RecordError> {
+    let sheet = Arc::new(workbook::open(source, book, file, options)?);
     let after = |last: Option<u64>| last.map_or(u64::MAX, |last| last.saturating_add(1));
     let lines = options.rows.map_or(0..u64::MAX, |(first, last)| first..after(last));
-    let (layout, mut notes) = survey(Sheet::rows(&sheet, lines), file, options, None)?;
-    let layout = layout.indexed(Sheet::rows(&sheet, 0..u64::MAX), file, options)?;
-    notes.extend(sheet.notes(&layout));
-    Ok((super::Plan::Table(Plan { rows: Source::Sheet(sheet), layout: Arc::new(layout) }), notes))
+
+    let (layout, mut findings) = survey(Sheet::rows(&sheet, lines), file, options, None)?;
+    let layout = Arc::new(layout.indexed(Sheet::rows(&sheet, 0..u64::MAX), file, options)?);
+    findings.doubts.extend(sheet.doubts(&layout));
+    Ok((super::Plan::Table(Plan { rows: Source::Sheet(sheet), layout }), findings))
 }
 
 impl Plan {
@@ -237,13 +252,14 @@ impl Plan {
         .collect()
     }
 
-    /// A note, if nothing but some headings suggests lines. Such a table is read without them.
-    pub fn doubt(&self) -> Option<Note> {
+    /// Returns a column of the lines, if nothing but some headings suggests that there are any. Such
+    /// a table is read without them.
+    pub fn possible_lines(&self) -> Option<Subject> {
         let Layout { columns, grouping, index, .. } = &*self.layout;
         let column = columns.iter().find(|column| column.target.is_line)?;
-        let note =
-            Note::PossibleLines { column: column.heading.clone(), field: column.target.name() };
-        (grouping.as_ref()?.may_be_flat && !index.has_repeated_key()).then_some(note)
+        let lines =
+            Subject::PossibleLines { column: column.heading.clone(), field: column.target.name() };
+        (grouping.as_ref()?.may_be_flat && !index.has_repeated_key()).then_some(lines)
     }
 
     /// The line of the item that a JSON pointer leads into, for the record that begins at the line
@@ -256,7 +272,9 @@ impl Plan {
 
     pub fn sifted(&self, source: impl Read + Send + 'static, file: &str) -> SiftedRecords {
         match &self.rows {
-            Source::Text(dialect) => self.of_rows(Rows::new(source, *dialect, file.into()), file),
+            Source::Text(dialect, skipped) => {
+                self.of_rows(Rows::new(source, *dialect, file.into()).without(skipped), file)
+            }
             Source::Sheet(sheet) => {
                 self.of_rows(Sheet::rows(sheet, self.layout.lines.clone()), file)
             }
@@ -309,7 +327,7 @@ impl Layout {
         let unclear = |what: String| RecordError::Unclear { file: file.into(), what };
         let list = self.grouping.as_ref().map(|grouping| &grouping.list);
         for row in rows {
-            let row = row?;
+            let mut row = row?;
             if row.is_blank() || !self.lines.contains(&row.line) {
                 continue;
             }
@@ -319,6 +337,11 @@ impl Layout {
                     row.line,
                     "it has lost cells since the file was first read",
                 ));
+            }
+            if self.reads_percent {
+                label::scale_percentages(&mut row, |at| {
+                    self.columns.get(at).is_some_and(|column| column.unit().is_some())
+                });
             }
             let whole = if list.is_some() {
                 pending.add(row, &self.index).map_err(unclear)?

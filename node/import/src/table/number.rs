@@ -171,6 +171,12 @@ pub fn written_out(number: &Number) -> String {
         .map_or_else(|| number.to_string(), |float| float.to_string())
 }
 
+/// Moves the decimal point, because 0.07 × 100 is not 7 in binary arithmetic.
+pub fn hundredfold(number: &Number) -> Number {
+    let scaled: f64 = format!("{}e2", written_out(number)).parse().unwrap_or_default();
+    exact::whole(scaled).or_else(|| Number::from_f64(scaled)).unwrap_or_else(|| number.clone())
+}
+
 /// Whether a text is a number that only a text can store exactly.
 pub fn is_too_long(text: &str, decimal: Option<Decimal>) -> bool {
     decimal_text(text, decimal).is_some() && known(text, decimal).is_none()

@@ -4,8 +4,8 @@
 //! and text after a closing mark is added to the cell. Both are refused here, with the line.
 //!
 //! The text is normalised, too. All line ends become `\n`. An empty line becomes a row with an
-//! empty cell, so that line numbers are those of an editor. Spaces around a cell are removed,
-//! unless they are quoted.
+//! empty cell, so that line numbers are those of an editor. Spaces and tabs around a cell are
+//! removed, unless they are quoted.
 
 use std::io::{self, Read};
 
@@ -58,8 +58,8 @@ pub struct Quotes<R> {
     /// The line where the current quotation began. `length` is that of the row so far.
     began: u64,
     length: usize,
-    /// Spaces that are written only if more text of the cell follows.
-    blanks: usize,
+    /// Spaces and tabs that are written only if more text of the cell follows.
+    blanks: Vec<u8>,
     after_return: bool,
     text: Vec<u8>,
     at: usize,
@@ -74,7 +74,7 @@ impl<R: Read> Quotes<R> {
             line: 1,
             began: 1,
             length: 0,
-            blanks: 0,
+            blanks: Vec::new(),
             after_return: false,
             text: Vec::new(),
             at: 0,
@@ -129,25 +129,25 @@ impl<R: Read> Quotes<R> {
             (State::Quoted, _) => {}
             (State::Closing, b'"') => self.state = State::Quoted,
             (_, b'\n') => self.end_row(),
-            (_, byte) if byte == self.separator => (self.state, self.blanks) = (State::Cell, 0),
-            (State::Closing | State::Closed, b' ') => {
+            (_, byte) if byte == self.separator => self.state = State::Cell,
+            (State::Closing | State::Closed, b' ' | b'\t') => {
                 self.state = State::Closed;
                 return Ok(());
             }
             (State::Closing | State::Closed, _) => {
                 return Err(QuoteError::Broken { line: self.line });
             }
-            (_, b' ') => {
-                self.blanks += 1;
+            (_, b' ' | b'\t') => {
+                self.blanks.push(byte);
                 return Ok(());
             }
             (State::Row | State::Cell, b'"') => {
                 (self.state, self.began) = (State::Quoted, self.line)
             }
             (State::Row | State::Cell, _) => self.state = State::Plain,
-            (State::Plain, _) => self.text.resize(self.text.len() + self.blanks, b' '),
+            (State::Plain, _) => self.text.extend(&self.blanks),
         }
-        self.blanks = 0;
+        self.blanks.clear();
         self.text.push(byte);
         Ok(())
     }
@@ -193,6 +193,7 @@ mod tests {
             ("a\n\n\nb", "a\n\"\"\n\"\"\nb"),
             ("a, \"b, c\" ,5\" pipe \n  \n x", "a,\"b, c\",5\" pipe\n\"\"\nx"),
             ("\"said \"\"yes\"\"\",\"\"", "\"said \"\"yes\"\"\",\"\""),
+            ("\"-1,800.00\"\t,\t7\t,a\t b", "\"-1,800.00\",7,a\t b"),
             ("", ""),
         ] {
             assert_eq!(through(text).as_deref(), Ok(passed), "{text:?}");

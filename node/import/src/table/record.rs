@@ -5,7 +5,7 @@ use std::slice;
 use serde_json::{Map, Value};
 
 use super::{Cell, TableRow, conversion::Column, currency, label, lines::has_item};
-use crate::{Field, PartialRecord, Place, Record, RefusedCell, names::typed};
+use crate::{Field, PartialRecord, Place, Record, RefusedCell, names::typed, note::shortened};
 
 /// There is at least one row, and each has all its cells. `list` is the field for their lines.
 pub fn record(columns: &[Column], list: Option<&Field>, rows: &[TableRow]) -> PartialRecord {
@@ -48,6 +48,7 @@ fn object(
         path.splice(1..1, item.map(|(position, _)| position.to_string()));
         let column = path.join(".");
         let text = row.cells[at].text();
+        let reason = shortened(reason);
         refused.push(RefusedCell { column, text, line: row.line, is_conflict, reason });
     };
     let mut members = Value::Object(Map::new());

@@ -1,12 +1,15 @@
 //! Reads rows of text with separated cells: CSV (RFC 4180), and the variants that spreadsheets and
 //! databases write.
 
-use std::io::{Cursor, Read, Seek, SeekFrom};
+use std::{
+    collections::BTreeSet,
+    io::{Read, Seek, SeekFrom},
+};
 
 use encoding_rs::Encoding;
 
 use super::{Cell, TableRow, quotes::Quotes};
-use crate::{RecordError, text::Utf8Reader};
+use crate::{RecordError, Skip, limits::MAX_COLUMNS, text::Utf8Reader};
 
 /// The separators that are detected, the most common first.
 const SEPARATORS: [u8; 4] = *b",;\t|";
@@ -44,20 +47,21 @@ impl Dialect {
         Ok(Self { separator, ..dialect })
     }
 
-    /// The separator that gives all rows of the sample the same number of cells, and more than one.
-    /// If there is none, rows with titles at the top are ignored, as few as possible.
+    /// The separator that gives the most consecutive rows of the sample the same number of cells,
+    /// and more than one. The other rows may be titles or notes.
     fn likely(self, sample: &[u8], file: &str) -> Result<u8, RecordError> {
         let whole_rows = match sample.iter().rposition(|byte| *byte == b'\n') {
             Some(end) if sample.len() as u64 == SAMPLE_BYTES => &sample[..=end],
             _ => sample,
         };
-        let titles =
-            SEPARATORS.map(|separator| (separator, self.titles(whole_rows, separator, file)));
-        let fewest = titles.iter().filter_map(|(_, titles)| *titles).min();
-        let fits = |(separator, titles): (u8, Option<usize>)| {
-            (titles.is_some() && titles == fewest).then_some(separator)
+        let heights =
+            SEPARATORS.map(|separator| (separator, self.height(whole_rows, separator, file)));
+        let most = heights.iter().filter_map(|(_, height)| *height).max();
+        let fits = |(separator, height): (u8, Option<usize>)| {
+            (height.is_some() && height == most).then_some(separator)
         };
-        let fitting: Vec<u8> = titles.into_iter().filter_map(fits).collect();
+
+        let fitting: Vec<u8> = heights.into_iter().filter_map(fits).collect();
         match fitting[..] {
             [only] => Ok(only),
             // A column may contain lists separated by bars.
@@ -72,19 +76,26 @@ impl Dialect {
         }
     }
 
-    /// The number of rows with titles, if this separator gives all rows below them the same number
-    /// of cells.
-    fn titles(self, sample: &[u8], separator: u8, file: &str) -> Option<usize> {
-        let rows = Rows::new(
-            Cursor::new(sample.to_vec()),
-            Self { separator, ..self }.decoded(),
-            file.into(),
-        );
-        let widths =
-            rows.map_while(Result::ok).filter(|row| !row.is_blank()).map(|row| row.cells.len());
-        let mut widths = widths.enumerate().skip_while(|(_, width)| *width == 1);
-        let (titles, first) = widths.next()?;
-        widths.all(|(_, width)| width == first || width == first + 1).then_some(titles)
+    /// The number of rows of the table that this separator makes of the sample. A table reaches the
+    /// end, or has most of the rows. Its records may end with a separator.
+    fn height(self, sample: &[u8], separator: u8, file: &str) -> Option<usize> {
+        let rows = Rows::new(sample, Self { separator, ..self }.decoded(), file.into());
+        let widths: Vec<_> = rows
+            .map_while(Result::ok)
+            .filter(|row| !row.is_blank())
+            .map(|row| row.cells.len())
+            .collect();
+
+        let mut rest = &widths[..];
+        while let Some(&first) = rest.first() {
+            let fits = |width: &&usize| first > 1 && (first..=first + 1).contains(*width);
+            let height = rest.iter().take_while(fits).count();
+            if height == rest.len() || 2 * height > widths.len() {
+                return Some(height);
+            }
+            rest = &rest[height.max(1)..];
+        }
+        None
     }
 
     /// The dialect for a sample that is already decoded to UTF-8.
@@ -121,7 +132,7 @@ pub struct Rows<R> {
     file: String,
     reader: csv::Reader<Quotes<Utf8Reader<R>>>,
     row: csv::StringRecord,
-    skip_first: bool,
+    skipped: BTreeSet<Skip>,
     failed: bool,
 }
 
@@ -138,14 +149,24 @@ impl<R: Read> Rows<R> {
             file,
             reader,
             row: csv::StringRecord::new(),
-            skip_first: dialect.says_separator,
+            skipped: dialect.says_separator.then_some(Skip::Line(1)).into_iter().collect(),
             failed: false,
         }
+    }
+
+    pub fn without(mut self, skipped: &BTreeSet<Skip>) -> Self {
+        self.skipped.extend(skipped);
+        self
     }
 
     fn read(&mut self) -> Result<Option<TableRow>, RecordError> {
         let line = self.reader.position().line();
         match self.reader.read_record(&mut self.row) {
+            Ok(true) if self.row.len() > MAX_COLUMNS => {
+                let what =
+                    format!("a table is limited to {MAX_COLUMNS} columns; check its separator");
+                Err(RecordError::at_line(&self.file, line, what))
+            }
             Ok(true) => {
                 let line = self.row.position().map_or(line, csv::Position::line);
                 Ok(Some(TableRow {
@@ -175,7 +196,7 @@ impl<R: Read> Iterator for Rows<R> {
             return None;
         }
         let mut row = self.read();
-        if std::mem::take(&mut self.skip_first) && row.is_ok() {
+        while matches!(&row, Ok(Some(row)) if self.skipped.contains(&Skip::Line(row.line))) {
             row = self.read();
         }
         self.failed = row.is_err();
@@ -193,6 +214,8 @@ fn cell(text: &str) -> Cell {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Cursor;
+
     use encoding_rs::UTF_8;
 
     use super::*;
@@ -214,6 +237,8 @@ mod tests {
             ("id,name|alias\n1,x|y\n", ','),
             ("city\tnote\nParis\tfar, far\n", '\t'),
             ("note\nhello; world\nx\n", ','),
+            ("day,sum,unit\n1,\"1,800.00\"\t,HKD\n2,\"9.50\"\t,HKD\n", ','),
+            ("Konto;1;Giro;EUR;x\nvon;bis\nTag;Text;Betrag\n1;a;2,50\n2;b;3,50\n", ';'),
             ("note\n", ','),
             ("a;b\n", ';'),
             ("a;b;c\n1;2\n1;2;3;4;5\n", ';'),

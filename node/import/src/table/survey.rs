@@ -2,10 +2,12 @@
 //! how each column is read.
 
 mod decimal_sign;
-mod format_notes;
+mod format_doubts;
+mod totals;
 
 use std::collections::{BTreeSet, VecDeque};
 
+use self::totals::Totals;
 use super::{
     Cell, Layout, Options, TableRow,
     columns::{Evidence, Example, Spellings},
@@ -13,7 +15,8 @@ use super::{
     currency,
     date::Dates,
     heading::{
-        check_first_record, check_heading, is_name, is_number, is_second_heading, proposed_names,
+        check_first_record, check_heading, find_by_type, is_name, is_number, is_second_heading,
+        may_be_record, proposed_names,
     },
     label,
     matching::Matching,
@@ -21,35 +24,36 @@ use super::{
     total,
 };
 use crate::{
-    Faults, Note, Place, RecordError,
+    Accept, Faults, Findings, Note, Place, RecordError,
+    doubt::{Doubt, Subject},
+    limits::MAX_TITLES,
     names::typed,
     schema::{Field, Moment, Shape},
 };
 
-/// Most rows above the heading that can be titles, and most rows at the end that can be totals or
-/// notes.
-const LOOKED_AT_FOR_TITLES: usize = 16;
+/// Most rows at the end that can be totals or notes.
+const MAX_TRAILING_ROWS: usize = 16;
 
-/// Surveys a table, and returns its layout and notes for the user. `separator` separates the cells
+/// Surveys a table, and returns its layout, notes and doubts. `separator` separates the cells
 /// of a text file, and is `None` for workbooks.
 pub fn survey(
     rows: impl Iterator<Item = Result<TableRow, RecordError>>,
     file: &str,
     options: &Options,
     separator: Option<u8>,
-) -> Result<(Layout, Vec<Note>), RecordError> {
+) -> Result<(Layout, Findings), RecordError> {
     let mut survey = Survey::new(file, options, separator);
     let from = options.rows.map_or(0, |(first, _)| first);
     let mut rows =
         rows.filter(|row| row.as_ref().map_or(true, |row| row.line >= from && !row.is_blank()));
     let mut first =
-        rows.by_ref().take(LOOKED_AT_FOR_TITLES).collect::<Result<VecDeque<TableRow>, _>>()?;
+        rows.by_ref().take(MAX_TITLES + 1).collect::<Result<VecDeque<TableRow>, _>>()?;
 
     let has_heading = options.names.is_empty();
     let Some(top) =
         (if has_heading { survey.heading(&mut first)? } else { first.front().cloned() })
     else {
-        return Ok((Layout::default(), survey.notes));
+        return Ok((Layout::default(), Findings::default()));
     };
 
     let names = if has_heading {
@@ -69,10 +73,15 @@ pub fn survey(
     let end = survey.take_rows(first.into_iter().map(Ok).chain(rows))?;
     survey.check_rows(&top, below, &end)?;
 
-    let columns = survey.decide()?;
-    let lines = top.line + u64::from(has_heading)..end.line + 1;
-    let grouping = survey.matching.grouping;
-    Ok((Layout { lines, columns, grouping, ..Layout::default() }, survey.notes))
+    let layout = Layout {
+        top: top.line,
+        lines: top.line + u64::from(has_heading)..end.line + 1,
+        columns: survey.decide(top.line)?,
+        grouping: survey.matching.grouping,
+        reads_percent: options.accepted.contains(&Accept::Percent),
+        ..Layout::default()
+    };
+    Ok((layout, Findings { notes: survey.notes, doubts: survey.doubts }))
 }
 
 /// The end of a table.
@@ -85,10 +94,10 @@ struct End {
     trailing: Vec<TableRow>,
     /// The last row above the trailing rows.
     last: Option<TableRow>,
+    /// The row above `last`.
+    before_last: Option<TableRow>,
     /// The number of rows up to and including `last`.
     count: u64,
-    /// The first row above them that may be a subtotal.
-    subtotal: Option<TableRow>,
 }
 
 struct Survey<'a> {
@@ -96,6 +105,7 @@ struct Survey<'a> {
     options: &'a Options,
     separator: Option<u8>,
     notes: Vec<Note>,
+    doubts: Vec<Doubt>,
     names: Vec<String>,
     matching: Matching,
     evidence: Vec<Evidence>,
@@ -103,8 +113,7 @@ struct Survey<'a> {
     spellings: Spellings,
     /// The first cell in a column without a name.
     nameless: Option<Example>,
-    /// The last row with the label of a total, and whether it has the sum of the rows above.
-    labelled: Option<(TableRow, bool)>,
+    totals: Totals,
 }
 
 impl<'a> Survey<'a> {
@@ -121,7 +130,8 @@ impl<'a> Survey<'a> {
             dates,
             spellings,
             nameless: None,
-            labelled: None,
+            doubts: Vec::new(),
+            totals: Totals::default(),
         }
     }
 
@@ -133,15 +143,27 @@ impl<'a> Survey<'a> {
         RecordError::at_line(self.file, line, what)
     }
 
+    fn doubt(&mut self, line: u64, about: Subject) {
+        self.doubts.push(Doubt { line, about });
+    }
+
     /// Removes the titles and the heading from the first rows, and returns the heading.
     fn heading(&mut self, first: &mut VecDeque<TableRow>) -> Result<Option<TableRow>, RecordError> {
-        let titles =
+        let count =
             if self.options.rows.is_some() { 0 } else { self.titles(first.make_contiguous())? };
-        for title in first.drain(..titles) {
+        let titles: Vec<_> = first.drain(..count).collect();
+        for title in &titles {
             self.notes.push(Note::Title { line: title.line, cell: title.first_text() });
         }
 
         let heading = first.pop_front();
+        if let Some(heading) = &heading
+            && let Some(title) = titles.iter().find(|title| may_be_record(title, heading))
+        {
+            let cell = title.first_text();
+            self.doubt(title.line, Subject::Title { cell, heading: heading.line });
+        }
+
         match (self.options.rows, &heading) {
             (Some((line, _)), found) if found.as_ref().is_none_or(|row| row.line != line) => {
                 Err(self.unclear(format!("--rows: there is no heading at line {line}")))
@@ -150,9 +172,13 @@ impl<'a> Survey<'a> {
         }
     }
 
-    /// The number of titles above the heading: rows with a single cell, above a heading with more
-    /// than two.
+    /// The number of titles above the heading. Unless the type shows the heading, they are rows with
+    /// a single cell, above one with more than two.
     fn titles(&self, first: &[TableRow]) -> Result<usize, RecordError> {
+        if let Some(count) = find_by_type(first, self.options) {
+            return Ok(count);
+        }
+
         let count = first.iter().take_while(|row| row.filled() == 1).count();
         let (Some(last), Some(next)) =
             (count.checked_sub(1).and_then(|last| first.get(last)), first.get(count))
@@ -214,16 +240,14 @@ impl<'a> Survey<'a> {
             }
 
             let lacks = end.count > 1 && !self.is_exported(&row) && self.lacks(&row, end.count);
-            let lacks = lacks && end.trailing.len() < LOOKED_AT_FOR_TITLES;
+            let lacks = lacks && end.trailing.len() < MAX_TRAILING_ROWS;
             end.trailing.push(row);
             if !lacks {
                 end.count += end.trailing.len() as u64;
                 for row in end.trailing.drain(..) {
-                    if end.subtotal.is_none() && self.is_subtotal(&row, end.last.as_ref()) {
-                        end.subtotal = Some(row.clone());
-                    }
+                    self.see_total(&row, end.last.as_ref());
                     self.see(&row);
-                    end.last = Some(row);
+                    end.before_last = end.last.replace(row);
                 }
             }
         }
@@ -240,88 +264,33 @@ impl<'a> Survey<'a> {
         below: Option<TableRow>,
         end: &End,
     ) -> Result<(), RecordError> {
-        let footing = self.footing(end);
+        self.see_end(end);
         if self.options.rows.is_none() && self.matching.mark.is_none() {
             let checked = if self.options.names.is_empty() {
                 check_heading(top, &self.evidence)
             } else {
                 check_first_record(top, &self.names, &self.evidence)
             };
-            let note = checked.map_err(|what| self.at_line(top.line, what))?;
-            self.notes.extend(note);
+            let doubt = checked.map_err(|what| self.at_line(top.line, what))?;
+            let names_field = self.options.names.is_empty()
+                && self.matching.targets.iter().any(|target| target.field.is_some());
+            if let Some(about) = doubt.filter(|_| !names_field) {
+                self.doubt(top.line, about);
+            }
         }
         self.check_names(top.line)?;
 
         if let Some(TableRow { line, .. }) =
             below.filter(|row| !self.is_exported(row) && is_second_heading(row, &self.evidence))
         {
-            let what = "looks like a second heading, such as a row of units; remove it, or use";
-            let without =
-                format!("--rows {}- {}", line + 1, proposed_names(&self.names, &self.evidence));
-            return Err(self.at_line(
-                line,
-                format!("{what} {without} without it, --rows {}- with it", top.line),
-            ));
-        }
-
-        if let Some(line) = footing {
-            let what =
-                "looks like a total or a note below the table; remove it, or select the rows:";
-            let rows =
-                format!("--rows {0}-{1} without it, --rows {0}- with it", top.line, line - 1);
-            return Err(self.at_line(line, format!("{what} {rows}")));
+            let what = format!(
+                "looks like a second heading, such as a row of units; use --skip {line} without \
+                 it, or --rows {}- with it",
+                top.line
+            );
+            return Err(self.at_line(line, what));
         }
         Ok(())
-    }
-
-    /// Surveys the trailing rows. Returns the line of a total or note at the end of the table, if
-    /// there is one. A row that only might be a total is added to the notes for the user.
-    fn footing(&mut self, end: &End) -> Option<u64> {
-        let last = end.last.as_ref().filter(|row| !self.is_exported(row));
-        let likely = last.filter(|row| {
-            end.trailing.is_empty() && total::is_likely(row, &self.evidence, end.count)
-        });
-
-        let mut footing = None;
-        for row in &end.trailing {
-            // A total also includes the last records, which may be among the trailing rows because
-            // they lack a value. So the last row with the sum is taken as the total.
-            if total::has_sum(row, &self.evidence) || (footing.is_none() && self.is_note(row)) {
-                footing = Some(row);
-            }
-            self.see(row);
-        }
-
-        let is_at_end =
-            |row: &TableRow| end.last.as_ref().is_some_and(|last| row.line >= last.line);
-        let mut footing = footing.cloned();
-        let mut doubtful = likely.cloned();
-        match self.labelled.take() {
-            Some((row, true)) if is_at_end(&row) => footing = Some(row),
-            Some((row, _)) if is_at_end(&row) || row.cells.iter().any(Cell::is_blank) => {
-                doubtful = Some(row)
-            }
-            _ => {}
-        }
-
-        // A choice of rows does not leave out the subtotals between them.
-        let note = |row: &TableRow| Note::Total { line: row.line, cell: row.first_text() };
-        self.notes.extend(end.subtotal.as_ref().map(note));
-
-        // A user who gives only the first row may not have looked at the end of the table.
-        match self.options.rows {
-            Some((_, Some(_))) => return None,
-            Some((_, None)) => doubtful = footing.take().or(doubtful),
-            None => {}
-        }
-        let doubtful = doubtful.as_ref().map(note).filter(|note| !self.notes.contains(note));
-        self.notes.extend(doubtful);
-        footing.map(|row| row.line)
-    }
-
-    fn is_subtotal(&self, row: &TableRow, above: Option<&TableRow>) -> bool {
-        above.is_some_and(|above| total::is_first_subtotal(row, above, &self.evidence))
-            && !self.is_exported(row)
     }
 
     fn check_width(&self, row: &TableRow) -> Result<(), String> {
@@ -378,10 +347,6 @@ impl<'a> Survey<'a> {
 
     /// Adds a row to the evidence about totals, column types, currencies and dates.
     fn see(&mut self, row: &TableRow) {
-        if total::has_label(row) && !self.is_exported(row) {
-            self.labelled = Some((row.clone(), total::has_sum(row, &self.evidence)));
-        }
-
         for (at, ((evidence, name), cell)) in
             self.evidence.iter_mut().zip(&self.names).zip(&row.cells).enumerate()
         {
@@ -454,13 +419,8 @@ impl<'a> Survey<'a> {
             .any(|(at, (evidence, cell))| evidence.filled == rows && cell.is_blank() && counts(at))
     }
 
-    /// Whether a trailing row is a note: it has a single cell, in a table of more than two columns.
-    fn is_note(&self, row: &TableRow) -> bool {
-        row.filled() == 1 && self.names.len() > 2
-    }
-
-    /// Decides how each column is read, once all rows are surveyed.
-    fn decide(&mut self) -> Result<Vec<Column>, RecordError> {
+    /// Decides how each column is read, once all rows are surveyed. `top` is the first line.
+    fn decide(&mut self, top: u64) -> Result<Vec<Column>, RecordError> {
         let is_column = |name| {
             self.names.contains(name) || self.matching.targets.iter().any(|one| one.name() == *name)
         };
@@ -479,10 +439,17 @@ impl<'a> Survey<'a> {
             && self.options.decimal.is_none()
             && decimal == Some(Decimal::Point)
         {
-            self.notes.extend(self.doubtful_fractions());
+            self.doubts.extend(self.doubtful_fractions());
         }
         if self.options.decimal.is_none() && decimal == Some(Decimal::Comma) {
-            self.notes.extend(self.doubtful_dollars());
+            self.doubts.extend(self.doubtful_dollars());
+        }
+
+        if let Some(fields) = &self.options.schema {
+            let columns = self.matching.unknown(&self.names, &self.options.map, fields);
+            if !columns.is_empty() {
+                self.doubt(top, Subject::Unknown { columns });
+            }
         }
 
         self.notes.extend(self.matching.notes(
@@ -512,7 +479,7 @@ impl<'a> Survey<'a> {
         if self.separator.is_none()
             && let Some((line, cell)) = self.dates[at].possibly_swapped().cloned()
         {
-            self.notes.push(Note::SwappedDate { column: heading.clone(), line, cell });
+            self.doubt(line, Subject::SwappedDate { column: heading.clone(), cell });
         }
 
         let kind = said.unwrap_or(found);
@@ -539,7 +506,7 @@ impl<'a> Survey<'a> {
             self.check_currencies(at)?;
         }
         if column.unit().is_some() {
-            self.note_formats(at);
+            self.doubt_formats(at);
         }
         Ok(column)
     }

@@ -5,6 +5,11 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{Format, Place};
 
+/// What an error says, with each doubt that it counts.
+pub fn told(error: RecordError) -> String {
+    error.into_each().iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
+}
+
 /// The records of a table, and the notes about it.
 pub fn read_with_notes(
     text: impl AsRef<[u8]>,
@@ -12,7 +17,7 @@ pub fn read_with_notes(
 ) -> Result<(Vec<Value>, Vec<String>), String> {
     let mut source = Cursor::new(text.as_ref().to_vec());
     let looked = crate::look(&mut source, "f.csv", Format::Table, options);
-    let (looked, notes) = looked.map_err(|error| error.to_string())?;
+    let (looked, notes) = looked.map_err(told)?;
     source.set_position(0);
     let records = looked.records(source);
     let records: Result<Vec<_>, _> =
@@ -36,9 +41,21 @@ fn refused(text: &str) -> String {
         .unwrap_err()
 }
 
-/// The options for a type with these fields.
+/// The options for a type with these fields, which invites any others.
 pub fn of_type(properties: Value) -> Options {
-    Options { schema: Some(Fields::of(&json!({"properties": properties}))), ..Options::default() }
+    with_schema(json!({"properties": properties, "additionalProperties": true}))
+}
+
+pub fn with_schema(schema: Value) -> Options {
+    Options { schema: Some(Fields::of(&schema)), ..Options::default() }
+}
+
+pub fn accepting(doubt: Accept) -> Options {
+    Options { accepted: vec![doubt], ..Options::default() }
+}
+
+fn skipping(lines: &[u64]) -> Options {
+    Options { skipped: lines.iter().copied().map(Skip::Line).collect(), ..Options::default() }
 }
 
 fn kinds(of: &[(&str, Kind)]) -> BTreeMap<String, Kind> {
@@ -132,15 +149,13 @@ fn column_type_note_names_the_cell_that_decided() {
 }
 
 #[test]
-fn fraction_that_may_be_a_whole_number_is_noted() {
-    let (records, notes) =
-        read_with_notes("a;q\n1.1;1.200\n1.2;2.350\n", &Options::default()).unwrap();
-    assert_eq!(records[1]["q"], json!(2.35));
-    assert!(
-        notes.len() == 1
-            && notes[0].contains("in column \"q\", \"1.200\", as another column has \"1.1\""),
-        "{notes:?}"
-    );
+fn fraction_that_may_be_a_whole_number_is_refused() {
+    let text = "a;q\n1.1;1.200\n1.2;2.350\n";
+    let said = refused(text);
+    assert!(said.contains("\"1.200\" in column \"q\"") && said.contains("--decimal"), "{said}");
+
+    let point = Options { decimal: Some(Decimal::Point), ..Options::default() };
+    assert_eq!(read_with_notes(text, &point).unwrap().0[1]["q"], json!(2.35));
 }
 
 #[test]
@@ -287,12 +302,12 @@ fn table_titles_are_skipped_and_totals_refused() {
         let said = refused(&format!(
             "ticker,lot,qty,note\nT1,A1,10,x\nT2,A2,25,y\nT3,A3,{last},\nTotal,,{total},\n"
         ));
-        assert!(said.contains("line 5: ") && said.contains("--rows 1-4 without it"), "{said}");
+        assert!(said.contains("line 5: ") && said.contains("--skip 5 to"), "{said}");
     }
     for footing in [",,150\n", "Total,,150\n", "\nSource: the exchange,,\n"].into_iter().chain(two)
     {
         let said = refused(&format!("{table}{footing}"));
-        assert!(said.contains("looks like a total") && said.contains("--rows 1-"), "{said}");
+        assert!(said.contains("looks like a total") && said.contains("--skip "), "{said}");
         assert!(
             said.contains("line 4: ") || footing.starts_with('\n'),
             "the first of them: {said}"
@@ -300,18 +315,14 @@ fn table_titles_are_skipped_and_totals_refused() {
     }
     // Where other records lack a value, too, the last one may be a record.
     let lacking = "ticker,price,qty\nDEKA,4,100\nVOD,,50\nVOD,5,70\nAll,,220\n";
-    let (records, notes) = read_with_notes(lacking, &Options::default()).unwrap();
-    assert_eq!((records.len(), notes.len()), (4, 1), "{notes:?}");
-    assert!(
-        notes[0].contains("line 5 ") && notes[0].contains("if \"All\" is a total"),
-        "{notes:?}"
-    );
+    assert!(refused(lacking).contains("line 5: \"All\" looks like a total"));
+    assert_eq!(read_with_notes(lacking, &accepting(Accept::Totals)).unwrap().0.len(), 4);
     assert_eq!(read(&lacking.replace("220", "221")).len(), 4);
     // It may also have a value in each column.
     for text in ["who,due\nA,5\nB,6\nC,7\nAll,18\n", "who,due,open\nA,5,1\nB,6,2\nAll,11,3\n"] {
-        let (_, notes) = read_with_notes(text, &Options::default()).unwrap();
-        assert!(notes[0].contains("if \"All\" is a total"), "{notes:?}");
+        assert!(refused(text).contains("\"All\" looks like a total"), "{text}");
     }
+    assert_eq!(read("lot,kg,due\nL-1,100,1\nL-2,200,2\nL-3,300,3\n").len(), 3);
     assert_eq!(read("who,due\nA,1\nB,2\nC,3\n").len(), 3);
     let rows = Options { rows: Some((2, Some(4))), ..Options::default() };
     assert_eq!(
@@ -325,26 +336,21 @@ fn total_is_known_by_its_label_and_by_amounts() {
     let broker = "Date,Action,Amount\n03/02/2026,Buy,\"-$1,200.00\"\n03/03/2026,,$2.50\n\
                   03/04/2026,Sell,$40.00\n";
     for total in ["Total,,\"-$1,157.50\"\n", ",,\"($1,157.50)\"\n"] {
-        assert!(
-            refused(&format!("{broker}{total}")).contains("line 5: looks like a total"),
-            "{total}"
-        );
+        assert!(refused(&format!("{broker}{total}")).contains("use --skip 5 to"), "{total}");
     }
     assert!(
         refused("wer;Betrag\nA;1.200,50\nB;2.000\nSumme:;3.200,50\n")
-            .contains("line 4: looks like a total")
+            .contains("line 4: \"Summe:\" looks like a total")
     );
-    let notes = |text: &str, rows| {
-        read_with_notes(text, &Options { rows, ..Options::default() }).unwrap().1.concat()
-    };
-    // A firm may have this name, and rows may follow a subtotal.
-    assert!(notes("who,due\nA,5\nTotal SE,6\n", None).contains("if \"Total SE\" is a total"));
-    assert!(
-        notes("who,lot,due\nA,x,5\nSubtotal,,5\nB,y,6\n", None)
-            .contains("line 3 is taken as a record")
-    );
-    assert!(notes("who,due\nA,5\nTotal,5\n", Some((1, None))).contains("if \"Total\" is a total"));
-    assert_eq!(notes("who,due\nA,5\nTotal,5\n", Some((1, Some(3)))), "");
+    // A firm may have this name.
+    assert!(refused("who,due\nA,5\nTotal SE,6\n").contains("--accept totals"));
+    assert_eq!(read("who,due\nA,5\nTotal SE,6\nB,1\n").len(), 3);
+    assert_eq!(read("id,due,note\nSUM-1,5,x\nSUM-2,5,\nSUM-3,1,y\n").len(), 3);
+    // A choice of rows says nothing about those within it.
+    for rows in [Some((1, None)), Some((1, Some(3)))] {
+        let options = Options { rows, ..Options::default() };
+        assert!(read_with_notes("who,due\nA,5\nTotal,5\n", &options).is_err());
+    }
     assert_eq!(read("lot,who,note\nx001,A,x\nx002,Total,y\nx003,C,\n").len(), 3);
 }
 
@@ -378,9 +384,11 @@ fn columns_can_be_named_in_place_of_a_heading() {
         assert_eq!(named(&headed, "day,no,kg", Some((2, None))), Ok((records.clone(), Vec::new())));
     }
     assert!(
-        named("a,b\nc,d\n", "x,y", None).unwrap().1[0]
-            .ends_with("if it is a heading, use --rows 2-")
+        named("a,b\nc,d\n", "x,y", None)
+            .unwrap_err()
+            .ends_with("use --rows 2- without it, or --rows 1- with it")
     );
+    assert_eq!(named("a,b\nc,d\n", "x,y", Some((1, None))).unwrap().0.len(), 2);
 
     // As brokers export them. The refusal has the flags that read the file.
     let broker = "\"Price, net\",,Cur.,Cur.,\n5,EUR,BTC,ETH,\n";
@@ -409,7 +417,7 @@ fn row_of_units_below_the_heading_is_refused() {
     let said = refused(&format!("lot,price,weight\n,$,kg\n{rows}"));
     assert!(
         said.contains("line 2: looks like a second heading")
-            && said.contains("--rows 3- --names lot,price,weight"),
+            && said.contains("--skip 2 without it"),
         "{said}"
     );
     assert!(
@@ -437,22 +445,23 @@ fn table_without_a_heading_is_refused() {
         );
     }
     assert!(refused("2.3.26;A;1\n3.3.26;B;2\n4.3.26;C;3\nSumme;;6\n").contains("add a heading"));
-    let (_, notes) = read_with_notes("A-17,Hamburg\nB-180,Kiel\n", &Options::default()).unwrap();
-    assert!(notes[0].contains("\"A-17\" as a name; if the heading is missing"), "{notes:?}");
+    assert!(refused("A-17,Hamburg\nB-180,Kiel\n").contains("\"A-17\" may be a value"));
     assert_eq!(read("t,31.01.2026,95%,Q1\nA,5.5,7,8\n").len(), 1);
     assert!(refused("2026-03-02,DEKA,39.1\n2026-03-03,DEKA,39.2\n").contains("add a heading"));
     assert!(refused("1,2\n3,4\n").contains("add a heading"));
     assert!(refused("Alice,Berlin,30\nBob,Paris,41\n").contains("\"30\" appears where"));
     assert!(refused("2026-01-02,Rent,-500.50\n").contains("add a heading"));
-    assert!(read_with_notes("country,2024\nDE,1\n", &Options::default()).is_ok());
     // Years can be names, and so can dates above amounts.
-    let (records, notes) =
-        read_with_notes("country,2023,2024\nDE,1,2\n", &Options::default()).unwrap();
-    assert_eq!(records, [json!({"country": "DE", "2023": 1, "2024": 2})]);
-    assert!(notes[0].contains("if the heading is missing"), "{notes:?}");
+    let years = "country,2023,2024\nDE,1,2\n";
+    assert!(refused(years).ends_with("if this is the heading, use --rows 1-"));
+    for options in
+        [Options { rows: Some((1, None)), ..Options::default() }, of_type(json!({"country": {}}))]
+    {
+        let (records, _) = read_with_notes(years, &options).unwrap();
+        assert_eq!(records, [json!({"country": "DE", "2023": 1, "2024": 2})]);
+    }
     assert_eq!(read("t,2026-01-31\nA,5.5\n")[0], json!({"t": "A", "2026-01-31": 5.5}));
-    let (_, notes) = read_with_notes("DEKA,buy\nVOD,sell\nBMW,buy\n", &Options::default()).unwrap();
-    assert!(notes[0].contains("\"buy\" as a name; if the heading is missing"), "{notes:?}");
+    assert!(refused("DEKA,buy\nVOD,sell\nBMW,buy\n").contains("\"buy\" may be a value"));
 }
 
 #[test]
@@ -483,18 +492,7 @@ fn table_encoding_guess_is_reported() {
         read_with_notes(b"day,name\n2026-03-01,Weber\n2026-03-02,M\xfcller\n", &Options::default())
             .unwrap();
     assert_eq!(records[1]["name"], json!("Müller"));
-    assert!(
-        notes[0].contains("line 3 is not UTF-8, so the file is read as windows-1252"),
-        "{notes:?}"
-    );
-    // In code page 850, \x81 is an ü, and \x94 an ö.
-    let dos = b"day,name,place\n2026-03-01,M\x81ller und S\x94hne,K\x94ln am Rhein\n\
-               2026-03-02,Weber,M\x81nchen\n";
-    let said = read_with_notes(dos, &Options::default()).unwrap_err();
-    assert!(
-        said.contains("line 2 is not UTF-8 text") && said.contains("save the file as UTF-8"),
-        "{said}"
-    );
+    assert!(notes[0].contains("read as windows-1252; use --encoding"), "{notes:?}");
 }
 
 #[test]
@@ -519,20 +517,76 @@ fn refused_rows_are_listed_up_to_a_limit() {
 }
 
 #[test]
-fn first_subtotal_has_a_note_in_any_language() {
+fn subtotals_are_refused_until_they_are_skipped_or_accepted() {
+    for subtotal in ["Subtotal,,350", ",,350", "D-9,Subtotal,350", "id,text,amount"] {
+        let text = format!(
+            "id,text,amount\nD-1,March,100\nD-2,March,250\n{subtotal}\nD-3,April,50\nD-4,April,10\n"
+        );
+        let said = refused(&text);
+        assert!(said.contains("line 4: ") && said.contains("use --skip 4 to"), "{said}");
+
+        let (records, _) = read_with_notes(&text, &skipping(&[4])).unwrap();
+        let amounts = records.iter().map(|record| record["amount"].as_u64().unwrap());
+        assert_eq!(amounts.sum::<u64>(), 410);
+    }
+    let firm = "who,lot,due\nA,x,5\nTotal SE,,5\nB,y,6\n";
+    assert_eq!(read_with_notes(firm, &accepting(Accept::Totals)).unwrap().0.len(), 3);
+}
+
+#[test]
+fn subtotal_may_repeat_its_group() {
+    for label in ["Total for the day", ""] {
+        let text = format!(
+            "day,account,amount\n2026-03-01,A,10\n2026-03-01,B,20\n2026-03-01,{label},30\n\
+             2026-03-02,A,5\n2026-03-02,B,6\n2026-03-02,{label},11\n"
+        );
+        assert!(refused(&text).contains("use --skip 4,7 to"), "{}", refused(&text));
+    }
+    let rents =
+        "day,debit,credit\n2026-03-01,800,\n2026-03-01,,5\n2026-03-01,800,\n2026-03-02,1,\n";
+    assert_eq!(read(rents).len(), 4);
+}
+
+#[test]
+fn each_subtotal_is_found_in_any_language() {
     let table = "name;amount\nNord;10\nNord;20\nNord Ergebnis;30\nSued;5\nSued Ergebnis;5\n\
                  Gesamtergebnis;35\n";
-    for rows in [None, Some((1, Some(6)))] {
-        let (_, notes) = read_with_notes(table, &Options { rows, ..Options::default() }).unwrap();
-        assert!(notes.concat().contains("if \"Nord Ergebnis\" is a total"), "{notes:?}");
+    assert!(refused(table).contains("use --skip 4,6"), "{}", refused(table));
+    for (skipped, next) in [(&[4][..], "line 6: "), (&[4, 6], "line 7: ")] {
+        let said = read_with_notes(table, &skipping(skipped)).unwrap_err();
+        assert!(said.contains(next), "{said}");
     }
+    assert_eq!(read_with_notes(table, &skipping(&[4, 6, 7])).unwrap().0.len(), 3);
     assert_eq!(read("name,qty\nShirt,1\nShirt XL,1\nShirt XL blue,5\n").len(), 3);
 }
 
 #[test]
-fn dollars_that_are_read_with_a_decimal_comma_have_a_note() {
+fn dollars_that_would_be_read_with_a_decimal_comma_are_refused() {
     let options = of_type(json!({"price": {"type": "number"}, "kg": {"type": "number"}}));
-    let notes = |price| read_with_notes(format!("price;kg\n{price};2,5\n"), &options).unwrap().1;
-    assert!(notes("$1,250").concat().contains("--decimal point reads it as a whole number"));
-    assert!(notes("1,250").is_empty());
+    let read = |price| read_with_notes(format!("price;kg\n{price};2,5\n"), &options);
+    assert!(read("$1,250").unwrap_err().contains("--decimal point"));
+    assert_eq!(read("1,250"), Ok((vec![json!({"price": 1.25, "kg": 2.5})], Vec::new())));
+}
+
+#[test]
+fn tab_after_a_quoted_cell_is_padding() {
+    let text = "Booked,Text,Sum\n2026-02-02,Rent,\"-1,800.00\"\t\n2026-02-03,Wages,\"9.50\"\t\n";
+    let (records, _) = read_with_notes(text, &of_type(json!({"Sum": {"type": "number"}}))).unwrap();
+    assert_eq!(records[0], json!({"Booked": "2026-02-02", "Text": "Rent", "Sum": -1800.0}));
+}
+
+#[test]
+fn refusal_of_a_vast_table_or_cell_is_short() {
+    let wide = vec!["a"; 100_000].join(",");
+    assert!(refused(&wide).contains("line 1: a table is limited to 2000 columns"));
+
+    let long = format!("kg\n{}\n", "x".repeat(1_000_000));
+    let said = read_with_notes(long, &of_type(json!({"kg": {"type": "number"}}))).unwrap_err();
+    assert!(said.len() < 1_500 && said.ends_with("in column \"kg\" is not a number"));
+}
+
+#[test]
+fn json_has_no_lines_to_skip() {
+    let looked = crate::look(&mut Cursor::new("{}\n{}\n"), "f", Format::JsonLines, &skipping(&[2]));
+    assert!(looked.err().unwrap().to_string().contains("only to tables"));
 }

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cell, TableRow, columns::Evidence, conversion::Column, currency, heading::is_number};
+use super::{
+    Cell, TableRow, columns::Evidence, conversion::Column, currency, heading::is_number,
+    pattern::pattern,
+};
 
 /// What totals are called. A firm may have such a name, too.
 const LABELS: [&str; 16] = [
@@ -37,7 +40,7 @@ pub fn has_label(row: &TableRow) -> bool {
     row.cells.iter().find(|cell| !cell.is_blank()).is_some_and(is_label)
 }
 
-fn is_label(cell: &Cell) -> bool {
+pub fn is_label(cell: &Cell) -> bool {
     let (Cell::Spelled(text) | Cell::Text(text)) = cell else { return false };
     text.len() <= MAX_LABEL_BYTES
         && text
@@ -51,18 +54,49 @@ pub fn has_sum(row: &TableRow, evidence: &[Evidence]) -> bool {
     evidence.iter().zip(&row.cells).any(|(column, cell)| column.has_sum(cell, 1.0))
 }
 
-/// Whether a row that the survey has not seen yet ends the first group, as spreadsheets do it in
+/// Whether a row that the survey has not seen yet has two signs of a total: a label, a missing value,
+/// or the sum.
+pub fn is_subtotal(row: &TableRow, above: &TableRow, evidence: &[Evidence]) -> bool {
+    if has_label(row) {
+        let is_set_apart = lacks_value(row, above) || is_only_label(&row.first_text());
+        return !continues(row, above) && (is_set_apart || has_sum(row, evidence));
+    }
+
+    let mut pairs = row.cells.iter().zip(&above.cells);
+    if pairs.any(|(cell, upper)| is_label(cell) && !is_label(upper)) {
+        return has_sum(row, evidence);
+    }
+
+    // Without a label, a subtotal begins with nothing, or with the name or the day of its group.
+    let mut columns = evidence.iter().zip(&row.cells);
+    lacks_value(row, above)
+        && row.cell(0).is_none_or(|cell| above.cell(0) == Some(cell))
+        && columns.any(|(column, cell)| column.filled > 1 && column.has_sum(cell, 1.0))
+}
+
+/// Whether a row begins with a code or a date like that of the row above, as no total does.
+pub fn continues(row: &TableRow, above: &TableRow) -> bool {
+    let [own, other] = [row, above].map(TableRow::first_text);
+    // `Total 2026` has the pattern of `March 2026`.
+    has_label(row) == has_label(above)
+        && pattern(&own).any(|class| class == '9')
+        && pattern(&own).eq(pattern(&other))
+}
+
+fn lacks_value(row: &TableRow, above: &TableRow) -> bool {
+    row.cells.iter().zip(&above.cells).any(|(cell, upper)| cell.is_blank() && !upper.is_blank())
+}
+
+/// Whether a row that the survey has not seen yet ends a group, as spreadsheets do it in
 /// any language: it adds a word to a text of the row `above`, and has the sum. Below a single row,
 /// an equal number says little, so it must also lack a value.
-pub fn is_first_subtotal(row: &TableRow, above: &TableRow, evidence: &[Evidence]) -> bool {
-    let pairs = || row.cells.iter().zip(&above.cells);
-    if !pairs().any(|(cell, group)| names_group(cell, group)) {
+pub fn ends_group(row: &TableRow, above: &TableRow, evidence: &[Evidence]) -> bool {
+    if !row.cells.iter().zip(&above.cells).any(|(cell, group)| names_group(cell, group)) {
         return false;
     }
 
     let is_below_several = evidence.iter().any(|column| column.filled > 1);
-    let lacks_value = pairs().any(|(cell, upper)| cell.is_blank() && !upper.is_blank());
-    (is_below_several || lacks_value) && has_sum(row, evidence)
+    (is_below_several || lacks_value(row, above)) && has_sum(row, evidence)
 }
 
 /// Whether a cell is such as `North Total` or `Total North`, for the group `North`.

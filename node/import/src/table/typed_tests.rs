@@ -5,10 +5,10 @@ use std::io::Cursor;
 use serde_json::{Value, json};
 
 use super::{
-    tests::{of_type, read_with_notes},
+    tests::{of_type, read_with_notes, with_schema},
     *,
 };
-use crate::Format;
+use crate::{Format, Note};
 
 fn read(text: &str, options: &Options) -> Result<Value, String> {
     read_with_notes(text, options).map(|(records, _)| records.into())
@@ -57,11 +57,7 @@ fn headings_match_fields_by_name_or_title() {
     );
     let (records, notes) = read_with_notes("\" LOT\nno. \",Kg,Remark\n007,5,x\n", &lot).unwrap();
     assert_eq!(records, [json!({"number": "007", "kg": 5, "Remark": "x"})]);
-    assert!(
-        notes[0].contains(r#"is "number", "Kg" is "kg""#)
-            && notes[1].contains(r#"for column "Remark""#),
-        "{notes:?}"
-    );
+    assert!(notes[0].contains(r#"is "number", "Kg" is "kg""#), "{notes:?}");
     assert_eq!(read("KG,kg\n1,2\n", &lot), Ok(json!([{"KG": 1, "kg": 2}])));
     let said = read("KG,Kg\n1,2\n", &lot).unwrap_err();
     assert!(
@@ -81,6 +77,71 @@ fn headings_match_fields_by_name_or_title() {
         read("NAME,b\nx,y\n", &mapped(&two, &[("name", "label"), ("b", "")])),
         Ok(json!([{"label": "x"}]))
     );
+}
+
+fn lots() -> Options {
+    let text = json!({"type": "string"});
+    let properties = json!({"lot": text, "kg": {"type": "number"}, "note": text});
+    with_schema(json!({"properties": properties, "required": ["lot", "kg"]}))
+}
+
+#[test]
+fn column_that_the_type_lacks_is_refused_until_it_is_mapped() {
+    let text = "lot,kgs\nL-1,5\n";
+    let said = read(text, &lots()).unwrap_err();
+    assert!(said.contains(r#"line 1: the type has no field for column "kgs""#), "{said}");
+
+    for (field, record) in [
+        ("kg", json!({"lot": "L-1", "kg": 5})),
+        ("", json!({"lot": "L-1"})),
+        ("kgs", json!({"lot": "L-1", "kgs": 5})),
+    ] {
+        assert_eq!(read(text, &mapped(&lots(), &[("kgs", field)])), Ok(json!([record])));
+    }
+    assert!(read(text, &with_schema(json!({"type": "object"}))).is_ok());
+}
+
+#[test]
+fn heading_is_the_first_line_that_names_the_required_fields() {
+    let records = json!([{"lot": "L-1", "kg": 2.5, "note": "x"}]);
+    for titles in
+        ["Lots\n", "Farm;North\nLot;all;Note;none\n\n", "Stock, in March;;\nFarm;North;\n"]
+    {
+        let text = format!("{titles}Lot;kg;Note\nL-1;2,5;x\n");
+        assert_eq!(read(&text, &lots()).as_ref(), Ok(&records), "{text}");
+    }
+    let weights = mapped(&lots(), &[("Weight", "kg")]);
+    assert_eq!(read("Lots\nlot,Weight\nL-1,5\n", &weights), Ok(json!([{"lot": "L-1", "kg": 5}])));
+
+    let said = read("L-1,5,x\nlot,kg,note\nL-2,6,y\n", &lots()).unwrap_err();
+    assert!(said.contains(r#"line 1: "L-1" is above the heading in line 2"#), "{said}");
+}
+
+#[test]
+fn empty_cell_is_no_required_text() {
+    assert_eq!(read("lot,kg,note\n,5,\n", &lots()), Ok(json!([{"kg": 5, "note": ""}])));
+    assert_eq!(read("lot,kg\n\" \",5\n", &lots()), Ok(json!([{"kg": 5}])));
+}
+
+#[test]
+fn zone_gives_each_time_the_offset_of_its_day() {
+    let times = |format: &str, cells: &[&str]| {
+        let options = Options { offset: "Europe/Berlin".parse().ok(), ..Options::default() };
+        column(json!({"type": "string", "format": format}), cells, options)
+    };
+    assert_eq!(
+        times("date-time", &["2026-01-15 09:30", "2026-07-15 09:30", "2026-07-15 09:30 Z"]),
+        Ok(json!([
+            "2026-01-15T09:30:00+01:00",
+            "2026-07-15T09:30:00+02:00",
+            "2026-07-15T09:30:00Z"
+        ]))
+    );
+    for changing in ["2026-03-29 02:30", "2026-10-25 02:30"] {
+        assert!(times("date-time", &[changing]).unwrap_err().contains("the clocks change"));
+    }
+    assert!(times("time", &["09:30"]).unwrap_err().contains("--utc-offset"));
+    assert!("Europe/Atlantis".parse::<Offset>().is_err());
 }
 
 #[test]
@@ -266,7 +327,7 @@ fn exported_rows_have_their_revision_and_are_no_totals() {
     assert!(
         read(&format!("{text}Sum,6,,,\n"), &options)
             .unwrap_err()
-            .contains("line 5: looks like a total")
+            .contains("line 5: \"Sum\" looks like a total")
     );
     assert!(
         read(&format!("{text}C,7,z,1.5,\n"), &options)
@@ -300,7 +361,8 @@ fn empty_cell_is_null_where_a_field_is_required_and_nullable() {
     let text = json!({"anyOf": [{"type": "string"}, {"type": "null"}]});
     let to = json!({"properties": {"floor": number, "zip": number}, "required": ["floor"]});
     let properties = json!({"kg": number, "note": text, "optional": number, "to": to});
-    let fields = Fields::of(&json!({"properties": properties, "required": ["kg", "note", "any"]}));
+    let fields = Fields::of(&json!({"properties": properties, "required": ["kg", "note", "any"]}))
+        .with_key(vec!["no".into()]);
     let options = Options { schema: Some(fields.clone()), ..Options::default() };
     let table = "no,kg,note,optional,any,to.floor,to.zip\nA,,,,,,\nB,1,x,,2,,3\n";
     let mut rows = read(table, &options).unwrap();
@@ -365,8 +427,7 @@ fn column_outside_the_type_does_not_decide_the_decimal_sign_of_a_field() {
         assert_eq!(read(text, &options).unwrap()[0]["sum"], sum, "{text}");
     }
 
-    let (_, notes) = read_with_notes("kg;sum\n1.5;1.250 €\n", &options).unwrap();
-    assert!(notes[0].contains("--decimal comma"), "{notes:?}");
+    assert!(read("kg;sum\n1.5;1.250 €\n", &options).unwrap_err().contains("--decimal comma"));
 }
 
 #[test]

@@ -14,6 +14,10 @@ pub struct ReadOptions {
     decimal: Option<String>,
     /// The line of the first row and, if given, of the last.
     rows: Option<(u64, Option<u64>)>,
+    /// The numbers of lines, or `hidden`.
+    skip: Vec<String>,
+    /// Doubts, such as `totals`.
+    accept: Vec<String>,
     /// The names of the columns, in place of a heading.
     names: Vec<String>,
     sheet: Option<String>,
@@ -25,7 +29,7 @@ pub struct ReadOptions {
     map: Vec<(String, String)>,
     /// `dmy`, `mdy` or `ymd`.
     dates: Option<String>,
-    /// The UTC offset for times that have none, such as `+01:00`.
+    /// The zone of times that have none, such as `Europe/Berlin` or `+01:00`.
     offset: Option<String>,
     /// The type's key, by which rows form records with lines.
     key: Vec<String>,
@@ -57,6 +61,8 @@ impl ReadOptions {
             separator: separator.transpose()?,
             decimal: self.decimal.map(|sign| sign.parse()).transpose()?,
             rows: self.rows,
+            skipped: self.skip.iter().map(|word| word.parse()).collect::<Result<_, _>>()?,
+            accepted: self.accept.iter().map(|word| word.parse()).collect::<Result<_, _>>()?,
             names: self.names,
             sheet: self.sheet,
             kinds: of(self.text, Kind::Text).chain(of(self.number, Kind::Number)).collect(),
@@ -74,6 +80,6 @@ pub fn format_of(file: &str) -> Result<Format, String> {
     let extension = Path::new(file).extension().and_then(|extension| extension.to_str());
     let format = extension.and_then(Format::of_extension);
     format.ok_or_else(|| {
-        "its name must end in .csv, .tsv, .xlsx, .ods, .json, .jsonl or .ndjson".into()
+        "its name must end in .csv, .tsv, .xlsx, .xls, .ods, .json, .jsonl or .ndjson".into()
     })
 }

@@ -137,9 +137,11 @@ impl From<String> for Refusal {
 impl From<RecordError> for Refusal {
     fn from(error: RecordError) -> Self {
         let reason = error.to_string();
-        let RecordError::Several { faults: Faults { listed, more }, .. } = error else {
+        let (RecordError::Several { faults, .. } | RecordError::Doubts { faults, .. }) = error
+        else {
             return reason.into();
         };
+        let Faults { listed, more } = faults;
         Self {
             reason,
             faults: listed.into_iter().map(|(place, what)| (place.to_string(), what)).collect(),

@@ -20,7 +20,8 @@ fn opened(name: &str, file: &str, schema: Value) -> (Reader, Value) {
 
 #[test]
 fn bad_rows_stand_among_the_good_ones() {
-    let schema = json!({"properties": {"price": {"type": "number", "exclusiveMinimum": 0}}});
+    let schema =
+        json!({"properties": {"ISIN": {}, "price": {"type": "number", "exclusiveMinimum": 0}}});
     let (mut reader, answer) = opened("trades.csv", "ISIN,price\nA,27.0\nB,-1\nC,much\n", schema);
     assert_eq!(
         answer["columns"][1],
@@ -79,9 +80,11 @@ fn tables_meet_their_type_as_in_submit() {
     });
     let (mut reader, answer) =
         opened("lots.csv", "WEIGHT,Chargen,x,_revision\n5,\"L-1, L-2\",y,3\n", schema);
-    assert!(answer["notes"][0].as_str().unwrap().contains(r#""WEIGHT" is "kg""#), "{answer}");
+    let reason = answer["refused"]["reason"].as_str().unwrap();
+    assert!(reason.contains(r#"no field for column "Chargen", "x""#), "{answer}");
     let reading = json!({"map": [["Chargen", "lots"], ["x", ""]], "dates": "dmy", "offset": "Z"});
     let answer = ask(&mut reader, json!({"open": {"name": "lots.csv", "reading": reading}}));
+    assert!(answer["notes"][0].as_str().unwrap().contains(r#""WEIGHT" is "kg""#), "{answer}");
     assert_eq!(
         answer["columns"][1],
         json!({

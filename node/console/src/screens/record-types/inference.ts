@@ -61,7 +61,8 @@ export async function inferFields(file: File, reading: Reading, around: SampleCo
     texts.records.map(({ value }) => (isObject(value) ? textOf(value[name]).trim() : ""));
   const loadsAs = ({ name }: Column, kind: Kind) => {
     try {
-      return read({ properties: { [name]: KINDS[kind].schema } }, reading).records.every(({ fault }) => fault === null);
+      const schema = { properties: { [name]: KINDS[kind].schema }, additionalProperties: true };
+      return read(schema, reading).records.every(({ fault }) => fault === null);
     } catch (error) {
       if (error instanceof RefusedFile) return false;
       throw error;

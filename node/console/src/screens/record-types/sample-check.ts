@@ -39,13 +39,6 @@ export async function checkSample(
   if (batch.refusal)
     return { faults: ["The file cannot be read with these settings. See the error below its name."], isPartial: false };
   const fields = recordFields(type);
-  const isClosed = typeof type.schema === "object" && type.schema.additionalProperties === false;
-  const strangers = batch.columns.filter(({ path }) => {
-    return isClosed && !["", "_revision", "_owner", ...fields.map((field) => field.name)].includes(path[0] ?? "");
-  });
-  if (strangers.length > 0) {
-    return { faults: strangers.map(({ heading }) => `No field has the name or title “${heading}”.`), isPartial: false };
-  }
   const [faults, parties] = [[] as string[], partiesOf(type)];
   const firsts = new Map<string, string>();
   const named = new Map<string, { place: string; path: string; target: string; name: string }>();

@@ -12,6 +12,10 @@ export interface Reading {
   readonly decimal?: string;
   /** The lines of the first and the last row. The first is the heading, unless there are `names`. */
   readonly rows?: readonly [number, number | null];
+  /** The numbers of lines, or `hidden`. */
+  readonly skip?: readonly string[];
+  /** Doubts that do not refuse the file, such as `totals`. */
+  readonly accept?: readonly string[];
   /** The names of the columns, in place of a heading. */
   readonly names?: readonly string[];
   readonly sheet?: string;
@@ -21,7 +25,7 @@ export interface Reading {
   readonly map?: readonly (readonly [heading: string, field: string])[];
   /** `dmy`, `mdy` or `ymd`. */
   readonly dates?: string;
-  /** That of times without one, such as `+01:00`. */
+  /** That of times without one, such as `Europe/Berlin` or `+01:00`. */
   readonly offset?: string;
   /** The type's key. Rows that share it can be the lines of one record. */
   readonly key?: readonly string[];

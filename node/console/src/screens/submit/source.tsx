@@ -8,10 +8,10 @@ import { Question } from "../../ui/question.js";
 import type { Batch } from "./batch.js";
 import { type Reading, RefusedFile } from "./reader.js";
 
-const KINDS = ".csv,.tsv,.xlsx,.ods,.json,.jsonl,.ndjson,.xml,.yaml,.yml";
+const KINDS = ".csv,.tsv,.xlsx,.xls,.ods,.json,.jsonl,.ndjson,.xml,.yaml,.yml";
 
 /** The codes of the reader's notes that suggest one of the choices. */
-const DOUBTS = new Set("encoding heading first-record total text fraction unknown possible-lines".split(" "));
+const OVERRIDABLE = new Set(["encoding", "text"]);
 
 interface DropZoneProps {
   readonly batch: Batch;
@@ -65,7 +65,7 @@ export function ReadingNotes({ batch }: { readonly batch: Batch }) {
   const isExpected = (code?: string) => code === "lines" || code === "matched";
   const expected = batch.notes.flatMap(({ code, text }) => (isExpected(code) ? text : []));
   const notes = batch.notes.flatMap(({ code, text }) => (isExpected(code) ? [] : text));
-  const isInDoubt = refusal instanceof RefusedFile || batch.notes.some(({ code = "" }) => DOUBTS.has(code));
+  const isInDoubt = refusal instanceof RefusedFile || batch.notes.some(({ code = "" }) => OVERRIDABLE.has(code));
   if (file === undefined) return null;
   return (
     <>
@@ -125,11 +125,13 @@ function Refusal({ of: refusal }: { readonly of: Error }) {
 const CHOICES = {
   map: { label: "Column mapping", hint: "Weight=kg, Remark=" },
   dates: { label: "Date order", hint: "dmy, mdy or ymd" },
-  "utc-offset": { label: "Time zone", hint: "+01:00, or Z for UTC" },
+  "utc-offset": { label: "Time zone", hint: "Europe/Berlin, or +01:00" },
   decimal: { label: "Decimal separator", hint: "point or comma" },
   number: { label: "Number columns", hint: "price, volume" },
   text: { label: "Text columns", hint: "lot, account" },
   rows: { label: "Rows", hint: "3-562, or 3- for row 3 onwards" },
+  skip: { label: "Leave out", hint: "4, 9, or hidden" },
+  accept: { label: "Accept", hint: "totals, hidden" },
   names: { label: "Column names", hint: "date, lot, price" },
   sheet: { label: "Sheet", hint: "Trades" },
   separator: { label: "Separator", hint: "; or tab" },
@@ -186,7 +188,7 @@ function Choices({ read }: { readonly read: (reading: Reading) => void }) {
 }
 
 function readingOf(texts: Partial<Record<Choice, string>>): Reading {
-  const { rows, names, number, text, separator, map, "utc-offset": offset, ...others } = texts;
+  const { rows, skip, accept, names, number, text, separator, map, "utc-offset": offset, ...others } = texts;
   const [first, last] = rows?.split("-") ?? [];
   const split = (list: string) => list.split(/(?<!\\),/).map((name) => name.replaceAll("\\,", ",").trim());
   const given = Object.entries(others).flatMap(([name, value]) => (value.trim() ? [[name, value.trim()]] : []));
@@ -196,6 +198,8 @@ function readingOf(texts: Partial<Record<Choice, string>>): Reading {
     ...(offset?.trim() && { offset: offset.trim() }),
     ...(separator && { separator: separator === "tab" ? "\t" : separator }),
     ...(first && { rows: [Number(first), last ? Number(last) : null] }),
+    ...(skip && { skip: split(skip).filter(Boolean) }),
+    ...(accept && { accept: split(accept).filter(Boolean) }),
     ...(names?.trim() && { names: split(names) }),
     ...(number && { number: split(number).filter(Boolean) }),
     ...(text && { text: split(text).filter(Boolean) }),

@@ -2,7 +2,8 @@
 
 use super::Survey;
 use crate::{
-    Note, RecordError,
+    RecordError,
+    doubt::{Doubt, Subject},
     names::typed,
     table::{
         columns::{Evidence, Example},
@@ -17,6 +18,17 @@ struct Fraction<'a> {
     seen: &'a Example,
     /// Whether it cannot be a whole number with a thousands separator.
     is_clear: bool,
+}
+
+impl Fraction<'_> {
+    fn doubt(&self, decider: &Fraction<'_>) -> Doubt {
+        let about = Subject::Fraction {
+            column: self.column.into(),
+            cell: self.seen.text.clone(),
+            decider: decider.seen.text.clone(),
+        };
+        Doubt { line: self.seen.line, about }
+    }
 }
 
 impl Survey<'_> {
@@ -105,10 +117,10 @@ impl Survey<'_> {
                 && self.evidence.iter().any(Evidence::suggests_grouping))
     }
 
-    /// Returns notes on fractions that could be whole numbers. In a table that may use decimal
+    /// Returns doubts about fractions that could be whole numbers. In a table that may use decimal
     /// commas, a column of item numbers such as `1.1` is enough to make `1.200` be read as a
     /// fraction.
-    pub(super) fn doubtful_fractions(&self) -> Vec<Note> {
+    pub(super) fn doubtful_fractions(&self) -> Vec<Doubt> {
         let of_points = || self.fractions(Decimal::Point);
         let Some(decider) = of_points().find(|fraction| fraction.is_clear) else {
             return Vec::new();
@@ -117,32 +129,25 @@ impl Survey<'_> {
         let amounts = self.ambiguous_numbers().filter(|amount| {
             amount.seen.text.contains('.') && of_points().all(|it| it.column != amount.column)
         });
-        let note = |Fraction { column, seen, .. }: Fraction<'_>| Note::Fraction {
-            column: column.into(),
-            line: seen.line,
-            cell: seen.text.clone(),
-            decider: decider.seen.text.clone(),
-        };
-        plain.chain(amounts).map(note).collect()
+        plain.chain(amounts).map(|fraction| fraction.doubt(&decider)).collect()
     }
 
-    /// Returns notes on amounts such as `$1,250` in a table with decimal commas. Dollars and pounds
+    /// Returns doubts about amounts such as `$1,250` in a table with decimal commas. Dollars and pounds
     /// are mostly written with a comma between thousands.
-    pub(super) fn doubtful_dollars(&self) -> Vec<Note> {
+    pub(super) fn doubtful_dollars(&self) -> Vec<Doubt> {
         let Some(decider) = self.fractions(Decimal::Comma).find(|fraction| fraction.is_clear)
         else {
             return Vec::new();
         };
-        let note = |(column, evidence, holds_numbers): (&str, &Evidence, bool)| {
-            let Example { line, text } = evidence.ambiguous.clone()?;
+        let doubt = |(column, evidence, holds_numbers): (&str, &Evidence, bool)| {
+            let seen = evidence.ambiguous.as_ref()?;
             let is_doubtful = holds_numbers
-                && text.contains(',')
-                && text.contains(['$', '£'])
+                && seen.text.contains(',')
+                && seen.text.contains(['$', '£'])
                 && !evidence.is_clear_about(Decimal::Comma);
-            let decider = decider.seen.text.clone();
-            is_doubtful.then(|| Note::Fraction { column: column.into(), line, cell: text, decider })
+            is_doubtful.then(|| Fraction { column, seen, is_clear: false }.doubt(&decider))
         };
-        self.free().filter_map(note).collect()
+        self.free().filter_map(doubt).collect()
     }
 
     /// The columns that can hold numbers, and whether they are known to do so.

@@ -1,6 +1,6 @@
 //! The zip archive that a workbook is, and the XML of its parts.
 
-use std::io::{self, BufReader, Cursor, Write as _};
+use std::io::{BufReader, Cursor, Read, Write as _};
 
 use quick_xml::{
     XmlVersion,
@@ -9,6 +9,7 @@ use quick_xml::{
 use zip::{CompressionMethod, ZipArchive, ZipWriter, write::SimpleFileOptions};
 
 use super::Refusal;
+use crate::limits::{MAX_UNPACKED_BYTES, MAX_VALUE_BYTES};
 
 /// How a compound file begins: the format of .xls, and of workbooks with a password.
 const COMPOUND_FILE: [u8; 4] = [0xd0, 0xcf, 0x11, 0xe0];
@@ -18,19 +19,23 @@ const ODS_ENTRIES: [(&str, &str); 2] = [
     ("META-INF/manifest.xml", "<manifest/>"),
 ];
 
-/// The archive as calamine takes it, if no part is damaged.
+/// The archive as calamine takes it, if no part is damaged or too large.
 pub fn checked(bytes: Vec<u8>) -> Result<Vec<u8>, Refusal> {
     if bytes.starts_with(&COMPOUND_FILE) {
         return Err(Refusal::Unreadable("it has a password, or the old format .xls".into()));
     }
     let mut zip = ZipArchive::new(Cursor::new(&bytes))?;
     // calamine stops before the end of a part, where its checksum is compared.
+    let mut left = MAX_UNPACKED_BYTES;
     for index in 0..zip.len() {
         let is_xml = zip
             .name_for_index(index)
             .is_some_and(|name| name.is_ok_and(|name| name.ends_with(".xml")));
-        if is_xml {
-            io::copy(&mut zip.by_index(index)?, &mut io::sink())?;
+        let part = zip.by_index(index).map_err(Refusal::from);
+        match part.and_then(|part| unpack(part, is_xml, &mut left)) {
+            // A damaged picture changes no cell.
+            Err(Refusal::Unreadable(_)) if !is_xml => {}
+            unpacked => unpacked?,
         }
     }
     let has = |name| zip.index_for_name(name).is_some();
@@ -55,6 +60,26 @@ pub fn checked(bytes: Vec<u8>) -> Result<Vec<u8>, Refusal> {
     Ok(copy.finish()?.into_inner())
 }
 
+/// Reads a part to its end, and takes its size from `left`. The directory may state a false size.
+fn unpack(mut part: impl Read, is_xml: bool, left: &mut u64) -> Result<(), Refusal> {
+    let mut chunk = [0; 16 << 10];
+    let mut text_bytes = 0;
+    loop {
+        let length = part.read(&mut chunk)?;
+        if length == 0 {
+            return Ok(());
+        }
+        *left = left.checked_sub(length as u64).ok_or_else(Refusal::unpacked_bytes)?;
+
+        text_bytes = if chunk[..length].contains(&b'<') { 0 } else { text_bytes + length };
+        if is_xml && text_bytes > MAX_VALUE_BYTES {
+            return Err(Refusal::Unclear(format!(
+                "a cell has more than {MAX_VALUE_BYTES} bytes, the limit for a record; shorten it"
+            )));
+        }
+    }
+}
+
 pub struct Archive<'a>(ZipArchive<Cursor<&'a [u8]>>);
 
 impl<'a> Archive<'a> {
@@ -62,9 +87,22 @@ impl<'a> Archive<'a> {
         Ok(Self(ZipArchive::new(Cursor::new(bytes))?))
     }
 
-    /// Visits the elements of a part in their order. Its name may have other capitals and slashes
-    /// than the entry's.
+    /// Visits the elements of a part in their order.
     pub fn visit(&mut self, part: &str, mut visit: impl FnMut(Element<'_>)) -> Result<(), Refusal> {
+        self.read(part, |event| {
+            if let Event::Start(tag) | Event::Empty(tag) = event {
+                visit(Element::of(tag));
+            }
+            Ok(())
+        })
+    }
+
+    /// Reads the XML of a part. Its name may have other capitals and slashes than the entry's.
+    pub fn read(
+        &mut self,
+        part: &str,
+        mut take: impl FnMut(&Event<'_>) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
         let plain =
             |name: &str| name.replace('\\', "/").trim_start_matches('/').to_ascii_lowercase();
         let index =
@@ -76,9 +114,8 @@ impl<'a> Archive<'a> {
         let mut buffer = Vec::new();
         loop {
             match xml.read_event_into(&mut buffer)? {
-                Event::Start(tag) | Event::Empty(tag) => visit(Element(tag)),
                 Event::Eof => return Ok(()),
-                _ => {}
+                event => take(&event)?,
             }
             buffer.clear();
         }

@@ -3,9 +3,7 @@
 
 use std::collections::HashMap;
 
-use calamine::{NumberFormat, Style, StyleRange};
-
-use super::{Position, time::Epoch};
+use super::time::Epoch;
 use crate::table::label::{self, Label};
 
 /// The format by which exports tell `27.0` from `27`.
@@ -21,60 +19,65 @@ pub enum FormatKind {
     Duration,
 }
 
-/// The formats of the cells of a sheet.
+/// The formats of a workbook's styles.
 #[derive(Default)]
 pub struct Formats {
-    styles: StyleRange,
-    by_id: HashMap<Option<u32>, Format>,
-    /// The format of cells that name no style.
-    usual: Option<NumberFormat>,
+    /// The id of the format of each style.
+    styles: Vec<u32>,
+    by_id: HashMap<u32, Format>,
     pub epoch: Epoch,
 }
 
 impl Formats {
-    pub fn new(styles: StyleRange, palette: &[Style], epoch: Epoch) -> Self {
-        let formats = palette.iter().filter_map(|style| style.number_format.as_ref());
-        let by_id = formats.map(|format| (format.format_id, Format::new(code(format)))).collect();
-        Self {
-            styles,
-            by_id,
-            usual: palette.first().and_then(|style| style.number_format.clone()),
-            epoch,
+    /// `styles` has the id of each style's format, and its code unless that is built in.
+    pub fn new<'a>(styles: impl Iterator<Item = (u32, Option<&'a str>)>, epoch: Epoch) -> Self {
+        let mut formats = Self { epoch, ..Self::default() };
+        for (id, code) in styles {
+            let code = code.filter(|code| *code != "General").unwrap_or_else(|| built_in(id));
+            formats.by_id.entry(id).or_insert_with(|| Format::new(code));
+            formats.styles.push(id);
         }
+        formats
     }
 
-    fn of(&self, at: Position) -> Option<&Format> {
-        let format =
-            self.styles.get(at).map_or(self.usual.as_ref(), |style| style.number_format.as_ref());
-        self.by_id.get(&format?.format_id)
+    fn of(&self, style: usize) -> Option<&Format> {
+        self.by_id.get(self.styles.get(style).or(self.styles.first())?)
     }
 
-    pub fn shown(&self, at: Position, number: f64) -> FormatKind {
-        self.of(at).map_or(FormatKind::Number, |format| format.shown(number))
+    pub fn shown(&self, style: usize, number: f64) -> FormatKind {
+        self.of(style).map_or(FormatKind::Number, |format| format.shown(number))
     }
 
-    pub fn labels(&self, at: Position) -> &[Label] {
-        self.of(at).map_or(&[], |format| &format.labels)
+    pub fn labels(&self, style: usize) -> &[Label] {
+        self.of(style).map_or(&[], |format| &format.labels)
     }
 
-    pub fn is_float(&self, at: Position) -> bool {
-        self.of(at).is_some_and(|format| format.code == FLOAT_FORMAT)
+    pub fn is_float(&self, style: usize) -> bool {
+        self.of(style).is_some_and(|format| format.code == FLOAT_FORMAT)
     }
 
     /// An identifier with its leading zeros. The spreadsheet stores it as a number with a format
     /// such as `00000`.
-    pub fn identifier(&self, at: Position, number: u64) -> Option<String> {
-        with_zeros(number, &self.of(at)?.code)
+    pub fn identifier(&self, style: usize, number: u64) -> Option<String> {
+        with_zeros(number, &self.of(style)?.code)
     }
 }
 
-/// The built-in formats of East Asia and Thailand have no code in the file, and none in calamine.
-fn code(format: &NumberFormat) -> &str {
-    match (format.format_id, format.format_code.as_str()) {
-        (Some(32..=35 | 75 | 76 | 78 | 80), "General") => "h:mm:ss",
-        (Some(79), "General") => "[h]:mm:ss",
-        (Some(27..=36 | 50..=58 | 71..=81), "General") => "yyyy-mm-dd",
-        (_, code) => code,
+/// Whether a built-in format shows the currency of whoever opens the file, and so names none.
+pub fn is_local(id: u32) -> bool {
+    matches!(id, 5..=8 | 42 | 44)
+}
+
+/// A code that means the same as a built-in format. Those from 27 to 36 and from 50 on are of East
+/// Asia and Thailand.
+fn built_in(id: u32) -> &'static str {
+    match id {
+        9 | 10 => "0%",
+        18..=21 | 32..=35 | 45 | 47 | 75 | 76 | 78 | 80 => "h:mm:ss",
+        22 => "yyyy-mm-dd h:mm",
+        46 | 79 => "[h]:mm:ss",
+        14..=17 | 27..=36 | 50..=58 | 71..=81 => "yyyy-mm-dd",
+        _ => "General",
     }
 }
 

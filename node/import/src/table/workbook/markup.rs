@@ -20,6 +20,8 @@ pub struct Markup {
     /// it.
     pub is_uncomputed: bool,
     pub is_by_libreoffice: bool,
+    /// The ids of the number formats whose codes the file has.
+    pub defined_formats: BTreeSet<u32>,
     /// Of OpenDocument: where a run of equal amounts begins, the column after it, and its label.
     labels: BTreeMap<Position, (u32, Label)>,
     /// Of OpenDocument: the rows that do not repeat the one above.
@@ -27,6 +29,16 @@ pub struct Markup {
 }
 
 impl Markup {
+    /// The hidden rows must be sorted.
+    pub fn hides_row(&self, row: u32) -> bool {
+        let after = self.hidden_rows.partition_point(|rows| rows.start <= row);
+        self.hidden_rows[..after].last().is_some_and(|rows| rows.contains(&row))
+    }
+
+    pub fn hides_column(&self, column: u32) -> bool {
+        self.hidden_columns.iter().any(|columns| columns.contains(&column))
+    }
+
     pub fn label(&self, (row, column): Position) -> Option<&Label> {
         let row = *self.written_rows.range(..=row).next_back()?;
         let (_, (end, label)) = self.labels.range((row, 0)..=(row, column)).next_back()?;
@@ -51,6 +63,15 @@ impl Markup {
                 markup.is_by_libreoffice = element.text("appName").as_deref() == Some("Calc");
             }
         })?;
+
+        // A workbook needs no styles.
+        let folder = &workbook[..workbook.rfind('/').map_or(0, |slash| slash + 1)];
+        let _ = archive.visit(&format!("{folder}styles.xml"), |element| {
+            if element.is("numFmt") {
+                markup.defined_formats.extend(element.number::<u32>("numFmtId"));
+            }
+        });
+
         let part = related(archive, &workbook, |relation| relation.text("Id") == id)?;
         let mut line: u32 = 0;
         archive.visit(&part, |element| {

@@ -4,7 +4,10 @@ use serde_json::{Value, json};
 use zip::{CompressionMethod, ZipWriter, write::SimpleFileOptions};
 
 use super::Book;
-use crate::{Format, Options};
+use crate::{
+    Accept, Format, Options, Skip,
+    table::tests::{accepting, of_type, told},
+};
 
 fn zipped(parts: &[(&str, &str)]) -> Vec<u8> {
     let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
@@ -24,7 +27,7 @@ fn xlsx(settings: &str, format: &str, rows: &str) -> Vec<u8> {
     xlsx_with_formats(settings, &[format], rows)
 }
 
-/// The styles from 1 on have the formats.
+/// The styles from 1 on have the formats: codes, or such as `built-in 7`.
 fn xlsx_with_formats(settings: &str, codes: &[&str], rows: &str) -> Vec<u8> {
     let relation = |kind, target| {
         format!(
@@ -34,6 +37,10 @@ fn xlsx_with_formats(settings: &str, codes: &[&str], rows: &str) -> Vec<u8> {
     let mut formats = String::new();
     let mut styles = String::from("<xf/>");
     for (id, code) in (164..).zip(codes) {
+        if let Some(built_in) = code.strip_prefix("built-in ") {
+            styles += &format!(r#"<xf numFmtId="{built_in}"/>"#);
+            continue;
+        }
         let code = quick_xml::escape::escape(*code);
         formats += &format!(r#"<numFmt numFmtId="{id}" formatCode="{code}"/>"#);
         styles += &format!(r#"<xf numFmtId="{id}"/>"#);
@@ -58,9 +65,12 @@ fn xlsx_with_formats(settings: &str, codes: &[&str], rows: &str) -> Vec<u8> {
 
 /// The records of a sheet, and the notes about it.
 fn read(bytes: &[u8], book: Book, sheet: Option<&str>) -> Result<(Value, String), String> {
-    let options = Options { sheet: sheet.map(Into::into), ..Options::default() };
-    let looked = crate::look(&mut Cursor::new(bytes), "f", Format::Workbook(book), &options);
-    let (looked, notes) = looked.map_err(|error| error.to_string())?;
+    read_by(bytes, book, &Options { sheet: sheet.map(Into::into), ..Options::default() })
+}
+
+fn read_by(bytes: &[u8], book: Book, options: &Options) -> Result<(Value, String), String> {
+    let looked = crate::look(&mut Cursor::new(bytes), "f", Format::Workbook(book), options);
+    let (looked, notes) = looked.map_err(told)?;
     let records = looked.records(std::io::empty()).map(|record| record.unwrap().value).collect();
     Ok((records, notes.iter().map(|note| format!("{note}\n")).collect()))
 }
@@ -137,10 +147,11 @@ fn number_that_is_no_date_is_refused() {
 
 #[test]
 fn formula_that_nobody_computed_is_refused() {
-    let with = |settings: &str, results: [&str; 2]| {
+    let book = |settings: &str, results: [&str; 2]| {
         let rows = results.map(|result| format!("<row><c><f>B1*2</f><v>{result}</v></c></row>"));
-        read(&xlsx(settings, "0", &rows.concat()), Book::Xlsx, None)
+        xlsx(settings, "0", &rows.concat())
     };
+    let with = |settings, results| read(&book(settings, results), Book::Xlsx, None);
     let on_load = r#"<calcPr fullCalcOnLoad="1"/>"#;
     assert!(
         with(on_load, ["0", "0"])
@@ -154,11 +165,10 @@ fn formula_that_nobody_computed_is_refused() {
     // The program has computed them itself; or another one has converted the file, and kept its
     // zeros.
     for (settings, results) in [(on_load, ["0", "4"]), ("", ["0", "0"])] {
-        let (records, notes) = with(settings, results).unwrap();
-        assert!(
-            records[0]["a"] == 0 && notes.contains("as in line 2, may not have been computed"),
-            "{notes}"
-        );
+        let said = with(settings, results).unwrap_err();
+        assert!(said.contains(r#"line 2: the formula in column "a" may not have been"#), "{said}");
+        let accepted = read_by(&book(settings, results), Book::Xlsx, &accepting(Accept::Formulas));
+        assert_eq!(accepted.unwrap().0[0]["a"], 0);
     }
     assert_eq!(with("", ["0", "4"]), Ok((json!([{"a": 0}, {"a": 4}]), String::new())));
 }
@@ -177,15 +187,77 @@ fn hidden_sheet_is_read_only_by_its_name() {
             "f: no visible sheet has cells; to submit a hidden one, use --sheet NAME, of: Orders, \
              Rates (hidden)"
         );
-        let (records, notes) = read(bytes, book, Some("Rates")).unwrap();
-        assert_eq!(records[1], json!({"partner": "Birch", "discount": 0.2, "place": "Kiel"}));
-        let notes: Vec<&str> = notes.lines().map(|note| note.split(',').next().unwrap()).collect();
-        assert_eq!(
-            notes,
-            ["line 4 and 1 more are hidden", "column \"discount\" is hidden"],
-            "{book:?}"
-        );
+
+        let said = read(bytes, book, Some("Rates")).unwrap_err();
+        for doubt in ["line 4: this row and 1 more are hidden", "column \"discount\" is hidden"] {
+            assert!(said.contains(doubt), "{said}");
+        }
+
+        let options = Options { sheet: Some("Rates".into()), ..accepting(Accept::Hidden) };
+        let (all, _) = read_by(bytes, book, &options).unwrap();
+        assert_eq!(all[1], json!({"partner": "Birch", "discount": 0.2, "place": "Kiel"}));
+
+        let options = Options { skipped: [Skip::Hidden].into(), accepted: Vec::new(), ..options };
+        let (shown, _) = read_by(bytes, book, &options).unwrap();
+        assert_eq!(shown.as_array().unwrap().len() + 2, all.as_array().unwrap().len());
+        assert!(!shown.to_string().contains("discount"), "{shown}");
     }
+}
+
+#[test]
+fn xls_has_its_formats_and_its_hidden_cells() {
+    let bytes = include_bytes!("../samples/lots.xls");
+    let said = read(bytes, Book::Xls, None).unwrap_err();
+    for doubt in ["line 1: column \"cost\" is hidden", "line 3: this row is hidden"] {
+        assert!(said.contains(doubt), "{said}");
+    }
+
+    let options = |currency| Options {
+        skipped: [Skip::Hidden].into(),
+        accepted: vec![Accept::Percent],
+        ..of_type(json!({"rate": in_unit("%"), "fee": in_unit(currency)}))
+    };
+    let (records, _) = read_by(bytes, Book::Xls, &options("EUR")).unwrap();
+    let lot =
+        |lot, day, kg: Value| json!({"lot": lot, "day": day, "kg": kg, "rate": 19, "fee": 2.5});
+    assert_eq!(
+        records,
+        json!([lot("00071", "2026-03-02", json!(500)), lot("00073", "2026-03-04", json!(12.5))])
+    );
+
+    let looked =
+        crate::look(&mut Cursor::new(bytes), "f", Format::Workbook(Book::Xls), &options("USD"));
+    let first = looked.unwrap().0.records(std::io::empty()).next().unwrap();
+    assert!(first.unwrap_err().to_string().contains("an amount in \"€\""));
+}
+
+#[test]
+fn workbook_costs_what_its_cells_do_and_has_limits() {
+    let stray = |at: &str| {
+        let rows = format!(r#"<row><c><v>1</v></c></row><row><c r="{at}"><v>7</v></c></row>"#);
+        xlsx("", "0", &rows)
+    };
+    // The rectangle around these cells is beyond calamine's own limit.
+    let options = Options { rows: Some((1, Some(2))), ..Options::default() };
+    assert_eq!(read_by(&stray("ZZ1048576"), Book::Xlsx, &options).unwrap().0, json!([{"a": 1}]));
+    assert!(read(&stray("ZZ1048576"), Book::Xlsx, None).unwrap_err().contains("line 1048576: "));
+    assert!(read(&stray("XFD9"), Book::Xlsx, None).unwrap_err().contains("row 9 and column 16384"));
+
+    let huge = format!(r#"<row><c t="str"><v>{}</v></c></row>"#, "x".repeat(2 << 20));
+    assert!(read(&xlsx("", "0", &huge), Book::Xlsx, None).unwrap_err().ends_with("shorten it"));
+
+    let repeated = |rows: u32, text: &str| {
+        let cell = format!(
+            r#"<table:table-cell table:number-columns-repeated="1000" office:value-type="string" office:string-value="{text}"/>"#
+        );
+        let row = format!(
+            r#"<table:table-row table:number-rows-repeated="{rows}">{cell}</table:table-row>"#
+        );
+        let content = format!(r#"<table:table table:name="S">{row}</table:table>"#);
+        read(&zipped(&[("content.xml", &content)]), Book::Ods, None).unwrap_err()
+    };
+    assert!(repeated(90_000, "x").contains("more than 5000000 cells"));
+    assert!(repeated(100, &"x".repeat(10_000)).contains("256 MiB when unpacked"));
 }
 
 #[test]
@@ -383,7 +455,7 @@ fn amount_that_a_workbook_may_have_altered_is_refused() {
         (&json!({"type": "number"}), "0", "9007199254740993", "only 15 digits"),
     ] {
         let book = xlsx("", format, &format!(r#"<row><c s="1"><v>{number}</v></c></row>"#));
-        let options = crate::table::tests::of_type(json!({"a": field}));
+        let options = of_type(json!({"a": field}));
         let (layout, _) =
             crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options)
                 .unwrap();
@@ -397,7 +469,7 @@ fn formula_is_read_as_the_spreadsheet_shows_it() {
     let read = |field: &Value, result: f64| {
         let book =
             xlsx("", "0.00", &format!(r#"<row><c s="1"><f>B1*C1</f><v>{result}</v></c></row>"#));
-        let options = crate::table::tests::of_type(json!({"a": field}));
+        let options = of_type(json!({"a": field}));
         let (layout, _) =
             crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options)
                 .unwrap();
@@ -431,9 +503,18 @@ fn in_field(field: Value, format: &str, numbers: &[f64]) -> Result<Value, String
 }
 
 fn of_field(field: Value, bytes: &[u8], book: Book) -> Result<Value, String> {
-    let options = crate::table::tests::of_type(json!({"a": field}));
+    accepted_in_field(field, bytes, book, &[])
+}
+
+fn accepted_in_field(
+    field: Value,
+    bytes: &[u8],
+    book: Book,
+    accepted: &[Accept],
+) -> Result<Value, String> {
+    let options = Options { accepted: accepted.to_vec(), ..of_type(json!({"a": field})) };
     let looked = crate::look(&mut Cursor::new(bytes), "f", Format::Workbook(book), &options);
-    let (layout, _) = looked.map_err(|error| error.to_string())?;
+    let (layout, _) = looked.map_err(told)?;
     let records = layout.records(std::io::empty());
     let values = records.map(|record| record.map(|record| record.value["a"].clone()));
     values.collect::<Result<_, _>>().map_err(|error| error.to_string())
@@ -456,7 +537,7 @@ fn unit_must_confirm_the_currency_of_a_format() {
         ("USD", r#"0 "T€""#, "€"),
         ("USD", r#"0 "€ netto""#, "€"),
     ] {
-        let said = in_field(in_unit(unit), format, &[5.0]).unwrap_err();
+        let said = five(in_unit(unit), format, &[Accept::Formats]).unwrap_err();
         assert!(said.contains(&format!("in {shown:?}, but its unit is")), "{said}");
     }
     for (unit, format) in [
@@ -476,20 +557,25 @@ fn unit_must_confirm_the_currency_of_a_format() {
         ("kg", "@"),
     ] {
         assert_eq!(in_field(in_unit(unit), format, &[5.0]), Ok(json!([5])), "{format}");
-        assert!(format_notes(in_unit(unit), format).is_empty(), "{format}");
     }
 }
 
-/// The notes about a column of two numbers in one format.
-fn format_notes(field: Value, format: &str) -> Vec<String> {
-    let book = xlsx("", format, &r#"<row><c s="1"><v>0.07</v></c></row>"#.repeat(2));
-    let options = crate::table::tests::of_type(json!({"a": field}));
-    let looked = crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options);
-    looked.unwrap().1.iter().map(ToString::to_string).collect()
+/// The value of a field whose cell is 5 in this format.
+fn five(field: Value, format: &str, accepted: &[Accept]) -> Result<Value, String> {
+    let book = xlsx("", format, r#"<row><c s="1"><v>5</v></c></row>"#);
+    accepted_in_field(field, &book, Book::Xlsx, accepted)
 }
 
 #[test]
-fn other_word_of_a_format_has_one_note() {
+fn format_of_the_local_currency_contradicts_none() {
+    for id in [5, 6, 7, 8, 42, 44] {
+        assert_eq!(five(in_unit("EUR"), &format!("built-in {id}"), &[]), Ok(json!([5])), "{id}");
+    }
+    assert!(five(in_unit("EUR"), r##""$"#,##0.00_);\("$"#,##0.00\)"##, &[]).is_err());
+}
+
+#[test]
+fn other_word_of_a_format_is_refused_until_it_is_accepted() {
     for (unit, format, word) in [
         ("EUR", r#"0 "€ netto""#, "netto"),
         ("kg", r#"0 "kgs""#, "kgs"),
@@ -498,19 +584,23 @@ fn other_word_of_a_format_has_one_note() {
         ("pcs", "0 [$Stk-407]", "Stk"),
         ("EUR/kg", r#"0 "€/t""#, "/t"),
     ] {
-        assert_eq!(in_field(in_unit(unit), format, &[5.0]), Ok(json!([5])), "{format}");
-        let notes = format_notes(in_unit(unit), format);
-        assert_eq!(notes.len(), 1, "{format}");
-        assert!(notes[0].contains(&format!("line 2 shows {word:?}")), "{notes:?}");
+        let said = five(in_unit(unit), format, &[]).unwrap_err();
+        assert!(said.contains(&format!("line 2: column \"a\" shows {word:?}")), "{said}");
+        assert_eq!(five(in_unit(unit), format, &[Accept::Formats]), Ok(json!([5])), "{format}");
     }
-    assert!(format_notes(in_unit("EUR"), r#"[=0]"free";0.00"#).is_empty());
+    assert_eq!(five(in_unit("EUR"), r#"[=0]"free";0.00"#, &[]), Ok(json!([5])));
 }
 
 #[test]
 fn formats_may_not_be_all_that_tells_amounts_apart() {
     let two = |field, [one, other]: [&str; 2]| {
         let rows = r#"<row><c s="1"><v>5</v></c></row><row><c s="2"><v>7</v></c></row>"#;
-        of_field(field, &xlsx_with_formats("", &[one, other], rows), Book::Xlsx)
+        accepted_in_field(
+            field,
+            &xlsx_with_formats("", &[one, other], rows),
+            Book::Xlsx,
+            &[Accept::Formats],
+        )
     };
     let number = || json!({"type": "number"});
     let [debit, credit] = [r#"""0.00" Dr""#, r#"""0.00" Cr""#];
@@ -528,17 +618,20 @@ fn formats_may_not_be_all_that_tells_amounts_apart() {
 }
 
 #[test]
-fn percentage_is_read_as_stored_with_a_note_if_it_has_a_unit() {
+fn percentage_in_a_field_with_a_unit_needs_a_choice() {
+    let rows = r#"<row><c s="1"><v>0.07</v></c></row><row><c s="1"><v>-0.055</v></c></row>"#;
+    let book = xlsx("", "0.0%", rows);
     for unit in ["%", "EUR"] {
-        assert_eq!(in_field(in_unit(unit), "0.0%", &[0.19, -0.055]), Ok(json!([0.19, -0.055])));
-        let notes = format_notes(in_unit(unit), "0%");
-        assert_eq!(notes.len(), 1);
-        assert!(notes[0].contains("shows 7%, and is read as 0.07; to load 7,"), "{notes:?}");
+        let read =
+            |accepted: &[Accept]| accepted_in_field(in_unit(unit), &book, Book::Xlsx, accepted);
+        let said = read(&[]).unwrap_err();
+        assert!(said.contains("shows 7%, but stores 0.07; use --accept percent"), "{said}");
+        assert_eq!(read(&[Accept::Percent]), Ok(json!([7, -5.5])));
+        assert_eq!(read(&[Accept::Formats]), Ok(json!([0.07, -0.055])));
     }
     assert_eq!(in_field(in_unit("%"), r#"0"%""#, &[19.0]), Ok(json!([19])));
     assert_eq!(in_field(in_unit("%"), r"0\%", &[19.0]), Ok(json!([19])));
     assert_eq!(in_field(json!({"type": "number"}), "0%", &[0.19]), Ok(json!([0.19])));
-    assert!(format_notes(json!({"type": "number"}), "0%").is_empty());
 
     let content = r#"<table:table table:name="S"><table:table-row>
         <table:table-cell office:value-type="string" office:string-value="a"/></table:table-row>
@@ -547,7 +640,11 @@ fn percentage_is_read_as_stored_with_a_note_if_it_has_a_unit() {
         </table:table>"#;
     let content: String = content.lines().map(str::trim).collect();
     let book = zipped(&[("content.xml", &content)]);
-    assert_eq!(of_field(in_unit("%"), &book, Book::Ods), Ok(json!([0.19, 0.19])));
+    assert!(of_field(in_unit("%"), &book, Book::Ods).is_err());
+    assert_eq!(
+        accepted_in_field(in_unit("%"), &book, Book::Ods, &[Accept::Percent]),
+        Ok(json!([19, 19]))
+    );
 }
 
 #[test]
@@ -597,17 +694,14 @@ fn units_in_formats_may_be_mixed_only_if_a_column_has_them() {
 }
 
 #[test]
-fn dates_that_a_spreadsheet_may_have_swapped_have_a_note() {
-    let notes = |stored: &str| {
+fn dates_that_a_spreadsheet_may_have_swapped_are_refused() {
+    let read = |stored: &str, accepted: &[Accept]| {
         let date = format!(r#"<row><c s="1"><v>{stored}</v></c></row>"#);
         let book = xlsx("", "m/d/yyyy", &(date + r#"<row><c t="str"><v>13/02/2026</v></c></row>"#));
-        let options =
-            crate::table::tests::of_type(json!({"a": {"type": "string", "format": "date"}}));
-        let looked =
-            crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options);
-        looked.unwrap().1.iter().map(ToString::to_string).collect::<String>()
+        accepted_in_field(json!({"type": "string", "format": "date"}), &book, Book::Xlsx, accepted)
     };
-    assert!(notes("46083").contains(r#"swapped in "2026-03-02""#));
+    assert!(read("46083", &[]).unwrap_err().contains(r#"swapped in "2026-03-02""#));
+    assert_eq!(read("46083", &[Accept::Dates]), Ok(json!(["2026-03-02", "2026-02-13"])));
     // The 22nd cannot have been a month.
-    assert_eq!(notes("46103"), "");
+    assert!(read("46103", &[]).is_ok());
 }

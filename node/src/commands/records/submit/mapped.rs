@@ -67,7 +67,7 @@ impl Remarks {
 
 impl Submit {
     pub async fn submit_documents(&self, session: Session) -> Result<(), Failure> {
-        if self.out.is_some() || !self.attach.is_empty() || self.reading.is_given() {
+        if self.out.is_some() || !self.attach.is_empty() || self.reading.is_for_sheets() {
             let what = "documents take no --out, no --attach and no flags for sheets; to ask \
                         others, use --propose";
             return Err(ClientError::Usage(what.into()).into());

@@ -12,6 +12,7 @@ use std::{
 
 use awc::{error::PayloadError, http::header::CONTENT_TYPE};
 use futures_util::{Stream, StreamExt as _, stream};
+use minidlt_config::MAX_ATTACHMENT_BYTES;
 use minidlt_protocol::{private::Attachment, types::Hash};
 use openssl::sha::Sha256;
 
@@ -69,10 +70,19 @@ impl AttachmentFile {
             name.ok_or_else(|| unreadable(io::ErrorKind::InvalidFilename.into()))?.to_owned();
 
         let mut file = File::open(path).map_err(unreadable)?;
+        let stated = file.metadata().map_err(unreadable)?.len();
         let mut hasher = Sha256::new();
         let mut bytes = 0;
         let mut chunk = vec![0; CHUNK];
         loop {
+            if stated.max(bytes) > MAX_ATTACHMENT_BYTES {
+                let what = format!(
+                    "no node takes a file of more than {} MiB; split it, or attach its digest",
+                    MAX_ATTACHMENT_BYTES >> 20
+                );
+                return Err(ClientError::Content { path: path.into(), what });
+            }
+
             let read = file.read(&mut chunk).map_err(unreadable)?;
             if read == 0 {
                 let sha256 = Hash::from_bytes(hasher.finish());
@@ -224,6 +234,14 @@ impl NodeClient {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn file_that_no_node_takes_is_refused() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        file.as_file().set_len(3 << 30).unwrap();
+        let said = AttachmentFile::read(file.path()).unwrap_err().to_string();
+        assert!(said.contains("more than 512 MiB"), "{said}");
+    }
 
     #[test]
     fn commas_separate_attachments_unless_they_are_in_a_name() {

@@ -88,7 +88,7 @@ pub fn open(path: &Path, format: Option<Format>) -> Result<Input, ClientError> {
     let by_name = || Format::of_extension(path.extension()?.to_str()?);
     let Some(format) = format.or_else(by_name) else {
         let what = "cannot determine the format from the file name; use --format json, jsonl, csv, \
-                    xlsx or ods, or --mapping for XML";
+                    xlsx, xls or ods, or --mapping for XML";
         return Err(ClientError::Usage(format!("{name}: {what}")));
     };
     let failed = |reason| RecordError::Io { file: name.clone(), reason };

@@ -1,14 +1,14 @@
-//! Notes about number formats that may mean something else than the unit of their field.
+//! Doubts about number formats that may mean something else than the unit of their field.
 
 use super::Survey;
 use crate::{
-    Note,
+    doubt::Subject,
     table::{
         Cell, TableRow,
         columns::Example,
         currency,
         label::{self, Label},
-        number::written_out,
+        number::{hundredfold, written_out},
     },
 };
 
@@ -26,20 +26,19 @@ impl Survey<'_> {
                 && let Some(Cell::Number(number)) = row.cell(*at)
                 && number.as_f64() != Some(0.0)
             {
-                let example = || Example { line, text: written_out(number) };
-                self.evidence[*at].percentage.get_or_insert_with(example);
+                self.evidence[*at].percentage.get_or_insert_with(|| (line, number.clone()));
             }
         }
     }
 
-    pub(super) fn note_formats(&mut self, at: usize) {
-        let column = &self.names[at];
-        if let Some(Example { line, text }) = self.evidence[at].percentage.take() {
-            let shown = hundredfold(&text);
-            self.notes.push(Note::Percentage { column: column.clone(), line, cell: text, shown });
+    pub(super) fn doubt_formats(&mut self, at: usize) {
+        if let Some((line, number)) = self.evidence[at].percentage.take() {
+            let column = self.names[at].clone();
+            let [stored, shown] = [&number, &hundredfold(&number)].map(written_out);
+            self.doubt(line, Subject::Percentage { column, stored, shown });
         }
         if let Some(Example { line, text }) = self.evidence[at].unconfirmed.take() {
-            self.notes.push(Note::FormatWord { column: column.clone(), line, word: text });
+            self.doubt(line, Subject::FormatWord { column: self.names[at].clone(), word: text });
         }
     }
 
@@ -51,7 +50,7 @@ impl Survey<'_> {
 
 fn unconfirmed_word<'a>(label: &'a Label, unit: &str, row: &TableRow) -> Option<&'a str> {
     let word = label.word()?;
-    // A wrong currency is refused, so it needs no note.
+    // A wrong currency is refused, whatever the user accepts.
     if label::currencies_of(label) == [word] {
         return None;
     }
@@ -63,9 +62,4 @@ fn unconfirmed_word<'a>(label: &'a Label, unit: &str, row: &TableRow) -> Option<
         currency::confirms(unit, word)
     };
     (!is_confirmed).then_some(word)
-}
-
-/// Moves the decimal point, because 0.07 × 100 is not 7 in binary arithmetic.
-fn hundredfold(number: &str) -> String {
-    format!("{number}e2").parse::<f64>().unwrap_or_default().to_string()
 }

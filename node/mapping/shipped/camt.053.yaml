@@ -13,9 +13,8 @@ documents:
     records: Ntry
     original: first
     if_changed: >-
-      load the day's statement and reports in one command, so that the fuller texts count, and only then use --amend; a
-      file that is amended alone erases the texts that it lacks; if it is another payment with the same reference, day and
-      amount, export the whole day as one file
+      load the day's statement and reports in one command, so that the fuller texts count, and only then use --amend; if
+      it may be another payment with the same day and amount, export the whole day as one file
     statement:
       # The booking day is a part of the key. If a report lacks it, the statement may have another than the value date.
       pending: >-

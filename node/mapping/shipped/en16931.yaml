@@ -18,6 +18,9 @@ documents:
     root: >-
       /invoice:Invoice | /sbdh:StandardBusinessDocument/invoice:Invoice
       | /credit:CreditNote | /sbdh:StandardBusinessDocument/credit:CreditNote
+    refused:
+      - path: cbc:InvoiceTypeCode[.=325]
+        message: &pro-forma it is a pro forma invoice, so nobody owes it; leave it out, and load the final one
     fields:
       kind:
         - {path: "../credit:CreditNote | cbc:CreditNoteTypeCode", value: credit-note}
@@ -25,11 +28,10 @@ documents:
           # UNTDID 1001
           codes: &kinds
             credit-note: [81, 83, 261, 262, 296, 308, 381, 396, 420, 458, 502, 503, 532]
-            invoice: [71, 80, 82, 84, 102, 130, 202, 203, 204, 211, 218, 219, 295, 325, 326, 331, 380, 382, 383, 384, 385,
+            invoice: [71, 80, 82, 84, 102, 130, 202, 203, 204, 211, 218, 219, 295, 326, 331, 380, 382, 383, 384, 385,
               386, 387, 388, 389, 390, 393, 394, 395, 456, 457, 471, 472, 473, 500, 501, 527, 553, 575, 623, 633, 751,
               780, 817, 870, 875, 876, 877, 935]
       type_code: cbc:InvoiceTypeCode | cbc:CreditNoteTypeCode
-      number: cbc:ID
       issued: cbc:IssueDate
       due: [cbc:DueDate, {path: cac:PaymentMeans/cbc:PaymentDueDate, latest: true}]
       terms:
@@ -51,6 +53,19 @@ documents:
           - cbc:EndpointID
       seller_name: cac:AccountingSupplierParty/cac:Party/cac:PartyLegalEntity/cbc:RegistrationName
       buyer: {path: cac:AccountingCustomerParty/cac:Party, identifiers: *ubl-identifiers}
+      # A buyer numbers the invoices that it writes for its seller, and two buyers may choose the same number.
+      self_billed_number:
+        for_types_with: self_billed_number
+        path: &ubl-self-billed >-
+          cbc:ID[../cbc:InvoiceTypeCode[.=389] | ../cbc:InvoiceTypeCode[.=471] | ../cbc:InvoiceTypeCode[.=473]
+          | ../cbc:InvoiceTypeCode[.=500] | ../cbc:InvoiceTypeCode[.=501] | ../cbc:InvoiceTypeCode[.=527]
+          | ../cbc:InvoiceTypeCode[.=261] | ../cbc:CreditNoteTypeCode[.=261]
+          | ../cbc:InvoiceTypeCode[.=502] | ../cbc:CreditNoteTypeCode[.=502]]
+      number:
+        - for_types_with: self_billed_number
+          path: *ubl-self-billed
+          parts: [{path: ../cac:AccountingCustomerParty/cac:Party, identifiers: *ubl-identifiers}, "."]
+        - cbc:ID
       buyer_name: cac:AccountingCustomerParty/cac:Party/cac:PartyLegalEntity/cbc:RegistrationName
       order: cac:OrderReference/cbc:ID
       preceding: {path: cac:BillingReference/cac:InvoiceDocumentReference/cbc:ID, join: ", "}
@@ -59,7 +74,13 @@ documents:
       payment_reference: {path: cac:PaymentMeans/cbc:PaymentID, join: ", "}
       # UNTDID 4461
       direct_debit:
-        path: cac:PaymentMeans[cbc:PaymentMeansCode='49'] | cac:PaymentMeans[cbc:PaymentMeansCode='59']
+        path: >-
+          cac:PaymentMeans[cbc:PaymentMeansCode='49'] | cac:PaymentMeans[cbc:PaymentMeansCode='59']
+          | cac:PaymentMeans/cac:PaymentMandate/cbc:ID[not(.='')]
+        value: "true"
+      paid_by_card:
+        for_types_with: paid_by_card
+        path: cac:PaymentMeans/cbc:PaymentMeansCode[.[.=48] | .[.=54] | .[.=55]]
         value: "true"
       mandate: {path: cac:PaymentMeans/cac:PaymentMandate/cbc:ID, join: ", "}
       debited_account: {path: cac:PaymentMeans/cac:PaymentMandate/cac:PayerFinancialAccount/cbc:ID, join: ", "}
@@ -96,10 +117,18 @@ documents:
           ../rsm:ExchangedDocumentContext/TestIndicator[udt:Indicator='true']
           | ../rsm:ExchangedDocumentContext/TestIndicator[udt:Indicator=1]
         message: the invoice is marked as a test, so nobody owes it; leave it out, or ask its sender for the real one
+      - {path: "../rsm:ExchangedDocument/TypeCode[.=325]", message: *pro-forma}
     fields:
       kind: {path: ../rsm:ExchangedDocument/TypeCode, codes: *kinds}
       type_code: ../rsm:ExchangedDocument/TypeCode
-      number: ../rsm:ExchangedDocument/ID
+      extended:
+        for_types_with: extended
+        path: >-
+          ../rsm:ExchangedDocumentContext/GuidelineSpecifiedDocumentContextParameter/ID[
+          .[.='urn:cen.eu:en16931:2017#conformant#urn:factur-x.eu:1p0:extended']
+          | .[.='urn:cen.eu:en16931:2017#conformant#urn:zugferd.de:2p0:extended']
+          | .[.='urn:cen.eu:en16931:2017#conformant#urn.cpro.gouv.fr:1p0:extended-ctc-fr']]
+        value: "true"
       issued: ../rsm:ExchangedDocument/IssueDateTime/udt:DateTimeString
       # The day of the last instalment. That of a cash discount or a penalty counts only if there is no other.
       due:
@@ -131,6 +160,16 @@ documents:
           - URIUniversalCommunication/URIID
       seller_name: ApplicableHeaderTradeAgreement/SellerTradeParty/Name
       buyer: {path: ApplicableHeaderTradeAgreement/BuyerTradeParty, identifiers: *cii-identifiers}
+      self_billed_number:
+        for_types_with: self_billed_number
+        path: &cii-self-billed >-
+          ../rsm:ExchangedDocument/ID[../TypeCode[
+          .[.=261] | .[.=389] | .[.=471] | .[.=473] | .[.=500] | .[.=501] | .[.=502] | .[.=527]]]
+      number:
+        - for_types_with: self_billed_number
+          path: *cii-self-billed
+          parts: [{path: "../../*/ApplicableHeaderTradeAgreement/BuyerTradeParty", identifiers: *cii-identifiers}, "."]
+        - ../rsm:ExchangedDocument/ID
       buyer_name: ApplicableHeaderTradeAgreement/BuyerTradeParty/Name
       order: ApplicableHeaderTradeAgreement/BuyerOrderReferencedDocument/IssuerAssignedID
       preceding: {path: ApplicableHeaderTradeSettlement/InvoiceReferencedDocument/IssuerAssignedID, join: ", "}
@@ -145,16 +184,21 @@ documents:
         path: >-
           ApplicableHeaderTradeSettlement/SpecifiedTradeSettlementPaymentMeans[TypeCode='49']
           | ApplicableHeaderTradeSettlement/SpecifiedTradeSettlementPaymentMeans[TypeCode='59']
-          | ApplicableHeaderTradeSettlement/SpecifiedTradePaymentTerms/DirectDebitMandateID
+          | ApplicableHeaderTradeSettlement/SpecifiedTradePaymentTerms/DirectDebitMandateID[not(.='')]
+        value: "true"
+      paid_by_card:
+        for_types_with: paid_by_card
+        path: ApplicableHeaderTradeSettlement/SpecifiedTradeSettlementPaymentMeans/TypeCode[.[.=48] | .[.=54] | .[.=55]]
         value: "true"
       mandate: {path: ApplicableHeaderTradeSettlement/SpecifiedTradePaymentTerms/DirectDebitMandateID, join: ", "}
       debited_account: {path: ApplicableHeaderTradeSettlement/*/PayerPartyDebtorFinancialAccount/IBANID, join: ", "}
       lines:
-        # A GROUP is the subtotal of other lines, and INFORMATION is not billed.
+        # A GROUP is the subtotal of other lines, and INFORMATION is not billed. Nor is a line with only a note.
         each: >-
           IncludedSupplyChainTradeLineItem
           [not(AssociatedDocumentLineDocument/LineStatusReasonCode='GROUP')]
           [not(AssociatedDocumentLineDocument/LineStatusReasonCode='INFORMATION')]
+          [SpecifiedTradeProduct/Name[not(.='')] | */*/LineTotalAmount[not(.=0)][not(.='0.00')]]
         fields:
           item: SpecifiedTradeProduct/Name
           quantity: SpecifiedLineTradeDelivery/BilledQuantity

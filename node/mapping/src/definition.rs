@@ -100,6 +100,8 @@ pub struct Alternatives(pub Vec<Source>);
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Source {
+    /// It applies only if the type has this field.
+    pub for_types_with: Option<String>,
     pub path: Option<String>,
     pub each: Option<String>,
     pub value: Option<String>,
@@ -114,6 +116,8 @@ pub struct Source {
     pub latest: bool,
     pub position: bool,
     pub fields: Option<FieldSources>,
+    /// Their texts are joined with colons.
+    pub parts: Option<Alternatives>,
 }
 
 #[derive(Deserialize)]

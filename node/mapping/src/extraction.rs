@@ -103,6 +103,7 @@ impl<'a> Extraction<'a> {
                 dates.max_by_key(|date| date.replace('-', "")).map(String::from)
             }
             Operation::Signed(indicator) => self.signed_amount(found, indicator)?,
+            Operation::Parts(rules) => self.parts(field, rules, first)?,
             Operation::Party(paths) => self.party(found, paths)?,
             Operation::Code(table) => {
                 let unknown = |code| {
@@ -125,6 +126,26 @@ impl<'a> Extraction<'a> {
             )
         };
         rule.conversion.apply(&text).map(Some).map_err(unfit)
+    }
+
+    /// `None` unless each rule gives a text.
+    fn parts(
+        &mut self,
+        field: &'a str,
+        rules: &'a [Rule],
+        context: usize,
+    ) -> Result<Option<String>> {
+        let mut parts = Vec::new();
+        for rule in rules {
+            let nodes = rule.path.select(self.tree, &[context])?;
+            let Some(Value::String(part)) =
+                self.value(Match { field, rule, context, nodes: &nodes })?
+            else {
+                return Ok(None);
+            };
+            parts.push(part);
+        }
+        Ok(Some(parts.join(":")))
     }
 
     /// Those that are not empty.

@@ -6,7 +6,7 @@ use minidlt_parse::schema::Fields;
 use serde_json::{Map, Value};
 
 use crate::{
-    MappedDocument, MappedRecord, Period,
+    MappedDocument, MappedRecord,
     definition::{Document, Original, Refusal},
     error::DocumentError,
     extraction::Extraction,
@@ -56,7 +56,8 @@ impl Format {
         let path = |text: &str| Path::parse(text, compiler.namespaces);
         let known = of_type.names();
 
-        let mut fields: Vec<_> = document.fields.keys().cloned().collect();
+        let members = compiler.record(&document.fields, of_type)?;
+        let mut fields: Vec<_> = members.iter().map(|member| member.name.clone()).collect();
         if document.statement.is_some() {
             fields.extend(ADDED_FIELDS.map(String::from));
         }
@@ -81,7 +82,7 @@ impl Format {
             root: path(&document.root)?,
             records: path(document.records.as_deref().unwrap_or("."))?,
             lacking,
-            members: compiler.record(&document.fields, of_type)?,
+            members,
             statement: document
                 .statement
                 .map(|rules| StatementRules::new(rules, compiler))
@@ -126,7 +127,8 @@ impl Format {
         let mut bookings = Bookings::default();
 
         for &root in roots {
-            let mut reading = Reading { tree, root, file, notes: &mut document.notes };
+            let (notes, evidence) = (&mut document.notes, &mut document.evidence);
+            let mut reading = Reading { tree, root, file, notes, evidence };
             let mut nodes = self.records.select(tree, &[root])?;
             if let Some(statement) = &self.statement {
                 statement.drop_pending(&mut nodes, &mut reading)?;
@@ -142,10 +144,7 @@ impl Format {
 
             match &self.statement {
                 None => entries.extend(part),
-                Some(rules) => {
-                    let period = book(rules, part, &mut bookings, &mut reading, &mut entries)?;
-                    document.periods.extend(period);
-                }
+                Some(rules) => book(rules, part, &mut bookings, &mut reading, &mut entries)?,
             }
         }
 
@@ -191,13 +190,15 @@ impl Format {
 /// Adds the records of one statement's entries to `booked`.
 fn book(
     rules: &StatementRules,
-    entries: Vec<Entry>,
+    mut entries: Vec<Entry>,
     bookings: &mut Bookings,
     reading: &mut Reading<'_>,
     booked: &mut Vec<Entry>,
-) -> Result<Option<Period>, DocumentError> {
+) -> Result<(), DocumentError> {
     let heading = rules.heading(reading)?;
+    rules.mark_days(&heading, entries.iter_mut().map(|entry| &mut entry.value), reading)?;
     bookings.begin(heading.clone());
+
     let mut of_statement = Vec::new();
     for Entry { node, value } in entries {
         let (booking, values) = bookings.add(value, reading.tree)?;

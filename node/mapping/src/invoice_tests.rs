@@ -82,6 +82,51 @@ fn direct_debit_is_marked() {
 }
 
 #[test]
+fn mandate_or_card_is_marked_in_both_forms() {
+    let mandate = "<cac:PaymentMandate><cbc:ID>M-7</cbc:ID></cac:PaymentMandate>";
+    assert_eq!(invoice(&with(UBL, mandate, "</cac:PaymentMeans>"))["direct_debit"], true);
+
+    let card = "<SpecifiedTradeSettlementPaymentMeans><TypeCode>54</TypeCode>\
+                </SpecifiedTradeSettlementPaymentMeans>";
+    for text in [UBL.replace(">30<", ">48<"), with(CII, card, "<SpecifiedTradePaymentTerms>")] {
+        assert_eq!(invoice(&text)["paid_by_card"], true);
+    }
+    assert_eq!(invoice(UBL).get("paid_by_card"), None);
+}
+
+#[test]
+fn pro_forma_invoice_is_refused() {
+    for text in [UBL.replace(">380<", ">325<"), CII.replace(">381<", ">325<")] {
+        assert_refused(read(&mapper(TYPE), &text), "pro forma");
+    }
+}
+
+#[test]
+fn self_billed_number_is_its_buyers_unless_the_type_is_older() {
+    let older = mapper(&TYPE.replace("self_billed_number", "other"));
+    for text in [UBL.replace(">380<", ">389<"), CII.replace(">381<", ">261<")] {
+        let stated = read(&older, &text).unwrap()["number"].clone();
+        let record = invoice(&text);
+        assert_eq!(record["self_billed_number"], stated);
+        assert_eq!(record["number"], format!("Buyer:{}", stated.as_str().unwrap()));
+    }
+    assert_eq!(invoice(UBL)["number"], "R-1001");
+}
+
+#[test]
+fn extended_profile_is_marked_and_its_line_with_only_a_note_is_left_out() {
+    let note = "<IncludedSupplyChainTradeLineItem><AssociatedDocumentLineDocument><IncludedNote>\
+                <Content>Thanks</Content></IncludedNote></AssociatedDocumentLineDocument>\
+                </IncludedSupplyChainTradeLineItem>";
+    let profile = "en16931:2017#conformant#urn:factur-x.eu:1p0:extended<";
+    let record = invoice(&with(&CII.replace("en16931:2017<", profile), note, "<IncludedSupply"));
+
+    assert_eq!(record["extended"], true);
+    assert_eq!(record["lines"], invoice(CII)["lines"]);
+    assert_eq!(invoice(CII).get("extended"), None);
+}
+
+#[test]
 fn party_is_found_by_all_its_identifiers() {
     let buyer = |table: &str, text: &str| {
         let mut parties = Parties::default();
@@ -122,9 +167,9 @@ fn what_is_left_out_is_counted_by_its_path() {
         assert!(!document.left_out.contains_key(path), "{path}");
     }
 
-    let by_card =
-        "<cac:PaymentMeans><cbc:PaymentMeansCode>48</cbc:PaymentMeansCode></cac:PaymentMeans>";
-    let document = mapper(TYPE).read("a.xml", with(UBL, by_card, "<cbc:DueDate>").as_bytes());
+    let in_cash =
+        "<cac:PaymentMeans><cbc:PaymentMeansCode>10</cbc:PaymentMeansCode></cac:PaymentMeans>";
+    let document = mapper(TYPE).read("a.xml", with(UBL, in_cash, "<cbc:DueDate>").as_bytes());
     assert!(document.unwrap().left_out.contains_key("/Invoice/PaymentMeans/PaymentMeansCode"));
 }
 

@@ -46,7 +46,7 @@ use self::{
 pub use self::{
     error::DocumentError,
     parties::Parties,
-    statement::{BookingSet, Period, gaps},
+    statement::{BookingSet, Evidence, check_statements},
 };
 
 /// Limit: most bytes of a document that a mapping reads.
@@ -105,8 +105,8 @@ pub struct MappedDocument {
     pub if_changed: Option<String>,
     /// Whether its records are bookings. Other files may have them, too: see [`BookingSet`].
     pub is_statement: bool,
-    /// For [`gaps`].
-    pub periods: Vec<Period>,
+    /// For [`check_statements`].
+    pub evidence: Vec<Evidence>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -134,7 +134,7 @@ impl Mapper {
 
     fn add(&mut self, definition: Definition, fields: &Fields) -> Result<(), String> {
         let Definition { namespaces, documents, unread } = definition;
-        let compiler = Compiler { namespaces: &namespaces };
+        let compiler = Compiler { namespaces: &namespaces, known: &fields.names() };
         for document in documents {
             let title = document.title.clone();
             let format = Format::new(document, &compiler, fields);

@@ -6,7 +6,7 @@ use minidlt_parse::schema::{Field, Fields};
 
 use crate::{
     conversion::Conversion,
-    definition::{FieldSources, Identifier, IdentifierKind, Sign, Source},
+    definition::{Alternatives, FieldSources, Identifier, IdentifierKind, Sign, Source},
     path::{Namespaces, Path},
 };
 
@@ -43,6 +43,8 @@ pub enum Operation {
     Party(Vec<IdentifierPath>),
     Position,
     Object(Members),
+    /// The texts of these rules, with colons between them.
+    Parts(Vec<Rule>),
 }
 
 pub struct IdentifierPath {
@@ -58,6 +60,8 @@ pub struct Indicator {
 
 pub struct Compiler<'a> {
     pub namespaces: &'a Namespaces,
+    /// The names of the type's fields.
+    pub known: &'a [String],
 }
 
 /// An object in the schema.
@@ -95,18 +99,31 @@ impl Compiler<'_> {
         for (name, alternatives) in sources {
             let field = known.iter().find(|field| field.name == *name).cloned();
             let field = field.unwrap_or_else(|| Field { name: name.clone(), ..Field::default() });
-            let rules: Result<_, _> =
-                alternatives.0.iter().map(|source| self.rule(source, &field, scope)).collect();
-            members.push(Member {
-                name: name.clone(),
-                alternatives: rules.map_err(|what| format!("{name}: {what}"))?,
-            });
+            let rules = self.rules(alternatives, &field, scope);
+            let alternatives = rules.map_err(|what| format!("{name}: {what}"))?;
+            if !alternatives.is_empty() {
+                members.push(Member { name: name.clone(), alternatives });
+            }
         }
         Ok(members)
     }
 
+    /// Returns the rules that apply to the type.
+    fn rules(
+        &self,
+        sources: &Alternatives,
+        field: &Field,
+        scope: &Scope,
+    ) -> Result<Vec<Rule>, String> {
+        let applies = |source: &&Source| {
+            source.for_types_with.as_ref().is_none_or(|needed| self.known.contains(needed))
+        };
+        sources.0.iter().filter(applies).map(|source| self.rule(source, field, scope)).collect()
+    }
+
     fn rule(&self, source: &Source, field: &Field, scope: &Scope) -> Result<Rule, String> {
         let Source {
+            for_types_with: _,
             path,
             each,
             value,
@@ -119,6 +136,7 @@ impl Compiler<'_> {
             latest,
             position,
             fields,
+            parts,
         } = source;
         let is_list = each.is_some();
         if is_list && path.is_some() {
@@ -141,13 +159,18 @@ impl Compiler<'_> {
             latest.then_some(Operation::Latest),
             position.then_some(Operation::Position),
             fields.as_ref().map(object).transpose()?.map(Operation::Object),
+            parts
+                .as_ref()
+                .map(|parts| self.rules(parts, &Field::default(), scope))
+                .transpose()?
+                .map(Operation::Parts),
         ];
         let mut operations = operations.into_iter().flatten();
         let operation = operations.next().unwrap_or(Operation::Text);
         if operations.next().is_some() {
             return Err(
                 "give only one of value, codes, join, concat, sign, party, identifiers, latest, \
-                 position and fields"
+                 position, fields and parts"
                     .into(),
             );
         }

@@ -12,6 +12,13 @@ schema:
     value_date: {title: Value date, type: string, format: date}
     text: {title: Text, type: string}
     reference: {title: Bank's reference, type: string}
+    day_opening:
+      title: Day's opening balance
+      description: Only an entry without a reference has it, to show which part of the day it is from.
+      type: string
+      format: decimal
+      x-unit: /currency
+      x-number: rate
     reversal: {title: Reversal, type: boolean}
     holder: {title: Holder, type: string, minLength: 1}
     part: {title: Part, description: "A large batch continues in parts, whose amount is 0.", type: integer, x-number: identifier}
@@ -39,3 +46,20 @@ fixed: [holder, amount]
 private:
   holders: [/holder]
 indexes: [booked]
+checks:
+  # A report often says less than the statement, and must not replace its texts.
+  - rule: >-
+      !has(oldSelf.text) || (has(self.text) && size(self.text) >= size(oldSelf.text))
+    message: &fuller The ledger has fuller texts for this booking. Leave the file out, or load it with the fuller one.
+  - rule: >-
+      !has(oldSelf.payments) || (has(self.payments) && self.payments.map(p,
+      (has(p.remittance) ? size(p.remittance) : 0) + (has(p.text) ? size(p.text) : 0)
+      + (has(p.debtor) ? size(p.debtor) : 0) + (has(p.debtor_account) ? size(p.debtor_account) : 0)
+      + (has(p.creditor) ? size(p.creditor) : 0) + (has(p.creditor_account) ? size(p.creditor_account) : 0)
+      + (has(p.end_to_end) ? size(p.end_to_end) : 0)).sum()
+      >= oldSelf.payments.map(p,
+      (has(p.remittance) ? size(p.remittance) : 0) + (has(p.text) ? size(p.text) : 0)
+      + (has(p.debtor) ? size(p.debtor) : 0) + (has(p.debtor_account) ? size(p.debtor_account) : 0)
+      + (has(p.creditor) ? size(p.creditor) : 0) + (has(p.creditor_account) ? size(p.creditor_account) : 0)
+      + (has(p.end_to_end) ? size(p.end_to_end) : 0)).sum())
+    message: *fuller

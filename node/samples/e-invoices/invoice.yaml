@@ -17,6 +17,11 @@ schema:
     due: {title: Due, type: string, format: date}
     currency: {title: Currency, type: string, pattern: "^[A-Z]{3}$"}
     type_code: {title: Type code, type: string}
+    self_billed_number:
+      title: Self-billed number
+      description: The buyer has written the invoice, and given it this number.
+      type: string
+    extended: {title: Extended profile, description: Its totals may differ by a cent for each line., type: boolean}
     seller_name: {title: Seller's name, type: string}
     buyer_name: {title: Buyer's name, type: string}
     order: {title: Order, type: string}
@@ -25,6 +30,7 @@ schema:
     pay_to: {title: Pay to, type: string}
     payment_reference: {title: Payment reference, type: string}
     direct_debit: {title: Collected by direct debit, description: Do not pay it yourself., type: boolean}
+    paid_by_card: {title: Paid by card, description: Do not pay it again., type: boolean}
     mandate: {title: Mandate, type: string}
     debited_account: {title: Debited account, type: string}
     terms:
@@ -81,16 +87,20 @@ private:
   holders: [/seller, /buyer]
 indexes: [due, status]
 checks:
+  # The profile EXTENDED of Factur-X and ZUGFeRD allows a cent for each line (BR-FXEXT-CO-10, 13 and 15).
   - rule: >-
-      !has(self.lines) || self.line_total == round(self.lines.map(l, l.amount).sum(), 2)
+      !has(self.lines) || abs(self.line_total - round(self.lines.map(l, l.amount).sum(), 2))
+      <= (has(self.extended) && self.extended ? 0.01 * size(self.lines) : 0)
     message: The lines must add up to their total (BR-CO-10).
   - rule: >-
-      !has(self.line_total) || self.net == self.line_total
+      !has(self.line_total) || abs(self.line_total
       - (has(self.allowance_total) ? self.allowance_total : 0)
-      + (has(self.charge_total) ? self.charge_total : 0)
+      + (has(self.charge_total) ? self.charge_total : 0) - self.net)
+      <= (has(self.extended) && self.extended && has(self.lines) ? 0.01 * size(self.lines) : 0)
     message: The net total must be the lines, less allowances, plus charges (BR-CO-13).
   - rule: >-
-      self.gross == self.net + (has(self.vat_total) ? self.vat_total : 0)
+      abs(self.net + (has(self.vat_total) ? self.vat_total : 0) - self.gross)
+      <= (has(self.extended) && self.extended && has(self.lines) ? 0.01 * size(self.lines) : 0)
     message: The gross total must be the net total plus VAT (BR-CO-15).
   - rule: >-
       !has(self.line_total) || self.payable == self.gross

@@ -1,14 +1,71 @@
-//! Finds what is missing between the statements of an account.
+//! Finds what is missing between the statements of an account, and refuses a load that lacks it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::decimal::Decimal;
+use serde::{Deserialize, Serialize};
 
 use super::period::{Balance, Balances, Period, sum};
 use crate::error::excerpt;
 
-/// Returns a sentence for each gap. The statements may overlap, and come in any order.
-pub fn gaps(periods: &[Period]) -> Vec<String> {
+/// Limit: most doubts that a refusal of statements lists.
+const MAX_DOUBTS: usize = 20;
+
+/// What a statement contributes to the verdict on its load.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Evidence {
+    Period(Box<Period>),
+    /// A doubt that no other file can remove.
+    Doubt(String),
+}
+
+/// Refuses the statements of a load unless they add up. They may overlap, and come in any order. The
+/// error says each doubt; the caller adds how its user can accept them.
+pub fn check_statements(evidence: &[Evidence]) -> Result<(), String> {
+    let mut doubts = Vec::new();
+    let mut by_balances: BTreeMap<&Balances, Vec<&Period>> = BTreeMap::new();
+    for one in evidence {
+        match one {
+            Evidence::Period(period) => {
+                by_balances.entry(&period.balances).or_default().push(period)
+            }
+            Evidence::Doubt(doubt) => doubts.push(doubt.clone()),
+        }
+    }
+
+    let mut periods = Vec::new();
+    for alike in by_balances.into_values() {
+        let (whole, parts): (Vec<_>, Vec<_>) =
+            alike.into_iter().partition(|period| period.mismatch().is_none());
+        if let Some(joined) = join(&parts, &whole) {
+            match joined.mismatch() {
+                Some(mismatch) => doubts.push(format!(
+                    "{}: {mismatch}; it is only a part, so load it together with the rest",
+                    joined.file
+                )),
+                None => periods.push(joined),
+            }
+        }
+        periods.extend(whole.into_iter().cloned());
+    }
+
+    doubts.extend(gaps(&periods));
+    doubts.dedup();
+    doubts.truncate(MAX_DOUBTS);
+    if doubts.is_empty() { Ok(()) } else { Err(doubts.join("; ")) }
+}
+
+/// Joins the pages that each repeat the balances of their whole statement.
+fn join(parts: &[&Period], whole: &[&Period]) -> Option<Period> {
+    let first = *parts.first()?;
+    let bookings = parts.iter().chain(whole).flat_map(|period| &period.bookings);
+    let distinct: BTreeMap<_, _> = bookings.map(|booking| (&booking.id, booking)).collect();
+    Some(Period { bookings: distinct.into_values().cloned().collect(), ..first.clone() })
+}
+
+/// Returns a sentence for each gap.
+fn gaps(periods: &[Period]) -> Vec<String> {
     let mut accounts: BTreeMap<_, Vec<&Period>> = BTreeMap::new();
     for period in periods {
         let Balances { account, closing, .. } = &period.balances;

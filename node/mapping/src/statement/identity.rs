@@ -16,6 +16,8 @@ use crate::{error::DocumentError, tree::Tree};
 
 pub const BOOKING: &str = "booking";
 pub const PART: &str = "part";
+/// The field with the balance at which an entry's statement begins its day.
+pub const DAY_OPENING: &str = "day_opening";
 const PAYMENTS: &str = "payments";
 
 /// What banks write if they have no reference, in capitals and without punctuation.
@@ -66,8 +68,7 @@ impl Bookings {
         }
         let payments = take_payments(&mut entry);
 
-        let amount = entry.get("amount").and_then(|amount| Decimal::try_from(amount).ok());
-        let amount = amount.unwrap_or(Decimal::ZERO);
+        let amount = amount(&entry);
         let digest = digest(&entry, amount, &payments);
         let account = ["account", "currency"].map(|field| text(&entry, field).into());
         let numbering = self.numberings.entry(account).or_default();
@@ -88,7 +89,11 @@ impl Bookings {
     }
 }
 
-fn has_reference(entry: &Record) -> bool {
+pub fn amount(entry: &Record) -> Decimal {
+    entry.get("amount").and_then(|amount| Decimal::try_from(amount).ok()).unwrap_or(Decimal::ZERO)
+}
+
+pub fn has_reference(entry: &Record) -> bool {
     let plain = text(entry, "reference")
         .replace(|letter: char| !letter.is_alphanumeric(), "")
         .to_uppercase();

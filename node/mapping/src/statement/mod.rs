@@ -4,7 +4,7 @@
 //! entries ─ less the pending ─▶ bookings ─ identity ─▶ records
 //!                                   └─ with the balances ─▶ period
 //!
-//! of all files:  records ─ overlap ─▶ each booking once;  periods ─▶ gaps
+//! of all files:  records ─ overlap ─▶ each booking once;  periods ─▶ gaps ─▶ refusal
 //! ```
 
 mod gaps;
@@ -15,11 +15,14 @@ mod period;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 use minidlt_parse::schema::Fields;
 use serde_json::{Map, Value, json};
 
+use self::identity::DAY_OPENING;
 pub use self::{
-    gaps::gaps,
+    gaps::{Evidence, check_statements},
     identity::{BOOKING, Bookings},
     numbering::Heading,
     overlap::BookingSet,
@@ -47,7 +50,8 @@ pub struct StatementRules {
     partial: Option<Path>,
     page: Option<Path>,
     sequence: Option<Path>,
-    has_balances: bool,
+    /// Whether the type has the field [`DAY_OPENING`].
+    marks_days: bool,
     /// What is read into [`Balances`].
     members: Members,
 }
@@ -59,6 +63,7 @@ pub struct Reading<'a> {
     /// Its file, for messages.
     pub file: &'a str,
     pub notes: &'a mut Vec<String>,
+    pub evidence: &'a mut Vec<Evidence>,
 }
 
 impl StatementRules {
@@ -77,7 +82,7 @@ impl StatementRules {
         Ok(Self {
             pending: pending.map(path).transpose()?,
             interim: interim.map(path).transpose()?,
-            has_balances: sources.contains_key("closing"),
+            marks_days: compiler.known.iter().any(|field| field == DAY_OPENING),
             partial: partial.map(path).transpose()?,
             page: page.map(path).transpose()?,
             sequence: sequence.map(path).transpose()?,
@@ -117,56 +122,85 @@ impl StatementRules {
     fn balances(&self, reading: &mut Reading<'_>) -> Option<Balances> {
         let parties = Parties::default();
         let stated = Extraction::new(reading.tree, &parties).object(&self.members, reading.root);
-        let cause = match stated.map(Balances::of) {
-            Ok(Some(balances)) => return Some(balances),
-            Ok(None) => "it lacks the opening or the closing balance".into(),
-            Err(error) => error.to_string(),
-        };
-        if self.has_balances {
-            reading.note(&format!("its entries are not checked against its balances: {cause}"));
+        match stated {
+            Ok(stated) => Balances::of(stated),
+            Err(error) => {
+                reading.doubt(&format!("its balances cannot be read: {error}"));
+                None
+            }
         }
-        None
     }
 
-    /// Checks that the bookings lead from the opening to the closing balance, and returns their
-    /// period if so.
+    /// Gives each entry without a reference the balance at the start of its day. That is the same in
+    /// all exports of the whole day. So an equal entry from another part of the day differs from the
+    /// ledger, and is refused rather than taken for the same booking.
+    pub fn mark_days<'a>(
+        &self,
+        heading: &Heading,
+        entries: impl Iterator<Item = &'a mut Map<String, Value>>,
+        reading: &Reading<'_>,
+    ) -> Result<(), DocumentError> {
+        let Some(Balances { opening, .. }) = &heading.balances else { return Ok(()) };
+        if !self.marks_days || !reading.find(self.partial.as_ref())?.is_empty() {
+            return Ok(());
+        }
+
+        let mut days: BTreeMap<String, Vec<_>> = BTreeMap::new();
+        for entry in entries.filter(|entry| text(entry, "currency") == opening.currency) {
+            days.entry(text(entry, "booked").into()).or_default().push(entry);
+        }
+
+        let mut balance = opening.amount;
+        for entries in days.into_values() {
+            let start = balance.to_string();
+            for entry in entries {
+                let Ok(next) = balance.checked_add(identity::amount(entry)) else { return Ok(()) };
+                balance = next;
+                if !identity::has_reference(entry) {
+                    entry.insert(DAY_OPENING.into(), start.clone().into());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses a whole statement whose bookings do not lead from its opening to its closing balance.
+    /// A page or a report is judged together with the other files.
     pub fn check(
         &self,
         balances: Option<Balances>,
         bookings: Vec<Booking>,
         reading: &mut Reading<'_>,
-    ) -> Result<Option<Period>, DocumentError> {
+    ) -> Result<(), DocumentError> {
         let is_page = !reading.find(self.partial.as_ref())?.is_empty();
         let is_report = !reading.find(self.interim.as_ref())?.is_empty();
         let lacks_references = bookings.iter().any(|booking| !booking.has_reference);
         if is_report && lacks_references {
-            reading.note(
-                "it is a report, and has entries without the bank's reference: equal entries in \
-                 another report count as the same, and a statement that words them differently \
-                 books them again; for such an account, load only the statements",
+            reading.doubt(
+                "it is a report with entries without the bank's reference, which a statement with \
+                 other words would book again; load only the statements",
             );
         }
-        if is_page {
-            reading.note("it is divided into pages; make sure that you load all of them");
-        }
-        if is_page && lacks_references {
-            reading.note(
-                "it is one page, and has entries without the bank's reference, so equal entries on \
-                 a page in another file count as the same; compare the sum with the closing balance",
+        if is_page && lacks_references && balances.is_none() {
+            reading.doubt(
+                "it is a page without balances, and equal entries without the bank's reference on a \
+                 page in another file would count once; export the statement as one page",
             );
         }
-        let Some(balances) = balances else { return Ok(None) };
+        let Some(balances) = balances else { return Ok(()) };
 
         // Reports are numbered apart from the statements.
         let sequence = reading.number(self.sequence.as_ref())?.filter(|_| !is_report);
         let period = Period::new(reading.file, sequence, balances, bookings);
-        let Some(mismatch) = period.mismatch() else { return Ok(Some(period)) };
-        if !is_page && !is_report {
+        if !is_page
+            && !is_report
+            && let Some(mismatch) = period.mismatch()
+        {
             let what = format!("{mismatch}; ask the bank for the whole statement");
             return Err(reading.tree.error(reading.root, what));
         }
-        reading.note(&format!("{mismatch}; it is only a part, so load the rest, too"));
-        Ok(None)
+        reading.evidence.push(Evidence::Period(period.into()));
+        Ok(())
     }
 }
 
@@ -178,6 +212,10 @@ impl Reading<'_> {
     fn number(&self, path: Option<&Path>) -> Result<Option<u64>, DocumentError> {
         let text = self.find(path)?.first().map(|node| self.tree.text(*node)).transpose()?;
         Ok(text.and_then(|number| number.parse().ok()))
+    }
+
+    fn doubt(&mut self, what: &str) {
+        self.evidence.push(Evidence::Doubt(format!("{}: {what}", self.file)));
     }
 
     /// A file may have thousands of statements, so only the first notes are kept.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use minidlt_core::decimal::Decimal;
 use serde_json::{Value, json};
 
-use super::identity::BOOKING;
+use super::identity::{BOOKING, DAY_OPENING};
 
 /// The bookings of one load.
 #[derive(Default)]
@@ -44,7 +44,10 @@ fn is_part_of(part: &Value, whole: &Value) -> bool {
     match (part, whole) {
         (Value::Object(fields), _) => fields.iter().all(|(field, value)| {
             let other = &whole[field];
-            is_part_of(value, other) || (field == "amount" && is_same_amount(value, other))
+            // Within one load, the balances show whether two entries are one booking.
+            is_part_of(value, other)
+                || field == DAY_OPENING
+                || (field == "amount" && is_same_amount(value, other))
         }),
         (Value::Array(items), Value::Array(others)) => {
             items.len() == others.len()

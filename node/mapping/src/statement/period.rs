@@ -17,14 +17,14 @@ pub struct Booking {
     pub(super) has_reference: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Balance {
     pub amount: Decimal,
     pub currency: String,
     pub day: String,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Balances {
     pub(super) account: String,
     pub(super) opening: Balance,
@@ -39,8 +39,7 @@ impl Balances {
     }
 }
 
-/// The balances and bookings of one statement, by which [`gaps`](super::gaps) compares it with
-/// others.
+/// The balances and bookings of one statement, by which it is compared with others.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Period {
     pub(super) file: String,

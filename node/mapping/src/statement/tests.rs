@@ -4,7 +4,7 @@ use minidlt_core::decimal::Decimal;
 use serde_json::{Value, json};
 
 use crate::{
-    BookingSet, MappedDocument, Mapper, Period, gaps,
+    BookingSet, Evidence, MappedDocument, Mapper, check_statements,
     tests::{assert_refused, mapper},
 };
 
@@ -56,6 +56,14 @@ fn export(opening: i64, entries: &[Entry]) -> String {
 fn read(text: &str) -> Result<MappedDocument, String> {
     thread_local!(static MAPPER: Mapper = mapper(TYPE));
     MAPPER.with(|mapper| mapper.read("a.xml", text.as_bytes())).map_err(|error| error.message)
+}
+
+fn gaps(evidence: &[Evidence]) -> String {
+    check_statements(evidence).err().unwrap_or_default()
+}
+
+fn doubts(files: &[&str]) -> String {
+    gaps(&files.iter().flat_map(|file| read(file).unwrap().evidence).collect::<Vec<_>>())
 }
 
 fn values(text: &str) -> Vec<Value> {
@@ -123,7 +131,7 @@ fn overlapping_exports_add_up_to_the_closing_balance_in_any_order() {
         let mut ledger = BTreeMap::new();
         let mut periods = Vec::new();
         for document in exports.iter().map(|file| read(file).unwrap()) {
-            periods.extend(document.periods);
+            periods.extend(document.evidence);
             for record in document.records.into_iter().map(|record| record.value) {
                 let key = format!("{}/{}", record["booked"], record["booking"]);
                 assert_eq!(*ledger.entry(key).or_insert(record.clone()), record, "seed {seed}");
@@ -131,7 +139,7 @@ fn overlapping_exports_add_up_to_the_closing_balance_in_any_order() {
         }
         assert_eq!(ledger.len(), entries.len(), "seed {seed}");
         assert_eq!(sum(ledger.values()), total(&entries).into(), "seed {seed}");
-        assert_eq!(gaps(&periods), [""; 0], "seed {seed}");
+        assert_eq!(gaps(&periods), "", "seed {seed}");
     }
 }
 
@@ -145,15 +153,15 @@ fn keys_stay_as_they_were_released() {
 
 #[test]
 fn missing_statement_and_merged_entries_are_gaps() {
-    let period = |opening, entries: &[Entry]| -> Period {
-        read(&export(opening, entries)).unwrap().periods.remove(0)
+    let period = |opening, entries: &[Entry]| -> Evidence {
+        read(&export(opening, entries)).unwrap().evidence.remove(0)
     };
     let monday = period(0, &[entry(2, 100, "")]);
     let tuesday = period(100, &[entry(3, 30, "")]);
     let wednesday = period(130, &[entry(4, 7, "")]);
     assert!(gaps(&[wednesday.clone(), monday.clone(), tuesday]).is_empty());
 
-    let missing = gaps(&[wednesday, monday.clone()]).join("");
+    let missing = gaps(&[wednesday, monday.clone()]);
     assert!(
         missing.contains("closes with 100 EUR on 2026-03-02, and a.xml opens with 130"),
         "{missing}"
@@ -161,13 +169,13 @@ fn missing_statement_and_merged_entries_are_gaps() {
 
     let later_on_monday = period(100, &[entry(2, 100, ""), entry(3, 1, "")]);
     let sunday = period(-9, &[entry(1, 9, "")]);
-    let merged = gaps(&[sunday, monday, later_on_monday]).join("");
+    let merged = gaps(&[sunday, monday, later_on_monday]);
     assert!(merged.contains("cannot be told apart"), "{merged}");
 
     let standing_order = [entry(2, 100, "<AcctSvcrRef>STANDING</AcctSvcrRef>")];
     let next_week = period(900, &[entry(9, 1, "")]);
     let found = gaps(&[period(0, &standing_order), period(100, &standing_order), next_week]);
-    assert!(found[0].contains("cannot be told apart") && found[1].contains("a gap"), "{found:?}");
+    assert!(found.contains("cannot be told apart") && found.contains("a gap"), "{found:?}");
 }
 
 #[test]
@@ -178,8 +186,12 @@ fn statement_that_does_not_add_up_is_refused_unless_it_is_a_part() {
     let page = "<StmtPgntn><PgNb>1</PgNb><LastPgInd>false</LastPgInd></StmtPgntn><Acct>";
     let only_page = page.replace(">1<", ">00001<").replace("false", "true");
     assert_refused(read(&short.replace("<Acct>", &only_page)), "but it closes with 150");
-    let notes = read(&short.replace("<Acct>", page)).unwrap().notes.join("\n");
-    assert!(notes.contains("load the rest") && notes.contains("equal entries"), "{notes}");
+
+    let first = short.replace("<Acct>", page);
+    assert!(doubts(&[&first]).ends_with("load it together with the rest"));
+    let second = first.replace(">100.00<", ">40.00<").replace("<PgNb>1", "<PgNb>2");
+    assert_eq!(doubts(&[&second, &first]), "");
+    assert!(doubts(&[&first.replace("CLBD", "ITBD")]).contains("would count once"));
 }
 
 #[test]
@@ -195,8 +207,8 @@ fn report_has_the_bookings_of_its_statement_and_no_pending_entries() {
     assert_eq!(values(&report), values(&statement));
     assert!(read(&report).unwrap().notes[0].contains("1 pending entry"));
 
-    let without_reference = read(&report.replace("BK-1", "NONREF")).unwrap();
-    assert!(without_reference.notes.join("").contains("load only the statements"));
+    assert_eq!(doubts(&[&report, &statement]), "");
+    assert!(doubts(&[&report.replace("BK-1", "NONREF")]).contains("load only the statements"));
 }
 
 #[test]
@@ -323,14 +335,19 @@ fn entry_of_a_report_waits_for_its_booking_day() {
 }
 
 #[test]
-fn page_that_adds_up_has_a_note() {
-    let statement = export(0, &[entry(2, 100, "<AcctSvcrRef>BK-1</AcctSvcrRef>")]);
-    let notes = |is_last: bool| {
-        let page = format!("<StmtPgntn><PgNb>1</PgNb><LastPgInd>{is_last}</LastPgInd></StmtPgntn>");
-        read(&statement.replace("<Acct>", &format!("{page}<Acct>"))).unwrap().notes.concat()
-    };
-    assert!(notes(false).contains("divided into pages"));
-    assert_eq!(notes(true), "");
+fn equal_entries_from_two_parts_of_a_day_are_never_taken_for_one() {
+    let credit = [entry(2, 50, "")];
+    let (morning, evening) = (export(0, &credit), export(50, &credit));
+    assert!(doubts(&[&morning, &evening]).contains("cannot be told apart"));
+
+    // In a load of its own, the second has the key of the first, and differs from it.
+    let (first, second) = (values(&morning).remove(0), values(&evening).remove(0));
+    assert_eq!(first["booking"], second["booking"]);
+    assert_ne!(first, second);
+
+    let day = values(&export(-7, &[entry(1, 7, ""), entry(2, 50, ""), entry(2, 50, "")]));
+    assert_eq!(day[1], first);
+    assert_ne!(day[2]["booking"], first["booking"]);
 }
 
 #[test]
@@ -338,9 +355,9 @@ fn skipped_number_is_a_gap_although_the_balances_agree() {
     let swept = |day, number: u64| {
         let file = export(0, &[entry(day, 70, ""), entry(day, -70, "")]);
         let file = file.replace("<Acct>", &format!("<ElctrncSeqNb>{number}</ElctrncSeqNb><Acct>"));
-        read(&file).unwrap().periods.remove(0)
+        read(&file).unwrap().evidence.remove(0)
     };
-    let found = gaps(&[swept(4, 3), swept(2, 1)]).concat();
+    let found = gaps(&[swept(4, 3), swept(2, 1)]);
     assert!(found.contains("statement 3 in a.xml follows statement 1"), "{found}");
 
     // A quiet day has no statement, and a new year begins with 1.

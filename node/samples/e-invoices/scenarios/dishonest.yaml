@@ -21,6 +21,11 @@ steps:
 
   # The seller asks for more than its lines, approves for the buyer, and changes the account.
   - {as: seller, load: invoice, rows: [{<<: *invoice, number: R-2, payable: 101}], refused: BR-CO-16}
+  - {as: seller, load: invoice, rows: [{<<: *invoice, number: R-2, gross: 100.01, payable: 100.01}], refused: BR-CO-15}
+  - as: seller
+    load: invoice
+    rows: [{<<: *invoice, number: R-2, extended: true, gross: 100.02, payable: 100.02}]
+    refused: BR-CO-15
   - {as: seller, set: invoice Supplier/invoice/R-1, fields: {status: approved}, waits_for: submitter of Buyer}
   - {as: seller, set: invoice Supplier/invoice/R-1, fields: {pay_to: XX00}, waits_for: submitter of Buyer}
 

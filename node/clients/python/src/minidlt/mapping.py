@@ -43,7 +43,7 @@ class MappedRows:
     fields: set[str] = field(default_factory=set, repr=False)
     """Those that the mapping gives. A record on the ledger keeps its others."""
     notes: list[str] = field(default_factory=list, repr=False)
-    """What people should know, such as a gap between bank statements. Each is also logged."""
+    """What people should know, such as that pending entries are left out. Each is also logged."""
     left_out: Counter[str] = field(default_factory=Counter, repr=False)
     """How many values the mapping leaves out, by their paths."""
 
@@ -53,7 +53,12 @@ class MappedRows:
 
 
 def read_documents(
-    paths: Iterable[str | Path], schema: Json, mapping: str | Path | None, parties: Mapping[str, str] | str | Path
+    paths: Iterable[str | Path],
+    schema: Json,
+    mapping: str | Path | None,
+    parties: Mapping[str, str] | str | Path,
+    *,
+    accept_statements: bool,
 ) -> MappedRows:
     """Read documents for a type with this schema."""
     if isinstance(paths, str | Path):
@@ -68,7 +73,7 @@ def read_documents(
     reader = _Reader({"schema": schema, "mapping": mapping, "parties": members})
     for path in paths:
         reader.add(Path(path))
-    return reader.finish()
+    return reader.finish(accept_statements=accept_statements)
 
 
 class _Reader:
@@ -78,7 +83,7 @@ class _Reader:
         self._terms = terms
         self._mapped = MappedRows()
         self._bookings: list[Json] = []
-        self._periods: list[Json] = []
+        self._evidence: list[Json] = []
 
     def add(self, path: Path) -> None:
         with path.open("rb") as file:
@@ -92,7 +97,7 @@ class _Reader:
         mapped.fields.update(answer["fields"])
         mapped.notes.extend(answer["notes"])
         mapped.left_out.update(answer["left_out"])
-        self._periods.extend(answer["periods"])
+        self._evidence.extend(answer["evidence"])
 
         original = None
         if answer["original"]:
@@ -104,15 +109,18 @@ class _Reader:
             mapped.places.append(record["place"])
             mapped.originals.append(original if number == answer["attached_to"] else None)
 
-    def finish(self) -> MappedRows:
+    def finish(self, *, accept_statements: bool) -> MappedRows:
         mapped = self._mapped
-        answer = ask({"combine_statements": {"bookings": self._bookings, "periods": self._periods}}, ValueError)
+        answer = ask({"combine_statements": {"bookings": self._bookings, "evidence": self._evidence}}, ValueError)
+        if answer["doubts"] and not accept_statements:
+            raise ValueError(f"{answer['doubts']}; or pass accept_statements=True to load them as they are")
+
         kept = sorted(set(range(len(mapped.rows))) - set(answer["superfluous"]))
         mapped.rows = [mapped.rows[row] for row in kept]
         mapped.places = [mapped.places[row] for row in kept]
         mapped.originals = [mapped.originals[row] for row in kept]
 
-        mapped.notes = list(dict.fromkeys(answer["gaps"] + mapped.notes))
+        mapped.notes = list(dict.fromkeys(mapped.notes))
         for note in mapped.notes:
             logging.getLogger("minidlt").warning("%s", note)
         return mapped

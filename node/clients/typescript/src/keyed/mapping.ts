@@ -20,6 +20,8 @@ export interface MappingOptions {
   readonly mapping?: string | undefined;
   /** Members by their VAT numbers, IBANs or other identifiers. See `readParties`. */
   readonly parties?: Readonly<Record<string, string>> | undefined;
+  /** Whether bank statements are loaded even if they do not add up. */
+  readonly acceptStatements?: boolean | undefined;
 }
 
 export type DocumentOptions = MappingOptions & Omit<LoadOptions, "fields" | "columns" | "originals" | "attachments">;
@@ -45,6 +47,8 @@ export interface MappedDocument {
 export class BadDocument extends LedgerError {
   /** If the cause is a party that `parties` lacks, its identifier. */
   unknownParty: string | undefined;
+  /** If the cause is that bank statements do not add up, why they do not. */
+  doubts: string | undefined;
 }
 
 interface Answer {
@@ -55,12 +59,12 @@ interface Answer {
   readonly attached_to: number;
   readonly left_out: Readonly<Record<string, number>>;
   readonly is_statement: boolean;
-  readonly periods: readonly unknown[];
+  readonly evidence: readonly unknown[];
 }
 
 interface Combination {
   readonly superfluous: readonly number[];
-  readonly gaps: readonly string[];
+  readonly doubts: string | null;
 }
 
 interface Refusal {
@@ -82,14 +86,14 @@ export async function readDocument(
   return new DocumentBatch(schema, options).add(file);
 }
 
-/** The documents of one load. A booking that several statements have counts once, and gaps become notes. */
+/** The documents of one load. A booking that several statements have counts once. */
 export class DocumentBatch {
   readonly #schema: unknown;
   readonly #options: MappingOptions;
   readonly #documents: MappedDocument[] = [];
   /** One for each record, and `null` unless it is from a bank statement. */
   readonly #bookings: (Fields | null)[] = [];
-  readonly #periods: unknown[] = [];
+  readonly #evidence: unknown[] = [];
 
   constructor(schema: unknown, options: MappingOptions = {}) {
     this.#schema = schema;
@@ -116,15 +120,19 @@ export class DocumentBatch {
 
     this.#documents.push(document);
     for (const { value } of records) this.#bookings.push(answer.is_statement ? value : null);
-    for (const period of answer.periods) this.#periods.push(period);
+    for (const one of answer.evidence) this.#evidence.push(one);
     return document;
   }
 
-  /** Returns the records of all documents that were added. */
+  /** Returns the records of all documents that were added. Throws `BadDocument` unless the statements add up. */
   async combine(): Promise<MappedDocument> {
     const documents = this.#documents;
-    const request = { bookings: this.#bookings, periods: this.#periods };
-    const { superfluous, gaps } = (await ask({ combine_statements: request }, TypeError)) as Combination;
+    const request = { bookings: this.#bookings, evidence: this.#evidence };
+    const { superfluous, doubts } = (await ask({ combine_statements: request }, TypeError)) as Combination;
+    if (doubts !== null && !this.#options.acceptStatements) {
+      throw Object.assign(new BadDocument(`${doubts}; or set acceptStatements to load them as they are`), { doubts });
+    }
+
     const skipped = new Set(superfluous);
     const records = documents.flatMap((document) => document.records).filter((_record, row) => !skipped.has(row));
 
@@ -133,7 +141,7 @@ export class DocumentBatch {
       leftOut.set(path, (leftOut.get(path) ?? 0) + count);
     }
 
-    const notes = new Set([...gaps, ...documents.flatMap((document) => document.notes)]);
+    const notes = new Set(documents.flatMap((document) => document.notes));
     const fields = new Set(documents.flatMap((document) => document.fields));
     return { records, fields: [...fields], notes: [...notes], leftOut: Object.fromEntries(leftOut) };
   }

@@ -187,7 +187,7 @@ export class KeyedRecords<Content extends object = Fields> {
 
   /** Like `load`, for XML or JSON documents, which are attached to their private records. All are read into memory. */
   async loadDocuments(files: readonly Attachable[], options: DocumentOptions = {}): Promise<LoadReport> {
-    known(options, { ...LOAD, mapping: true, parties: true });
+    known(options, { ...LOAD, mapping: true, parties: true, acceptStatements: true });
     return loadDocuments(this.#tableFor(options), files, options);
   }
 

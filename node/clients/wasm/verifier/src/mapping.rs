@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use minidlt_mapping::{BookingSet, Mapper, Parties, Period, gaps, shipped};
+use minidlt_mapping::{BookingSet, Evidence, Mapper, Parties, check_statements, shipped};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -45,7 +45,7 @@ impl MapDocument {
 pub struct Statements {
     /// The records of a load, with null for those that are no bookings.
     bookings: Vec<Option<Value>>,
-    periods: Vec<Period>,
+    evidence: Vec<Evidence>,
 }
 
 impl Statements {
@@ -54,7 +54,7 @@ impl Statements {
         let rows = self.bookings.iter().enumerate();
         let superfluous: Vec<_> =
             rows.filter_map(|(row, record)| set.add(row, record.as_ref()?)).collect();
-        json!({ "superfluous": superfluous, "gaps": gaps(&self.periods) })
+        json!({ "superfluous": superfluous, "doubts": check_statements(&self.evidence).err() })
     }
 }
 

@@ -11,6 +11,7 @@ use minidlt_client::{
     files::read_text,
     submission::{input::InputFile, mapped::MappedInput},
 };
+use minidlt_import::Accept;
 use minidlt_mapping::{MAX_MAPPING_BYTES, MappedDocument, Mapper, Parties, SHIPPED, shipped};
 use minidlt_protocol::record_type::RecordType;
 
@@ -135,6 +136,10 @@ impl Submit {
         }
 
         let mut input = MappedInput::new(mapper)?;
+        if self.reading.accepts(Accept::Statements) {
+            input.accept_statements();
+        }
+
         let mut progress = Meter::new("documents");
         let mut refused = 0;
         for (path, done) in paths.iter().zip(1..) {
@@ -159,7 +164,6 @@ impl Submit {
         if self.check {
             remarks.print_left_out();
         }
-        input.gaps().iter().for_each(say::warn);
 
         let all = counted(paths.len(), "document");
         if refused > 0 {

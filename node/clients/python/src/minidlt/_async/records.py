@@ -79,14 +79,18 @@ class AsyncKeyedRecords:
         *,
         mapping: str | Path | None = None,
         parties: Mapping[str, str] | str | Path | None = None,
+        accept_statements: bool = False,
     ) -> MappedRows:
         """Read XML or JSON documents as rows for `load`. Raise `ValueError` with the file and place of a mistake.
 
         `mapping` is ``en16931``, ``camt.053``, or the path of your own; by default, the built-in one that fits.
         `parties` has members by their VAT numbers or other identifiers, or is the path of such a table.
+        Bank statements that do not add up are refused without `accept_statements`.
         """
         schema = await self._table.ledger._schemas.fetch(self.record_type, None)
-        return await aside(read_documents, paths, schema, mapping, parties or {})
+        return await aside(
+            lambda: read_documents(paths, schema, mapping, parties or {}, accept_statements=accept_statements)
+        )
 
     async def load(
         self,

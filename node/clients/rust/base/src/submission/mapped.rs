@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-use minidlt_mapping::{BookingSet, MAX_DOCUMENT_BYTES, Period, gaps};
+use minidlt_mapping::{BookingSet, Evidence, MAX_DOCUMENT_BYTES, check_statements};
 pub use minidlt_mapping::{MappedDocument, MappedRecord, Mapper, Parties, shipped};
 use minidlt_protocol::{
     keyed::MAX_KEYED_RECORD_BYTES, private::Attachment, record_type::Fit, transaction::Content,
@@ -30,7 +30,8 @@ pub struct MappedInput {
     bookings: BookingSet,
     /// The rows whose bookings other rows have, too.
     superfluous: BTreeSet<usize>,
-    periods: Vec<Period>,
+    evidence: Vec<Evidence>,
+    accepts_statements: bool,
 }
 
 impl MappedInput {
@@ -41,7 +42,8 @@ impl MappedInput {
             origins: Origins::default(),
             bookings: BookingSet::default(),
             superfluous: BTreeSet::new(),
-            periods: Vec::new(),
+            evidence: Vec::new(),
+            accepts_statements: false,
         })
     }
 
@@ -70,17 +72,25 @@ impl MappedInput {
             self.origins.rows.push(Origin { place: place.clone(), original });
         }
         self.origins.fields.extend(document.fields.iter().cloned());
-        self.periods.extend(document.periods.iter().cloned());
+        self.evidence.extend(document.evidence.iter().cloned());
         Ok(document)
     }
 
-    /// Returns a sentence for each gap between the bank statements so far.
-    pub fn gaps(&self) -> Vec<String> {
-        gaps(&self.periods)
+    /// Has bank statements loaded even if they do not add up.
+    pub fn accept_statements(&mut self) {
+        self.accepts_statements = true;
     }
 
-    /// `name` stands for all documents in messages.
+    /// Refuses bank statements that do not add up. `name` stands for all documents in messages.
     pub fn finish(mut self, name: String) -> Result<InputFile, ClientError> {
+        if !self.accepts_statements {
+            check_statements(&self.evidence).map_err(|doubts| {
+                ClientError::Usage(format!(
+                    "{doubts}; or use --accept statements to load them as they are"
+                ))
+            })?;
+        }
+
         let records = json_list(self.records, &self.superfluous).map_err(unwritable)?;
         let rows = std::mem::take(&mut self.origins.rows).into_iter().enumerate();
         let kept = rows.filter(|(row, _)| !self.superfluous.contains(row));

@@ -23,6 +23,7 @@ interface ReadingOptions {
   readonly schema: unknown;
   /** A table among the files adds to them. */
   readonly known: Parties;
+  readonly acceptStatements: boolean;
   readonly onProgress: (files: number) => void;
   readonly signal: AbortSignal;
 }
@@ -33,7 +34,7 @@ export function areDocuments(files: readonly File[]): boolean {
 
 export async function readAll(
   files: readonly File[],
-  { schema, known, onProgress, signal }: ReadingOptions,
+  { schema, known, acceptStatements, onProgress, signal }: ReadingOptions,
 ): Promise<Reading> {
   if (files.reduce((bytes, { size }) => bytes + size, 0) > MAX_BYTES) {
     throw new Error("These files have more than 128 MiB. Choose fewer, or use the command minidlt submit.");
@@ -44,7 +45,7 @@ export async function readAll(
   const table = await files.findLast(({ name }) => TABLE.test(name))?.text();
   const parties = { ...known, ...(table !== undefined && (await readParties(table))) };
 
-  const batch = new DocumentBatch(schema, { mapping, parties });
+  const batch = new DocumentBatch(schema, { mapping, parties, acceptStatements });
   const refusals: Refusal[] = [];
   const sources = new Map<MappedRecord, File>();
   for (const [done, file] of documents.entries()) {
@@ -59,7 +60,11 @@ export async function readAll(
     }
   }
 
-  const combined = await batch.combine();
+  // A refused file leaves a gap, so its own cause comes first.
+  const combined = await batch.combine().catch((error: unknown): MappedDocument => {
+    if (refusals.length === 0 || !(error instanceof BadDocument)) throw error;
+    return { records: [], fields: [], notes: [] };
+  });
   const records = combined.records.map((record) => ({ ...record, file: sources.get(record)! }));
   return { ...combined, records, refusals };
 }

@@ -1,6 +1,6 @@
 /** Documents such as e-invoices, beside what the ledger has. They are signed as they are, so nothing can be corrected. */
 
-import { visible } from "minidlt/browser";
+import { BadDocument, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { counted } from "../../../formats/words.js";
@@ -62,21 +62,26 @@ function Comparison(props: DocumentsProps) {
   const { ledger } = useSession();
   const [known, setKnown] = useParties();
   const [acceptKeys, setAcceptKeys] = useState(false);
+  const [acceptedFiles, setAcceptedFiles] = useState<readonly File[]>();
+  const acceptStatements = acceptedFiles === files;
   const [done, onProgress] = useState(0);
   const { publication, state, options } = usePublication({ type, terms }, files);
-  const inputs = [files, type, known, acceptKeys, publication, terms.privateTo?.join()];
+  const inputs = [files, type, known, acceptKeys, acceptStatements, publication, terms.privateTo?.join()];
   const [compared, again] = useResource(async (signal) => {
-    const reading = await readAll(files, { schema: type.schema, known, onProgress, signal });
+    const reading = await readAll(files, { schema: type.schema, known, acceptStatements, onProgress, signal });
     const sheet = { type, terms, options: { ...options, fields: [...reading.fields], acceptKeys } };
     return { inputs, reading, sheet, answer: await compare(ledger, sheet, reading.records, signal) };
   }, inputs);
   const result = compared.state === "ready" ? compared.value : undefined;
   const unknown = new Set(result?.reading.refusals.flatMap(({ error }) => error.unknownParty ?? []));
+  const doubts = compared.state === "failed" && compared.error instanceof BadDocument && compared.error.doubts;
   const hasSuspects = result?.answer.verdicts.some(({ refusal }) => refusal?.kind === "suspicious-key");
   return (
     <>
       <PartyChoices identifiers={[...unknown].slice(0, PAGE)} known={known} setKnown={setKnown} />
-      {compared.state === "failed" ? (
+      {doubts ? (
+        <Notice tone="bad">{visible(doubts)}</Notice>
+      ) : compared.state === "failed" ? (
         <ResourceView of={compared} again={again} />
       ) : result?.inputs.every((input, at) => input === inputs[at]) ? (
         <Outcome {...props} {...result} />
@@ -90,6 +95,13 @@ function Comparison(props: DocumentsProps) {
       )}
       {(acceptKeys || hasSuspects) && (
         <Checkbox label="Accept keys that resemble others" checked={acceptKeys} set={setAcceptKeys} />
+      )}
+      {(acceptStatements || doubts) && (
+        <Checkbox
+          label="Accept statements that do not add up"
+          checked={acceptStatements}
+          set={(isAccepted) => setAcceptedFiles(isAccepted ? files : undefined)}
+        />
       )}
       {Object.keys(known).length > 0 && (
         <More title="Parties that this browser remembers">

@@ -126,6 +126,11 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
         let select = format!("select count(*) from sale where {condition}");
         site.expect(&["sql", &select], 2, "was compared with a text in another form");
     }
+    for (condition, reason) in
+        [("amount >= '5,000'", "is no number"), ("sold <= '2026-03-01'", "the day after the last")]
+    {
+        site.expect(&["sql", &format!("select code from sale where {condition}")], 2, reason);
+    }
     site.expect(
         &["sql", "select sum(amount) > '100' from sale"],
         0,

@@ -311,7 +311,7 @@ mod tests {
         };
 
         assert_eq!(check("due:le:2026-03-31"), Ok(()));
-        assert!(check("due:le:03/31/2026").unwrap_err().contains("the field is a date"));
+        assert!(check("due:le:31 March 2026").unwrap_err().contains("the field is a date"));
     }
 
     #[test]

@@ -138,7 +138,10 @@ mod tests {
             ("due:le:31.03.2026", "neither a number"),
             (r#"due:le:"31.03.2026""#, "the field is a date"),
             ("due:eq:31.03.2026", "the field is a date"),
-            ("due:le:03/31/2026", "the field is a date"),
+            ("due:le:31 March 2026", "the field is a date"),
+            ("unlisted:le:31/03/2026", "neither a number"),
+            ("unlisted:le:31-03-2026", "neither a number"),
+            ("unlisted:le:2026-03-31", "ok"),
             ("due:le:2026-31-03", "the field is a date"),
             ("due:ge:2026", "the field is a date"),
             // This is how JavaScript writes a `Date`.

@@ -84,11 +84,14 @@ fn bound(value: &str) -> Result<Scalar<'static>, ConditionError> {
     }
 }
 
-/// Whether a text has only digits and separators, as `5,000` and `31.03.2026` do.
+/// Whether a text has only digits and separators, as `5,000` and `31/03/2026` do, but does not begin
+/// like `2026-03`.
 fn is_local_notation(text: &str) -> bool {
-    let unsigned = text.strip_prefix('-').unwrap_or(text);
-    unsigned.contains([',', '.'])
-        && unsigned.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b',' | b'.'))
+    const SEPARATORS: [char; 4] = [',', '.', '/', '-'];
+
+    let begins_with_year = text.find(SEPARATORS) == Some(4) && text[4..].starts_with('-');
+    let is_numeral = |letter: char| letter.is_ascii_digit() || SEPARATORS.contains(&letter);
+    !begins_with_year && text.contains(SEPARATORS) && text.chars().all(is_numeral)
 }
 
 /// Parses a value as JSON. The inner error means that it is not JSON.

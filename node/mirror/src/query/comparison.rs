@@ -10,6 +10,7 @@ use std::{
 use minidlt_protocol::calendar::numbers;
 use rusqlite::{Connection, Error};
 
+use super::bounds::bounds;
 use crate::{
     database::identifier,
     views::{self, is_long_text},
@@ -75,8 +76,9 @@ pub fn add_to(
     connection.create_collation("instant", move |a, b| {
         stored_time(&parser, a, &of_times).cmp(&stored_time(&parser, b, &of_times))
     })?;
+    let of_dates = mismatch.clone();
     connection.create_collation("calendar", move |a, b| {
-        stored_date(a, &mismatch).cmp(stored_date(b, &mismatch))
+        stored_date(a, &of_dates).cmp(stored_date(b, &of_dates))
     })?;
 
     let query = query.to_ascii_lowercase();
@@ -105,6 +107,7 @@ pub fn add_to(
         ["select", "distinct", ",", "."].iter().any(|end| part.trim_end().ends_with(end))
     });
     let mut has_text = long_balances(connection, &words)?;
+    let mut all_columns = Vec::new();
     for (name, sql) in
         pairs(connection, SOURCES, [])?.iter().filter(|(name, _)| words.contains(name.as_str()))
     {
@@ -130,9 +133,24 @@ pub fn add_to(
                  {source}"
             ))?;
         }
+        all_columns.extend(columns);
     }
 
+    if let Some(reason) = find_mismatch(&query, &all_columns) {
+        _ = mismatch.set(reason);
+    }
     Ok(has_text)
+}
+
+/// Returns why a quoted value does not fit the column that it is compared with. If several views
+/// have a column of that name, it must fit none of them.
+fn find_mismatch(query: &str, columns: &[(String, Option<String>)]) -> Option<&'static str> {
+    bounds(query).iter().find_map(|bound| {
+        let named = columns.iter().filter(|(name, _)| name == bound.column);
+        let reasons: Option<Vec<_>> =
+            named.map(|(_, kind)| bound.mismatch(kind.as_deref()?)).collect();
+        reasons?.first().copied()
+    })
 }
 
 /// Finds the columns in which the stored view rounds a value. Returns for each an SQL expression

@@ -1,6 +1,7 @@
 //! Read-only queries of a copy of the ledger in SQLite.
 
 mod arithmetic;
+mod bounds;
 mod comparison;
 mod omissions;
 mod sum;

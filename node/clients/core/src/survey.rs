@@ -8,6 +8,7 @@
 //! at the end: offers ─▶ cover ─▶ references ─▶ cycles ─▶ plan
 //! ```
 
+mod amendments;
 mod breaks;
 mod keys;
 mod surveyor;
@@ -73,6 +74,7 @@ pub(crate) async fn survey_into<H: Host>(
     while let Some(ComparedPage { rows, verdicts }) = compared_pages.try_next().await? {
         surveyor.read_inbox_if_needed(&verdicts).await?;
         surveyor.read_breaks_if_needed(&verdicts).await?;
+        surveyor.read_amendments_if_needed(&verdicts).await?;
 
         for (row, verdict) in rows.iter().zip(verdicts) {
             let derived = DerivedChange::of::<H::Error>(sheet, &types, row, &verdict)?;

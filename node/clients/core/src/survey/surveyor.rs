@@ -5,7 +5,7 @@ use std::mem;
 
 use minidlt_rules::api::rows::{COMPARED_ROWS, ComparedRow, RowStatus};
 
-use super::{breaks::BreakHistory, keys::KeyIndex};
+use super::{amendments::WaitingAmendments, breaks::BreakHistory, keys::KeyIndex};
 use crate::{
     audience::outsiders,
     catalog::TypeCatalog,
@@ -19,7 +19,7 @@ use crate::{
     objections::objection,
     order::groups,
     plan::Plan,
-    sheet::{Change, InputRow, Sheet, changes_version, waits_for_party},
+    sheet::{Amend, Change, InputRow, Sheet, changes_version, waits_for_party},
     sheet_payments::SheetPayments,
     terms::UnstatedTerms,
     verdict::takes_step,
@@ -44,6 +44,8 @@ pub(super) struct Surveyor<'a, H> {
     candidates: Vec<Candidate>,
     /// The organisation's earlier breaks. They are read when a row may repeat one.
     breaks: Option<BreakHistory<'a>>,
+    /// The user's proposed amendments. They are read when a row may undo one.
+    amendments: Option<WaitingAmendments<'a>>,
 
     payments: SheetPayments<'a>,
     new_names: NewNames,
@@ -104,6 +106,7 @@ impl<'a, H: Host> Surveyor<'a, H> {
             inbox: None,
             candidates: Vec::new(),
             breaks: None,
+            amendments: None,
 
             payments: SheetPayments::new(sheet, types),
             new_names: NewNames::default(),
@@ -142,6 +145,24 @@ impl<'a, H: Host> Surveyor<'a, H> {
 
         if verdicts.iter().any(|verdict| verdict.status == RowStatus::Changed) {
             self.breaks = Some(BreakHistory::read(self.host, sheet, organisation).await?);
+        }
+        Ok(())
+    }
+
+    /// Reads the user's proposed amendments for the first page in which a row may undo one.
+    pub async fn read_amendments_if_needed(
+        &mut self,
+        verdicts: &[ComparedRow],
+    ) -> Result<(), H::Error> {
+        let sheet = self.sheet;
+        let Some(organisation) = &sheet.options.organisation else { return Ok(()) };
+        let may_propose = sheet.options.amend != Amend::None && !sheet.options.only_commits;
+        if self.amendments.is_some() || sheet.options.force || !may_propose {
+            return Ok(());
+        }
+
+        if verdicts.iter().any(|verdict| verdict.status == RowStatus::Unchanged) {
+            self.amendments = Some(WaitingAmendments::read(self.host, sheet, organisation).await?);
         }
         Ok(())
     }
@@ -201,6 +222,12 @@ impl<'a, H: Host> Surveyor<'a, H> {
         if let Some(breaks) = &self.breaks
             && let Some(derived) = derived
             && let Some(reason) = breaks.objection(&derived.change)
+        {
+            return Some(reason);
+        }
+
+        if let Some(amendments) = &self.amendments
+            && let Some(reason) = amendments.objection(row, verdict)
         {
             return Some(reason);
         }

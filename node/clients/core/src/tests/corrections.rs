@@ -81,6 +81,21 @@ fn old_file_undoes_a_correction_only_by_force() {
 }
 
 #[test]
+fn row_that_returns_to_its_record_names_the_proposal_that_it_contradicts() {
+    let mut node = Node::default();
+    node.records.insert("a".into(), row("a", 900));
+    let amend = json!({"amend": "all"});
+    load(&mut node, amend.clone(), &[row("a", 9000)]);
+
+    let outcome = load(&mut node, amend.clone(), &[row("a", 900)]);
+    let detail = outcome["failed"]["rows"][0]["detail"].as_str().unwrap();
+    assert!(detail.contains(node.proposals[0]["id"].as_str().unwrap()), "{detail}");
+
+    node.proposals[0]["ended"] = json!({"outcome": "withdrawn"});
+    assert_eq!(load(&mut node, amend, &[row("a", 900)])["done"]["unchanged"], 1);
+}
+
+#[test]
 fn proposal_of_another_user_is_never_withdrawn() {
     for author in [["clerk", "Org01"], ["trader", "Org02"]] {
         let mut node = Node::default();

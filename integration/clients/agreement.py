@@ -13,7 +13,18 @@ from unittest.mock import Mock
 
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_private_key
 
-from minidlt import AsyncLedger, BadRows, IncompleteBatch, Ledger, LedgerError, TokenKey, changes_of, edits, refusals, verify_note
+from minidlt import (
+    AsyncLedger,
+    BadRows,
+    IncompleteBatch,
+    Ledger,
+    LedgerError,
+    TokenKey,
+    changes_of,
+    edits,
+    refusals,
+    verify_note,
+)
 
 USERS = Path(sys.argv.pop())
 ORDER, HANDOVER = (f"{name}-{time.time_ns()}" for name in ("order", "handover"))
@@ -156,9 +167,9 @@ class Agreement(unittest.TestCase):
 
     def test_correction_replaces_its_proposal(self) -> None:
         row = {"number": "C-1", "to": "Org03"}
-        [first] = self.ledger.records(HANDOVER).load([row | {"kg": 9000}], propose=True).proposals
-        [second] = self.ledger.records(HANDOVER).load([row | {"kg": 900}], propose=True).proposals
-        self.ledger.propose({"revise": [edits.create(HANDOVER, row | {"kg": 90})]})
+        [first] = self.ledger.records(HANDOVER, public_only=True).load([row | {"kg": 9000}], propose=True).proposals
+        [second] = self.ledger.records(HANDOVER, public_only=True).load([row | {"kg": 900}], propose=True).proposals
+        self.ledger.propose({"revise": [edits.create(HANDOVER, row | {"kg": 90})]}, public_only=True)
         self.assertEqual(outcomes(self.ledger, first, second), ["replaced"] * 2)
 
     def test_rows_that_were_declined_are_skipped_with_a_warning_or_repeated(self) -> None:

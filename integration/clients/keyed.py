@@ -315,7 +315,9 @@ class Keyed(unittest.TestCase):
         self.third.records(name).load([{"id": "1"}])
         next(self.ledger.blocks(self.third.status()["height"]))
         requests = self.ledger.records(name)
-        self.assertEqual([error["kind"] for error in requests.step("done", strict=False)["errors"]], ["consent-required"])
+        self.assertEqual(
+            [error["kind"] for error in requests.step("done", strict=False)["errors"]], ["consent-required"]
+        )
         self.assertEqual(requests.step("done", consent=True)["stepped"], 1)
 
     def test_record_keeps_its_version_until_it_is_upgraded(self) -> None:

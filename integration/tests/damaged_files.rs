@@ -213,28 +213,32 @@ impl Trial {
         let is_read_late = file.extension().is_some_and(|extension| extension == "sst")
             || file.starts_with("private.keys")
             || file.starts_with("private.attachments");
+        let is_older_manifest = matches!(damage, Damage::OlderCopy)
+            && file.to_string_lossy().starts_with("ledger/MANIFEST");
         let case = format!("{damage:?} of {}", file.display());
         let outcome = self.run(&case, is_read_late);
         println!("{case}: {outcome:?}");
 
         if outcome == Outcome::Everything {
-            return;
-        }
-        if is_read_late {
-            self.write(file, &self.sound[file]);
-            let case = format!("{case}, and the intact file again");
-            assert_eq!(self.run(&case, false), Outcome::Everything, "{case}");
+            assert!(!is_older_manifest, "{case}: it was fetched, but may have been the last copy");
             return;
         }
 
+        // The ledger's lock is taken before anything is read.
         let store = file.components().next().unwrap();
         let of_store = |mut files: Files| {
             files.retain(|path, _| path.starts_with(store) || path.starts_with("private.keys"));
-            // The ledger's lock is taken before anything is read.
             files.retain(|path, _| !path.ends_with("in-use.lock"));
             files
         };
-        assert!(of_store(files_of(&self.cluster)) == of_store(damaged), "{case}: files changed");
+        if outcome == Outcome::Refusal && of_store(files_of(&self.cluster)) == of_store(damaged) {
+            return;
+        }
+
+        assert!(is_read_late, "{case}: files were changed");
+        self.write(file, &self.sound[file]);
+        let case = format!("{case}, and the intact file again");
+        assert_eq!(self.run(&case, false), Outcome::Everything, "{case}");
     }
 }
 

@@ -24,7 +24,11 @@ fn trades(cluster: &Cluster, name: &str) {
     let receipts = cluster.directory.path().join(name).display().to_string();
     let count = figures::size(40, 560);
     let trades = cluster.first_trades(count).display().to_string();
-    let said = done(cluster, "trader", &["submit", "--force", "--receipts", &receipts, &trades]);
+    let said = done(
+        cluster,
+        "trader",
+        &["submit", "--force", "--public-only", "--receipts", &receipts, &trades],
+    );
     assert!(said.contains(&format!("{count} committed, 0 rejected, 0 dumped")), "{said}");
     let files =
         fs::read_dir(&receipts).expect("receipts").map(|entry| entry.expect("a receipt").path());

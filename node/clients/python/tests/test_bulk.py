@@ -116,12 +116,12 @@ class Bulk(unittest.TestCase):
             self.open(Chain()) as ledger,
             self.assertWarns(RuntimeWarning),
         ):
-            ledger.submit_all([1])
+            ledger.submit_all([1], public_only=True)
 
     def test_awaiting_submits_all(self):
         async def run():
             async with self.open(Chain(), AsyncLedger) as ledger:
-                return await ledger.submit_all([0, 1])
+                return await ledger.submit_all([0, 1], public_only=True)
 
         self.assertCountEqual([done.record for done in asyncio.run(run())], [0, 1])
 

@@ -31,7 +31,7 @@ class Orders:
         if path == "/v1/status":
             return 200, {"height": 7}
         if path == "/v1/record-types":
-            return 200, {"record_types": []}
+            return 200, {"record_types": [], "requires_public_only": False}
         if method == "GET":
             return iter(self.ended.wait, True)
         answers = []

@@ -10,7 +10,7 @@ PRICE = {"price": 27}
 
 
 def listed(**more):
-    return 200, {"record_types": [], **more}
+    return 200, {"record_types": [], "requires_public_only": False, **more}
 
 
 class Publication(unittest.TestCase):
@@ -25,6 +25,10 @@ class Publication(unittest.TestCase):
         ledger = self.open(problem("not-ready", 503))
         self.assertRaises(LedgerError, ledger.submit, PRICE)
         self.assertEqual(self.node.bodies(), [])
+
+    def test_older_node_cannot_tell(self):
+        ledger = self.open((200, {"record_types": []}))
+        self.assertRaisesRegex(ValueError, "public_only", ledger.submit, PRICE)
 
     def test_first_private_record_changes_the_default_at_once(self):
         ledger = self.open(listed())

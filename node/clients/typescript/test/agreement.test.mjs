@@ -156,9 +156,10 @@ describe("proposals", () => {
 
   test("are replaced by their corrections", async () => {
     const row = { number: "C-1", to: "Org03" };
-    const load = async (kg) => (await ledger.records(HANDOVER).load([{ ...row, kg }], { propose: true })).proposals;
+    const load = async (kg) =>
+      (await ledger.records(HANDOVER, { publicOnly: true }).load([{ ...row, kg }], { propose: true })).proposals;
     const earlier = [...(await load(9000)), ...(await load(900))];
-    await ledger.propose({ revise: [edits.create(HANDOVER, { ...row, kg: 90 })] });
+    await ledger.propose({ revise: [edits.create(HANDOVER, { ...row, kg: 90 })] }, { publicOnly: true });
     assert.deepEqual(await outcomes(ledger, ...earlier), ["replaced", "replaced"]);
   });
 

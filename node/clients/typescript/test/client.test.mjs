@@ -426,7 +426,7 @@ describe("many records", () => {
   test("are all committed when the call has been awaited", async () => {
     const one = await node(answers((id) => committedAs(id)));
     stream(one, []);
-    const committed = await open([one]).submitAll(["first", "second"]);
+    const committed = await open([one]).submitAll(["first", "second"], PUBLIC);
     assert.deepEqual(
       committed.map(({ record }) => record),
       ["first", "second"],

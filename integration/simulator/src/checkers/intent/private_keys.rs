@@ -15,8 +15,8 @@ pub struct PrivateKeys {
     pub committed: BTreeSet<String>,
     /// Those of private proposals that wait.
     pub proposed: BTreeSet<String>,
-    /// Those of both kinds that the organisation wrote, and has not only received.
-    pub written: BTreeSet<String>,
+    /// Those of both kinds that its users have signed, and not only received.
+    pub signed: BTreeSet<String>,
     /// Whether its users have signed a committed private record of the type.
     pub has_signed: bool,
     /// Whether the node lacks private contents.
@@ -35,10 +35,11 @@ impl PrivateKeys {
 
             let mut private = record.revisions.iter().filter(|revision| revision.private.is_some());
             let user = own.member(Role::Submitter);
-            keys.has_signed |= private.any(|revision| user.is_among(&revision.origin.signers));
+            let is_signed = private.any(|revision| user.is_among(&revision.origin.signers));
+            keys.has_signed |= is_signed;
             if record.holders().contains(&own) {
                 keys.committed.insert(record.name.key.clone());
-                keys.written.extend((record.owner == own).then(|| record.name.key.clone()));
+                keys.signed.extend(is_signed.then(|| record.name.key.clone()));
             }
         }
 
@@ -49,8 +50,8 @@ impl PrivateKeys {
             }
 
             for key in proposed_keys(proposal, own, record_type, world, model) {
-                if proposal.author.organisation == own.name() && !keys.committed.contains(&key) {
-                    keys.written.insert(key.clone());
+                if proposal.author.organisation == own.name() {
+                    keys.signed.insert(key.clone());
                 }
                 keys.proposed.insert(key);
             }

@@ -64,7 +64,7 @@ fn check_transaction(command: &Command, commit: &Commit) -> Option<Violation> {
 
         // The user's word is enough for a key that was only received, and where no node can tell.
         let may_be_unknown = keys.has_losses || flags.gateway.is_some();
-        let needs_force = keys.written.contains(key) && !may_be_unknown;
+        let needs_force = keys.signed.contains(key) && !may_be_unknown;
         let is_permitted = flags.public_only && (flags.force || !needs_force);
         judge(PUBLICATION);
         if is_private && !is_permitted {

@@ -123,7 +123,8 @@ export class Privacy {
   async requiresPublicOnly(name: string | undefined): Promise<boolean> {
     const listed = await this.connection.json<Partial<api.RecordTypes>>(TYPES_PATH);
     const entry = name ? listed.record_types?.find((type) => type.name === name) : listed;
-    return entry?.requires_public_only === true;
+    const canTell = listed.requires_public_only !== undefined;
+    return !canTell || entry?.requires_public_only === true;
   }
 
   /** Returns a check for each public record of a type in turn. Those of a `list` share requests. */

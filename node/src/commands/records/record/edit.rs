@@ -110,7 +110,7 @@ pub struct Apply {
     /// Read the edits from this file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// With --public-only, publish a record even if your organisation wrote a private one with the
+    /// With --public-only, publish a record even if your organisation signed a private one with the
     /// same key
     #[arg(long)]
     force: bool,

@@ -671,7 +671,7 @@ class AsyncLedger:
         either, a step or a change of the payments agrees, a dispute does not, and a remark that would agree is refused.
 
         Where private records are in use, a public edit raises `MayBePrivate` unless `public_only` says that it is meant
-        to be public. One with the key of your own private record raises `HeldPrivately`, and also needs `force`.
+        to be public. One with the key of a private record that you signed raises `HeldPrivately` without `force`.
         """
         stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
         submission = await self._sign_operation({"revise": edits}, stated, attachments=attachments, endorsers=endorsers)

@@ -145,7 +145,8 @@ class AsyncPrivacy:
         # The answer is not cached, because another user of the organisation can change it at any time.
         listed: Any = await self._connection.json(route("record-types"))
         entries = [one for one in listed.get("record_types", ()) if one["name"] == name] if name else [listed]
-        if not any(one.get("requires_public_only") for one in entries):
+        can_tell = "requires_public_only" in listed
+        if can_tell and not any(one.get("requires_public_only") for one in entries):
             return
 
         records = f"records of type {name}" if name else "records without a type"

@@ -2463,7 +2463,7 @@ export interface components {
             consent?: components["schemas"]["EditConsent"];
             /** @description For `changed`: the revision that an edit replaces. */
             current?: components["schemas"]["KeyedRecord"];
-            /** @description Why a public row should not be published unasked. The kind is `held-privately` if a private record or proposal has its key; without `insist`, that also refuses the row. It is `may-be-private` if this node cannot tell. */
+            /** @description Why a public row should not be published unasked. The kind is `held-privately` if the caller's organisation signed a private record or proposal with its key; without `insist`, that also refuses the row. It is `may-be-private` if the organisation has received one, if this node cannot tell, or if the type has `requires_public_only`. */
             disclosure?: components["schemas"]["Refusal"];
             /** @description The records of the same type that this row refers to and that do not exist yet, but whose keys other organisations use. If the sheet creates one, commit it before this row, or with it. Otherwise, the reference means the other organisation's record. */
             follows?: string[];
@@ -3284,6 +3284,8 @@ export interface components {
             items: components["schemas"]["InventoryItem"][];
             /** @description Null on the last page. */
             next: string | null;
+            /** @description On the first page of stored contents: the waiting proposals with a private record that no other organisation's node should have, including those of hosted members. */
+            proposals?: components["schemas"]["Hash"][];
             /** @description What the node is doing, if it is still getting its data back after its start. */
             recovering: string | null;
         };
@@ -3433,6 +3435,8 @@ export interface components {
             may_have_private?: boolean;
             name: components["schemas"]["Name"];
             policy: components["schemas"]["Policy"] | null;
+            /** @description Whether the caller must say that a record of this type is meant to be public, before a client signs it: the type is private, or a user of its organisation has signed a private record of it, or this node cannot tell yet. */
+            requires_public_only?: boolean;
             revision: number;
             standing: components["schemas"]["Standing"];
             /** @description Since when it has a tally; 0 if it always had. Left out if it has none. */
@@ -4197,6 +4201,8 @@ export interface components {
         };
         RecordTypes: {
             record_types: components["schemas"]["ListedRecordType"][];
+            /** @description Whether the caller must say that a record without a type is meant to be public, before a client signs it: a type is private, or a user of its organisation has signed a private record, or this node cannot tell yet. An older node leaves this out, which counts as `true` for all types. */
+            requires_public_only: boolean;
         };
         /** @description An entry of the state about one piece of evidence. */
         RecordedEvidence: {
@@ -9385,7 +9391,7 @@ export interface operations {
                 until?: components["schemas"]["Time"];
                 /** @description With `field`. */
                 value?: string;
-                /** @description `FIELD:OP:VALUE`, such as `quantity:ge:100`. If there are several, one record must meet all. FIELD is a name at the top level, or else a path of names with dots; it ends before the first operator between colons. OP is `eq`, `ge`, `gt`, `le` or `lt`. A VALUE in quotation marks is a JSON string, and matches only text. Otherwise, with `eq`, a number, `true`, `false` or `null` matches both the equal value and the same text. With the other operators, a number is compared with numbers and decimal text, and anything else with text, by code points. Times with an offset are compared in UTC. With a type, its fields of `format: decimal` are always compared by value. In a list, any item may match; the bounds on one field must hold for one item. */
+                /** @description `FIELD:OP:VALUE`, such as `quantity:ge:100`. If there are several, one record must meet all. FIELD is a name at the top level, or else a path of names with dots; it ends before the first operator between colons. OP is `eq`, `ge`, `gt`, `le` or `lt`. A VALUE in quotation marks is a JSON string, and matches only text. Otherwise, with `eq`, a number, `true`, `false` or `null` matches both the equal value and the same text. With the other operators, a number is compared with numbers and decimal text, and anything else with text, by code points; a bound such as `5,000` or `31.03.2026` needs quotation marks. Times with an offset are compared in UTC. With a type, a field that is a number, a decimal, a boolean, a date or a time takes only such a VALUE; `ge` and `lt` also take the day or month that begins then. Decimals are compared by value. In a list, any item may match; the bounds on one field must hold for one item. */
                 where?: string[];
             };
             header?: never;

@@ -67,7 +67,7 @@ export class NotIndexed extends Refused {
   static override readonly kind = "not-indexed";
 }
 
-/** Several organisations have a record with this key, and the caller's has none. Name the owner, as in `KEY@OWNER`, or the holders. */
+/** Several organisations have a record with this key, and the caller's has none. Or the name is both `KEY@OWNER` and one of the caller's own keys. Name the owner, as in `KEY@OWNER`, or the holders. */
 export class AmbiguousKey extends Refused {
   static override readonly kind = "ambiguous-key";
 }

@@ -1076,6 +1076,8 @@ class InventoryPage(TypedDict):
     items: list[InventoryItem]
     next: str | None
     """Null on the last page."""
+    proposals: NotRequired[list[Hash]]
+    """On the first page of stored contents: the waiting proposals with a private record that no other organisation's node should have, including those of hosted members."""
     recovering: str | None
     """What the node is doing, if it is still getting its data back after its start."""
 
@@ -2150,7 +2152,7 @@ class ComparedRow(TypedDict):
     current: NotRequired[KeyedRecord]
     """For `changed`: the revision that an edit replaces."""
     disclosure: NotRequired[Refusal]
-    """Why a public row should not be published unasked. The kind is `held-privately` if a private record or proposal has its key; without `insist`, that also refuses the row. It is `may-be-private` if this node cannot tell."""
+    """Why a public row should not be published unasked. The kind is `held-privately` if the caller's organisation signed a private record or proposal with its key; without `insist`, that also refuses the row. It is `may-be-private` if the organisation has received one, if this node cannot tell, or if the type has `requires_public_only`."""
     follows: NotRequired[list[str]]
     """The records of the same type that this row refers to and that do not exist yet, but whose keys other organisations use. If the sheet creates one, commit it before this row, or with it. Otherwise, the reference means the other organisation's record."""
     funds: NotRequired[list[Funds]]
@@ -3141,6 +3143,8 @@ class ListedRecordType(TypedDict):
     """Whether the caller's organisation may have private records of this keyed type. If so, only its own nodes can tell whether a row may be published."""
     name: Name
     policy: Policy | None
+    requires_public_only: NotRequired[bool]
+    """Whether the caller must say that a record of this type is meant to be public, before a client signs it: the type is private, or a user of its organisation has signed a private record of it, or this node cannot tell yet."""
     revision: int
     standing: Standing
     tally_since: NotRequired[Time]
@@ -3176,6 +3180,8 @@ class ProposedOperation(TypedDict):
 
 class RecordTypes(TypedDict):
     record_types: list[ListedRecordType]
+    requires_public_only: bool
+    """Whether the caller must say that a record without a type is meant to be public, before a client signs it: a type is private, or a user of its organisation has signed a private record, or this node cannot tell yet. An older node leaves this out, which counts as `true` for all types."""
 
 
 class SignedOperation(TypedDict):

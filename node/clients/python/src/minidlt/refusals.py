@@ -96,7 +96,8 @@ class NotIndexed(Refused, kind="not-indexed"):
 
 
 class AmbiguousKey(Refused, kind="ambiguous-key"):
-    """Several organisations have a record with this key, and the caller's has none.
+    """Several organisations have a record with this key, and the caller's has none. Or the name is both `KEY@OWNER`
+    and one of the caller's own keys.
 
     Name the owner, as in `KEY@OWNER`, or the holders.
     """
@@ -815,7 +816,7 @@ class ConsentRequired(Refused, kind="consent-required"):
 
 
 class MayBePrivate(Refused, kind="may-be-private"):
-    """An edit would be public, and no node can tell whether a private record has its key.
+    """A record would be public where private ones are in use, and its user has not said that it is meant to be.
 
-    Use a node of your organisation. If it is meant to be public, give `public_only`.
+    Name its holders with `private_to`, or give `public_only`.
     """

@@ -14,7 +14,7 @@ from .. import api
 from ..encoding import Signed
 from ..errors import Expired, LedgerError, Refused, Unanswered
 from ..values import Json
-from .io import Empty, Lock, Queue, Records, Worker, arriving, finish, sleep, take
+from .io import Empty, Lock, Queue, Records, ResultIterator, Worker, arriving, finish, sleep, take
 from .node import Node
 from .stream import Stream
 from .submission import Committed, Session, Submission, SendingHook
@@ -22,6 +22,8 @@ from .submission import Committed, Session, Submission, SendingHook
 RefusalHandler = Callable[[Json, Exception], None]
 
 _Answer = api.Pending | api.Committed | api.RefusedTransaction
+
+NOTHING_SUBMITTED = "submit_all submitted nothing: loop over its results"
 
 _SEQUENCE = {"content-type": "application/cbor-seq"}
 # Of a user's 25,000 transactions that may wait for a block.
@@ -279,17 +281,20 @@ def _is_about(answer: _Answer, one: _Entry) -> bool:
     return "problem" in answer or answer.get("id") == one.submission.id
 
 
-class Results(Iterator[Committed]):
-    """The records that are committed, as they are. Records are submitted only while you loop over this."""
+class Results(ResultIterator[Committed]):
+    """The records that are committed, as they are. Records are submitted only while you read this."""
 
-    def __init__(self, results: Iterator[Committed]) -> None:
+    def __init__(self, results: Iterator[Committed], unsent: set[object]) -> None:
         self._results = results
-        self._begun = False
+        self._unsent = unsent
+        self._token = object()
+        unsent.add(self._token)
 
     def __next__(self) -> Committed:
-        self._begun = True
+        self._unsent.discard(self._token)
         return next(self._results)
 
     def __del__(self) -> None:
-        if not self._begun:
-            warnings.warn("submit_all submitted nothing: loop over its results", RuntimeWarning, stacklevel=2)
+        # Not every program closes its ledger.
+        if self._token in self._unsent:
+            warnings.warn(NOTHING_SUBMITTED, RuntimeWarning, stacklevel=2)

@@ -33,7 +33,8 @@ from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import ReceiptNotReady
-from ..rows import private_ids_of, private_records_in
+from ..reports import finish_batch
+from ..rows import edits_in, private_ids_of, private_records_in
 from ..sheet import Per
 from ..statements import Statement
 from ..user import User
@@ -41,12 +42,12 @@ from ..values import Json, plain, text, with_decimals
 from ..verifier import ask
 from .batch import Progress
 from .book import Book, Control
-from .bulk import Bulk, Results, RefusalHandler
+from .bulk import NOTHING_SUBMITTED, Bulk, Results, RefusalHandler
 from .connection import Connection, route
 from .io import Records, aside, begin
 from .node import Node
 from .privacy import Privacy
-from .proposals import Proposals, for_all
+from .proposals import Proposals
 from .reader import Reader, Outcome
 from .records import KeyedRecords
 from .schemas import Schemas
@@ -93,6 +94,8 @@ class Ledger:
         self._schemas = Schemas(self.connection)
         self._lifetime = lifetime
         self._network: bytes | None = None
+        # It has an item for each call of `submit_all` that has not begun to submit.
+        self._unsent: set[object] = set()
 
     @classmethod
     def open(
@@ -106,8 +109,11 @@ class Ledger:
         return cls(User.read(directory, key=key, passphrase=passphrase), **settings)
 
     def close(self) -> None:
-        """Close all connections. What still waits ends with an error."""
+        """Close all connections. What still waits ends with an error, and so does a `submit_all` that never began."""
         self.connection.close()
+        if self._unsent:
+            self._unsent.clear()
+            raise LedgerError(NOTHING_SUBMITTED)
 
     def __enter__(self) -> Ledger:
         return self
@@ -115,6 +121,9 @@ class Ledger:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
+        # The program has failed already, and must see the cause.
+        if error is not None:
+            self._unsent.clear()
         self.close()
 
     # Submitting
@@ -129,7 +138,7 @@ class Ledger:
         keep_for: timedelta | None = None,
         endorsers: Sequence[User] = (),
         before_sending: SendingHook | None = None,
-        force: bool = False,
+        public_only: bool = False,
     ) -> Submission:
         """Sign a record and submit it.
 
@@ -137,7 +146,8 @@ class Ledger:
         them after `keep_for`. Everybody sees that it exists. Without it, all members get the attachments permanently:
         see `documents`. `endorsers` sign, too, if its type asks for that.
 
-        Without a type, `private_to` or `force`, raise `ValueError` if the record looks like one of a private type.
+        `public_only` says that the record is meant for all members. Without it or `private_to`, a node is asked first,
+        and `ValueError` is raised where private records are in use.
 
         If the answer was lost, raise `Unreachable`. Its `submissions` can be sent again; a new one would be a second
         record.
@@ -145,17 +155,11 @@ class Ledger:
         `before_sending` gets a list with the submission before it is sent for the first time. If it raises an error,
         nothing is sent. Store the `kept` of the submission, and `resume` continues it after your program has ended.
         """
-        self._check_untyped(record, record_type, private_to, force=force)
         terms = record_type, private_to, attachments, keep_for
-        submission = self._sign_record(record, *terms, endorsers=endorsers, lifetime=self._lifetime)
+        submission = self._sign_record(
+            record, *terms, endorsers=endorsers, lifetime=self._lifetime, public_only=public_only
+        )
         return self._submitted(submission, before_sending)
-
-    def _check_untyped(
-        self, record: Json, record_type: str | None, private_to: Sequence[str] | None, *, force: bool, place: str = ""
-    ) -> None:
-        """Keep a forgotten type from publishing a record of a private type."""
-        if record_type is None and private_to is None and not force:
-            self._privacy.lookalikes.check(record, place)
 
     def _sign_record(
         self,
@@ -167,7 +171,10 @@ class Ledger:
         *,
         endorsers: Sequence[User],
         lifetime: float,
+        public_only: bool,
     ) -> Submission:
+        if private_to is not None and public_only:
+            raise ValueError("give either private_to or public_only")
         if private_to is not None:
             return self._sign_private(
                 record, record_type, private_to, attachments, keep_for, endorsers=endorsers, lifetime=lifetime
@@ -177,7 +184,7 @@ class Ledger:
         files = [Path(path) for path in attachments]
         encoded = self._schemas.record(record_type, record)
         operation = _record(encoded, record_type)
-        self._privacy.check_public(record_type)
+        self._privacy.check_public(record_type, public_only=public_only)
         if (filled := self._privacy.with_computed(record_type, encoded)) is not encoded:
             operation = _record(filled, record_type)
         self._privacy.check_records(record_type, [filled])
@@ -204,14 +211,16 @@ class Ledger:
         record_type: str | None = None,
         on_refused: RefusalHandler | None = None,
         before_sending: SendingHook | None = None,
-        force: bool = False,
-    ) -> Iterator[Committed]:
+        public_only: bool = False,
+    ) -> Results:
         """Submit many records, each in a transaction of its own, and yield each when it is committed.
+
+        They are submitted while you loop over the result. With asyncio, you can also it, and get a list.
 
         `on_refused` gets each record that was not committed, and the reason. Only after `Unreachable` it may still be:
         wait for the error's `submissions`. Without it, no more records are taken after the first of these. The error is
         raised when everything sent before is committed: then the ledger has what was yielded, and nothing else of it.
-        The error has the `record`. `force` is as for `submit`.
+        The error has the `record`. `public_only` is as for `submit`.
 
         `before_sending` gets the submissions before they are sent for the first time: many at once if `records` is a
         list, and else one by one. Store the `kept` of each, and `resume` continues it if you leave the loop or your
@@ -228,7 +237,6 @@ class Ledger:
             return False
 
         def signed(record: Json, place: str, has_passed: bool) -> Signed:
-            self._check_untyped(record, record_type, None, force=force, place=place)
             record = self._schemas.record(record_type, record, place)
             record = self._privacy.with_computed(record_type, record)
             operation = _record(record, record_type, place)
@@ -237,11 +245,12 @@ class Ledger:
             return sign(self.user, network[0], operation, self._lifetime)
 
         def start() -> int:
-            self._privacy.check_public(record_type)
+            self._privacy.check_public(record_type, public_only=public_only)
             network.append(self._network_id())
             return self._next_height()
 
-        return Results(Bulk(self, all_pass, signed, on_refused, before_sending).run(records, begin(start())))
+        bulk = Bulk(self, all_pass, signed, on_refused, before_sending)
+        return Results(bulk.run(records, begin(start())), self._unsent)
 
     def resume(self, kept: str, record: Json = None) -> Submission:
         """Return a submission of which another one was `kept`. `committed()` sends the same bytes again, and waits.
@@ -328,15 +337,16 @@ class Ledger:
         keep_for: timedelta | None = None,
         endorsers: Sequence[User] = (),
         lifetime: float | None = None,
-        force: bool = False,
+        public_only: bool = False,
     ) -> Draft:
         """Sign a record as `submit` does, and submit nothing. `propose` takes the result.
 
         `lifetime` is as for `propose`, but at most half of `keep_for`.
         """
-        self._check_untyped(record, record_type, private_to, force=force)
         terms, lifetime = (record_type, private_to, attachments, keep_for), self._proposals.lifetime(lifetime)
-        submission = self._sign_record(record, *terms, endorsers=endorsers, lifetime=lifetime)
+        submission = self._sign_record(
+            record, *terms, endorsers=endorsers, lifetime=lifetime, public_only=public_only
+        )
         return aside(Draft._of_signed, submission.signed.item, self.user.genesis, submission._files)
 
     def propose(
@@ -357,7 +367,7 @@ class Ledger:
 
         An operation, such as ``{"revise": [edits.cancel(lot)]}``, is signed first. It waits for `lifetime` seconds: at
         most 90 days, and by default `proposal_lifetime`. If the same edits already wait for the user's signature, that
-        proposal is signed instead.
+        proposal is signed instead. An earlier proposal of the user with other values for these records is withdrawn.
 
         `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why. The other
         options are for edits, as in `revise`.
@@ -371,7 +381,18 @@ class Ledger:
                 if waiting := prepared.get("waiting"):
                     return self._proposals.sign(waiting)
             draft, lifetime = self._draft_edits(draft["revise"], stated, (), lifetime), None
-        return self._proposals.propose(self._schemas.operation(draft), replaces, reason, lifetime)
+        operation = self._schemas.operation(draft)
+        return self._proposals.propose(operation, replaces, reason, lifetime, self._correct)
+
+    def _correct(self, draft: Draft) -> None:
+        """Withdraw the user's proposals that have other values for the keyed records of a new draft."""
+        private = [one["type"] for one in private_records_in(draft.operation) if "keyed" in one]
+        types = [one["type"] for one in edits_in(draft.operation)] + private
+        if not types or draft._is_proposed or draft.author != self.user.identity:
+            return
+
+        question = {"network": draft.network, "transaction": b64encode(draft.signed.item).decode()}
+        Task(self, self._table(types[0], None).sheet).run({"correct": question}, [])
 
     def payments(self, draft: Draft) -> list[dict[str, Any]]:
         """Return what the user's organisation pays and receives by a draft. Show each `text` to whoever signs.
@@ -415,15 +436,18 @@ class Ledger:
         replaces: str | None = None,
         reason: str = "",
         on_progress: Progress = lambda _done, _total: None,
+        public_only: bool = False,
     ) -> list[RowsResult]:
         """Propose records of a type without a key, in one proposal for each of their `parties`, or for each ``row``.
 
         A private record always has its own. Each that needs nobody is submitted, and waited for. Raise `BadRows`, and
-        send none, if the node refuses one. With `replaces`, they must make one proposal.
+        send none, if the node refuses one. With `replaces`, they must make one proposal. `public_only` is as for
+        `submit`.
 
-        Look at the `error` of each result. To repeat all would propose or commit the others twice.
+        If some fail, raise `IncompleteBatch` with the `results`. To repeat all would send the others twice.
         """
-        task = Task(self, self._table(record_type, private_to).sheet, (), (), lifetime, replaces, reason)
+        sheet = self._table(record_type, private_to, public_only=public_only).sheet
+        task = Task(self, sheet, (), (), lifetime, replaces, reason)
         how: dict[str, Json] = {"per": per, "replaces": replaces is not None}
         if keep_for is not None:
             if private_to is None or keep_for <= timedelta(0):
@@ -431,10 +455,11 @@ class Ledger:
             how["keep_for"], task.max_lifetime = int(keep_for.total_seconds() * 1000), keep_for.total_seconds() / 2
         rows = self._schemas.rows(record_type, records)
         parts = task.run({"propose_all": how}, rows, lambda counts: on_progress(*counts))
-        return [
+        results = [
             RowsResult(one["rows"], one["waits_for"], task.ids.get(one["request"]), task.errors.get(one["request"]))
             for one in parts
         ]
+        return finish_batch(results)
 
     def proposals(
         self, *, folder: Folder | None = None, complete: bool = False, on_gaps: GapHandler | None = None
@@ -491,14 +516,17 @@ class Ledger:
     def sign_all(
         self, transactions: Iterable[str], *, on_progress: Progress = lambda _done, _total: None
     ) -> list[ProposalResult]:
-        """Sign proposals that the user has read. One failure stops no other: look at the `error` of each result."""
-        return for_all(transactions, self._proposals.sign, on_progress)
+        """Sign proposals that the user has read, and wait for the commits of those that are then complete.
+
+        One failure stops no other. At the end, it raises `IncompleteBatch` with the `results`.
+        """
+        return self._proposals.sign_all(transactions, on_progress)
 
     def decline_all(
         self, transactions: Iterable[str], reason: str, *, on_progress: Progress = lambda _done, _total: None
     ) -> list[ProposalResult]:
-        """Decline proposals in the same way."""
-        return for_all(transactions, lambda one: self.decline(one, reason), on_progress)
+        """Decline proposals. Failures are as for `sign_all`."""
+        return self._proposals.decline_all(transactions, reason, on_progress)
 
     def withdraw(self, transaction: str | Draft) -> None:
         """Withdraw the user's signature on a proposal or a draft, or as an admin those of the organisation.
@@ -643,8 +671,8 @@ class Ledger:
         With `consent`, your organisation agrees to pay what the records say; with `no_consent`, it does not. Without
         either, a step or a change of the payments agrees, a dispute does not, and a remark that would agree is refused.
 
-        A public edit with the key of a private record raises `HeldPrivately`, or `MayBePrivate` if no node can tell.
-        `public_only` says that it is meant to be public. To create it despite `HeldPrivately`, also give `force`.
+        Where private records are in use, a public edit raises `MayBePrivate` unless `public_only` says that it is meant
+        to be public. One with the key of a private record that you signed raises `HeldPrivately` without `force`.
         """
         stated = intent(consent=consent, no_consent=no_consent, public_only=public_only, force=force)
         submission = self._sign_operation({"revise": edits}, stated, attachments=attachments, endorsers=endorsers)

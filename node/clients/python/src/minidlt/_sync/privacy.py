@@ -16,7 +16,6 @@ from ..values import plain
 from ..verifier import ask
 from .connection import Connection, route
 from .io import aside, sleep
-from .lookalikes import Lookalikes
 from .node import Node
 
 TYPES_PATH = "/v1/record-types"
@@ -41,7 +40,6 @@ class Privacy:
         self._with_consent: set[str] = set()
         self._computed: dict[str, list[str]] = {}
         self._mixed: set[str] = set()
-        self.lookalikes = Lookalikes(connection)
 
     def types(self, names: Collection[str] = (), *, retries: bool = True) -> Any:
         """Return the list of types, from the user's organisation if it answers. Fail if it denies a private name."""
@@ -65,7 +63,6 @@ class Privacy:
         self._mixed |= {
             one["name"] for one in listed["record_types"] if one.get("may_have_private") and not found[one["name"]]
         }
-        self.lookalikes.remember(listed)
         self.with_checks = {one["name"] for one in listed["record_types"] if '"checks":' in json.dumps(one)}
         self._computed = {one["name"]: one["computed"] for one in listed["record_types"] if "computed" in one}
         self._with_consent = {
@@ -139,10 +136,28 @@ class Privacy:
             return False
         return True
 
-    def check_public(self, name: str | None) -> None:
-        """Refuse a type that is known to be private. Only an unknown type costs a request."""
-        if not name:
+    def check_public(self, name: str | None, *, public_only: bool) -> None:
+        """Refuse records without a key that must not be public, or whose user must say that they are."""
+        if name:
+            self._check_type(name)
+        if public_only:
             return
+
+        # The answer is not cached, because another user of the organisation can change it at any time.
+        listed: Any = self._connection.json(route("record-types"))
+        entries = [one for one in listed.get("record_types", ()) if one["name"] == name] if name else [listed]
+        can_tell = "requires_public_only" in listed
+        if can_tell and not any(one.get("requires_public_only") for one in entries):
+            return
+
+        records = f"records of type {name}" if name else "records without a type"
+        raise ValueError(
+            f"private records are in use here, and {records} would be public: "
+            "give private_to, or public_only=True to publish them permanently"
+        )
+
+    def _check_type(self, name: str) -> None:
+        """Refuse a type that is known to be private. Only an unknown type costs a request."""
         if name not in self._is_private:
             # Signing works without a node, and before the type exists.
             with suppress(LedgerError):

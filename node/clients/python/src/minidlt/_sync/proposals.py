@@ -20,6 +20,7 @@ from ..gaps import GapHandler, GapReport
 from ..model import ProposalResult
 from ..notes import sign_note
 from ..refusals import NotFound, PolicyNotMet, PrivateNotHeld
+from ..reports import finish_batch
 from ..rows import private_records_in
 from ..user import User
 from .batch import Progress, each_of
@@ -135,8 +136,9 @@ class Proposals:
         replaces: str | None = None,
         reason: str = "",
         lifetime: float | None = None,
+        correct: Callable[[Draft], None] | None = None,
     ) -> api.WholeProposal:
-        """Propose a draft, or add its endorsements to those that are there."""
+        """Propose a draft, or add its endorsements to those that are there. `correct` ends those that it outdates."""
         check_reason(replaces, reason)
         if not isinstance(draft, Draft):
             draft = aside(partial(Draft.sign, lifetime=self.lifetime(lifetime)), self._user, draft)
@@ -144,6 +146,8 @@ class Proposals:
             raise ValueError("a draft has its lifetime: leave it out")
         if replaces is not None:
             self._replace(replaces, draft, reason)
+        elif correct is not None:
+            correct(draft)
         is_keyed = any("keyed" in one for one in private_records_in(draft.operation))
         # The node that told the tag has the revision before it.
         only = self._nodes_for(draft) if is_keyed or draft._is_proposed else draft.holders
@@ -173,18 +177,43 @@ class Proposals:
         return self.propose(aside(draft.endorse, self._user))
 
     def sign_and_wait(self, transaction: str) -> None:
-        """Also wait for the commit, if it is complete. Only its author's nodes may be allowed to submit it."""
-        if not (self.sign(transaction))["complete"]:
-            return
+        """Also wait for the commit, if it is complete."""
+        if (self.sign(transaction))["complete"]:
+            self._committed(transaction, time.monotonic() + _COMMIT_TIMEOUT)
+
+    def sign_all(self, transactions: Iterable[str], on_progress: Progress) -> list[ProposalResult]:
+        """Sign many proposals. Then wait for the commits of those that are complete."""
+        results = _for_all(transactions, self.sign, on_progress)
         end = time.monotonic() + _COMMIT_TIMEOUT
-        while time.monotonic() < end:
-            sleep(_POLL)
+
+        # They share one deadline, which each commit extends. So an absent author costs the timeout only once.
+        def wait(result: ProposalResult) -> None:
+            nonlocal end
+            self._committed(result.id, end)
+            end = time.monotonic() + _COMMIT_TIMEOUT
+
+        each_of([one for one in results if one.proposal and one.proposal["complete"]], wait)
+        return finish_batch(results)
+
+    def decline_all(
+        self, transactions: Iterable[str], reason: str, on_progress: Progress
+    ) -> list[ProposalResult]:
+        """Decline many proposals."""
+        return finish_batch(_for_all(transactions, lambda one: self.decline(one, reason), on_progress))
+
+    def _committed(self, transaction: str, end: float) -> None:
+        """Wait for the commit of a complete proposal. Only its author's nodes may be allowed to submit it."""
+        while True:
             with suppress(NotFound):
                 found: Any = self._connection.json(route("transactions", transaction))
                 if check(found)["status"] == "committed":
                     if found["result"]["status"] == "failed":
                         raise Failed(transaction, found["height"], found["result"]["reason"], found.get("errors", ()))
                     return
+            if time.monotonic() >= end:
+                break
+            sleep(_POLL)
+
         refusal = (self.get(transaction, ended=True))[0].get("refusal")
         why = refusal["detail"] if refusal else "check it later"
         raise LedgerError(f"proposal {transaction} is signed, but not committed: {why}")
@@ -236,7 +265,7 @@ def check_reason(replaces: str | None, reason: str) -> None:
         raise ValueError("a reason is for a replacement: give replaces")
 
 
-def for_all(
+def _for_all(
     transactions: Iterable[str], work: Callable[[str], Any], on_progress: Progress
 ) -> list[ProposalResult]:
     """Do the same with many proposals."""

@@ -65,9 +65,7 @@ class KeyedRecords:
         revision = next((one["revision"] for one in types["record_types"] if one["name"] == self.record_type), None)
         change = {"set_record_type": {**definition, "name": self.record_type, "revision": revision}}
         self._schemas.cache.clear()
-        committed = (ledger.send({"change": change}, endorsers=endorsers)).committed()
-        ledger._privacy.lookalikes.expire()
-        return committed
+        return (ledger.send({"change": change}, endorsers=endorsers)).committed()
 
     def accept(self, *, holders: Iterable[str] = (), readers: Iterable[str] = ()) -> Committed:
         """As an admin, accept for the organisation these holders and readers, which were added to a private type."""
@@ -82,14 +80,18 @@ class KeyedRecords:
         *,
         mapping: str | Path | None = None,
         parties: Mapping[str, str] | str | Path | None = None,
+        accept_statements: bool = False,
     ) -> MappedRows:
         """Read XML or JSON documents as rows for `load`. Raise `ValueError` with the file and place of a mistake.
 
         `mapping` is ``en16931``, ``camt.053``, or the path of your own; by default, the built-in one that fits.
         `parties` has members by their VAT numbers or other identifiers, or is the path of such a table.
+        Bank statements that do not add up are refused without `accept_statements`.
         """
         schema = self._table.ledger._schemas.fetch(self.record_type, None)
-        return aside(read_documents, paths, schema, mapping, parties or {})
+        return aside(
+            lambda: read_documents(paths, schema, mapping, parties or {}, accept_statements=accept_statements)
+        )
 
     def load(
         self,
@@ -117,9 +119,9 @@ class KeyedRecords:
         """Create the records that are not there, and wait until they are committed. It is always safe to repeat.
 
         All rows are compared before any is signed. Raise `BadRows` if one is refused, has the key of another, differs
-        from its record without `amend`, or without `force` has a suspicious key or would bring an earlier revision
+        from its record without `amend`, has a suspicious key, or without `force` would bring an earlier revision
         back. Rows may name each other in any order. Many rows take several transactions, and `on_progress` gets the
-        report after each. `accept_keys` allows suspicious keys, and nothing else.
+        report after each. `accept_keys` allows suspicious keys.
 
         `consent`, `no_consent` and `public_only` are as for `Ledger.revise`. `consent` also accepts the other party's
         terms that a matching row does not state. Only `public_only` with `force` publishes a private record.
@@ -129,7 +131,8 @@ class KeyedRecords:
 
         What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is an error. `per`,
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
-        proposals are not proposed again, and declined ones only with `repeat_declined` or `force`.
+        proposals are not proposed again, and declined ones only with `repeat_declined` or `force`. A row with other
+        values replaces its earlier proposal.
 
         New records get the current version of their type, and others keep theirs, unless `type_version` names one.
 
@@ -199,14 +202,14 @@ class KeyedRecords:
         reviewed: Iterable[Mapping[str, Json]] | None = None,
         private_to: Sequence[str] | None = None,
         public_only: bool = False,
-        strict: bool = False,
+        strict: bool | None = None,
     ) -> dict[str, Any]:
         """Take records to a state, the oldest first, as far as balances cover it. It is safe to repeat.
 
         `fields` are those of the step. With `check`, only report. Return the number `stepped`, the `transactions`, the
         `payments`, and in `errors` each skipped record's `name`, `detail` and `kind`, such as ``shortfall``.
 
-        Skipped records are logged as a warning, except in a check. With `strict`, they raise `IncompleteRun`.
+        If a record is skipped, raise `IncompleteRun` with this report. A check returns it, as does ``strict=False``.
 
         `keys` limits the run to these records, each ``KEY`` or ``KEY@OWNER``. `reviewed` limits it to revisions that
         you have seen: the `records` of a check's report, or records that you have read. One that has changed since is
@@ -235,7 +238,7 @@ class KeyedRecords:
         reviewed: Iterable[Mapping[str, Json]] | None = None,
         private_to: Sequence[str] | None = None,
         public_only: bool = False,
-        strict: bool = False,
+        strict: bool | None = None,
     ) -> dict[str, Any]:
         """Take open records to the current version of their type. It is safe to repeat.
 

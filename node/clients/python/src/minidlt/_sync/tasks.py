@@ -56,8 +56,6 @@ class Sender(Session, Protocol):
 
     def _holders(self, private_to: Sequence[str]) -> list[str]: ...
 
-    def propose(self, draft: Draft, *, replaces: str | None = None, reason: str = "") -> api.WholeProposal: ...
-
     def _network_id(self) -> bytes: ...
 
     def _frames(
@@ -177,7 +175,7 @@ class Task:
             self._sent.append({"id": request["id"], "sent": signed})
             return None
         draft = aside(Draft._of_signed, signed.signed.item, self.ledger.user.genesis, signed._files)
-        self.ledger.propose(draft, replaces=self.replaces, reason=self.reason)
+        self.ledger._proposals.propose(draft, self.replaces, self.reason)
         return signed.id
 
     def _http(self, http: Json) -> str:

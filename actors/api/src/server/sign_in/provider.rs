@@ -16,15 +16,12 @@ use awc::{
         header::{ACCEPT, USER_AGENT},
     },
 };
+use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use minidlt_proxy::{TlsConnector, http::Timeouts};
 use minidlt_services::{clock, log_limit::LogLimit, logins::Credential};
-use openidconnect::{
-    AuthUrl, ClientId, CsrfToken, IssuerUrl, JsonWebKeySet, Nonce, PkceCodeChallenge,
-    PkceCodeVerifier, RedirectUrl, Scope,
-    core::{CoreAuthenticationFlow, CoreClient},
-};
 use openssl::error::ErrorStack;
 use serde::{Deserialize, de::DeserializeOwned};
+use sha2::{Digest, Sha256};
 use tokio::{sync::Semaphore, time::timeout};
 use url::{Url, form_urlencoded};
 
@@ -118,33 +115,26 @@ impl Provider {
         }
     }
 
-    /// Where the browser goes to sign in. `state` is a challenge.
+    /// Where the browser goes to sign in (RFC 6749, 4.1.1, and RFC 7636). `state` is a challenge.
     pub async fn address(&self, state: &str, challenges: &Challenges) -> Result<String, Problem> {
         // The metadata is fresh, so that nobody is sent to a provider that is down.
         let description = self.description(PROVIDER_PAUSE).await?;
-        let down = |error: url::ParseError| self.down(&error);
-        let issuer = IssuerUrl::new(self.settings.issuer.clone()).map_err(down)?;
-        let endpoint = description.metadata.authorization_endpoint.clone();
-        let client = CoreClient::new(
-            ClientId::new(self.settings.client.clone()),
-            issuer,
-            JsonWebKeySet::default(),
-        )
-        .set_auth_uri(AuthUrl::new(endpoint).map_err(down)?)
-        .set_redirect_uri(RedirectUrl::new(self.callback.clone()).map_err(down)?);
+        let endpoint = &description.metadata.authorization_endpoint;
+        let mut url = Url::parse(endpoint).map_err(|error| self.down(&error))?;
 
         let (verifier, nonce) = secrets(state, challenges);
-        let challenge =
-            PkceCodeChallenge::from_code_verifier_sha256(&PkceCodeVerifier::new(verifier));
-        let (state, nonce) = (CsrfToken::new(state.into()), Nonce::new(nonce));
-        let request =
-            client.authorize_url(CoreAuthenticationFlow::AuthorizationCode, || state, || nonce);
-        Ok(request
-            .set_pkce_challenge(challenge)
-            .add_scope(Scope::new("email".into()))
-            .url()
-            .0
-            .into())
+        let code_challenge = BASE64_URL_SAFE_NO_PAD.encode(Sha256::digest(verifier));
+        url.query_pairs_mut().extend_pairs([
+            ("response_type", "code"),
+            ("client_id", &self.settings.client),
+            ("state", state),
+            ("code_challenge", &code_challenge),
+            ("code_challenge_method", "S256"),
+            ("redirect_uri", &self.callback),
+            ("scope", "openid email"),
+            ("nonce", &nonce),
+        ]);
+        Ok(url.into())
     }
 
     /// Exchanges an authorisation code for an ID token, verifies the token, and returns a session
@@ -185,8 +175,7 @@ impl Provider {
         Ok(Session { account: Some(claims.account_name()), sign_out_url, ..self.session(&claims) })
     }
 
-    /// Sends a code to the token endpoint (RFC 6749, 4.1.3). The OpenID library would refuse the
-    /// answer for any claim or algorithm that it cannot read.
+    /// Sends a code to the token endpoint (RFC 6749, 4.1.3).
     async fn send_code(
         &self,
         provider: &Metadata,

@@ -64,12 +64,12 @@ impl<T> WithGaps<T> {
     }
 }
 
-/// Describes a query that also takes `complete`.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct WithComplete<Q> {
-    #[serde(flatten)]
-    query: Q,
-    /// Whether to fail rather than return an incomplete answer with `gaps`. By default only a
-    /// history does.
-    complete: Option<bool>,
+/// What a request accepts: its query parameter `partial`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Completeness {
+    /// Only an answer that is whole and current.
+    #[default]
+    Whole,
+    /// Also less. The answer then says what it lacks.
+    Partial,
 }

@@ -4,7 +4,7 @@ use minidlt_protocol::{governance::TypeAcceptance, types::Hash};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::{Endpoint, ProblemKind, Record, WithComplete, WithGaps, limits::INBOX_RECORDS, tagged};
+use crate::{Endpoint, ProblemKind, Record, WithGaps, limits::INBOX_RECORDS, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
@@ -13,7 +13,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                 "Proposals and breaks that ask for the caller's signature, and records whose next \
                  step names it.",
             )
-            .query::<WithComplete<InboxQuery>>()
+            .query::<InboxQuery>()
             .answers::<WithGaps<Inbox>>(200, "Of what was found, the oldest comes first."),
         Endpoint::new(
             "getMail",

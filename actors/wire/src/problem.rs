@@ -11,7 +11,7 @@ use minidlt_protocol::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::ProblemKind;
+use crate::{Gaps, ProblemKind};
 
 pub const PROBLEM_JSON: &str = "application/problem+json";
 const PREFIX: &str = "urn:minidlt:problem:";
@@ -61,6 +61,9 @@ pub struct Problem {
     /// With `attachment-missing`: the names of the attachments that the node lacks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
+    /// If an answer is refused because it would lack private records: which ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub gaps: Option<Gaps>,
 }
 
 impl Problem {

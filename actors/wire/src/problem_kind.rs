@@ -205,6 +205,13 @@ kinds! {
     /// A row would be public, and its organisation holds a private record or proposal with its key.
     HeldPrivately("held-privately", 409, REFUSED) =>
         "Name the holders. To publish it permanently, force the load as public only.",
+    /// A record would be public where private ones are in use, and its user has not said that it is
+    /// meant to be.
+    MayBePrivate("may-be-private", 409, REFUSED) =>
+        "Name its holders, or say that it is public only (`--private-to`, `--public-only`).",
+    /// An edit would agree to a payment that its user has not stated.
+    ConsentRequired("consent-required", 409, REFUSED) =>
+        "Give consent, or change the record without agreeing (`--consent`, `--no-consent`).",
     /// A row's new key looks like another key, or like one that a spreadsheet has damaged.
     SuspiciousKey("suspicious-key", 409, REFUSED) =>
         "Correct the key. If it is intended, set accept_keys.",
@@ -412,10 +419,12 @@ mod tests {
 
     #[test]
     fn problem_kinds_are_those_of_the_protocols_refusals() {
-        // Nodes tell these, and no rule.
+        // Nodes or the client core give these, and no rule.
         let of_nodes = [
             minidlt_protocol::private::PrivateRefused::ATTACHMENTS,
             ProblemKind::HeldPrivately.name(),
+            ProblemKind::MayBePrivate.name(),
+            ProblemKind::ConsentRequired.name(),
             ProblemKind::SuspiciousKey.name(),
         ];
         let mut names = BTreeSet::from(of_nodes.map(str::to_owned));

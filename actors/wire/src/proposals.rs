@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     CBOR, ContractChangeSummary, Endpoint, NeededPolicy, OCTETS, Objection, ProblemKind,
-    SignedTransaction, WithGaps, gaps::WithComplete, limits::LISTED_PROPOSALS, tag, tagged,
+    SignedTransaction, WithGaps, limits::LISTED_PROPOSALS, tag, tagged,
 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -29,7 +29,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "Transactions that wait for the signatures of people",
         )
         .details("Private ones are shown to those who may read private records here.")
-        .query::<WithComplete<ProposalsQuery>>()
+        .query::<ProposalsQuery>()
         .answers::<WithGaps<WaitingProposals>>(
             200,
             "Those that wait, the oldest first; ended ones, the last first.",

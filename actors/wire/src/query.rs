@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     CommittedTag, Endpoint, ProblemKind, RevisionStatus, Transaction, WithGaps,
-    gaps::WithComplete,
     limits::{CONDITIONS, DEFAULT_PAGE_TRANSACTIONS, PAGE_TRANSACTIONS, VALUE_BYTES},
     tagged,
 };
@@ -24,7 +23,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
              operation, type or contract asked for. What a node has called committed, it finds; \
              but `where` and `type` find no transaction that failed.",
         )
-        .query::<WithComplete<TransactionsQuery>>()
+        .query::<TransactionsQuery>()
         .answers::<WithGaps<FoundTransactions>>(
             200,
             "Transactions in the order of the chain. A page may end early.",

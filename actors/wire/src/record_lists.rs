@@ -11,7 +11,6 @@ use crate::{
     Endpoint,
     ProblemKind::{AmbiguousKey, Forbidden, NotFound, NotReady, TooManyLinks, WrongOperation},
     Record, WithGaps,
-    gaps::WithComplete,
     limits::{CONDITIONS, DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, PAGE_LINKS, PAGE_RECORDS},
     records::{NAME, TYPE},
     tagged,
@@ -29,7 +28,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
              others, each page reads a limited number of records.",
         )
         .variable::<Name>(TYPE)
-        .query::<WithComplete<RecordsQuery>>()
+        .query::<RecordsQuery>()
         .answers::<WithGaps<RecordPage>>(
             200,
             "Records in the order of their keys. A page may end early.",
@@ -47,7 +46,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .variable::<Name>(TYPE)
         .variable::<String>(NAME)
-        .query::<WithComplete<LinksQuery>>()
+        .query::<LinksQuery>()
         .answers::<WithGaps<RecordLinks>>(
             200,
             "Those of `out`, then those of `in`, the nearest first. A page may end early.",

@@ -18,7 +18,6 @@ use crate::{
         WrongOperation,
     },
     WithGaps,
-    gaps::WithComplete,
     limits::PAGE_REVISIONS,
     tagged,
 };
@@ -48,7 +47,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "/history",
             "Its revisions, with who signed each and what it changed",
         )
-        .query::<WithComplete<RevisionsQuery>>()
+        .query::<RevisionsQuery>()
         .answers::<WithGaps<RecordHistory>>(
             200,
             "Revisions, the oldest first. A page may end early.",

@@ -1,5 +1,6 @@
-//! What a command does if its answer lacks private records.
+//! The flag with which a command accepts an answer that is not whole or not current.
 
+use minidlt_client::Session;
 use minidlt_wire::Gaps;
 use serde_json::json;
 
@@ -7,9 +8,11 @@ use crate::{failure::Failure, say};
 
 #[derive(Debug, Clone, Copy, Default, clap::Args)]
 pub struct Completeness {
-    /// Exit with 1, instead of warning, if the answer may lack private records
+    /// Accept an answer that is incomplete or may be out of date, and say what it lacks
     #[arg(long)]
-    pub complete: bool,
+    pub partial: bool,
+    #[arg(long, hide = true, conflicts_with = "partial")]
+    complete: bool,
 }
 
 /// Collects the gaps of an answer's pages.
@@ -20,16 +23,21 @@ pub struct GapReport {
 }
 
 impl Completeness {
+    /// Makes a session ask its nodes as the flag says.
+    pub fn apply(self, session: Session) -> Session {
+        session.with_partial(self.partial)
+    }
+
     pub fn report(self, is_json: bool) -> GapReport {
         GapReport { completeness: self, is_json, gaps: Gaps::default() }
     }
 }
 
 impl GapReport {
-    /// Call this before a page is written, so that `--complete` leaves no file.
+    /// Call this before a page is written, so that a refusal leaves no file.
     pub fn add(&mut self, page: Gaps) -> Result<(), Failure> {
         self.gaps.merge(page);
-        if self.gaps.is_complete() || !self.completeness.complete {
+        if self.gaps.is_complete() || self.completeness.partial {
             return Ok(());
         }
         self.print_json();

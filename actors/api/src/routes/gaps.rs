@@ -18,60 +18,33 @@ use minidlt_storage::{
     ledger::reader::CommittedPrivate,
     vault::{ARRIVAL_MILLIS, Loss, Visibility},
 };
-use minidlt_wire::{Gaps, WithGaps, WriteOff};
+use minidlt_wire::{Completeness, Gaps, WithGaps, WriteOff};
 
 use super::catch_up::is_up_to_date;
 use crate::{
     State,
-    server::{
-        audit, auth::By, body, json::encode, parameters::wrong, problem::Problem, turns::in_turn,
-    },
+    server::{audit, auth::By, body, json::encode, problem::Problem, turns::in_turn},
 };
 
-/// The query parameter `complete`: whether an incomplete answer must be refused.
-#[derive(Clone, Copy)]
-pub struct Completeness(Option<bool>);
-
-impl Completeness {
-    /// Splits the query string into the parameter `complete` and the remaining parameters.
-    pub fn split(request: &HttpRequest) -> Result<(Self, String), Problem> {
-        let (given, others): (Vec<_>, Vec<_>) =
-            request.query_string().split('&').partition(|pair| pair.starts_with("complete="));
-        let is_required = match given[..] {
-            [] => None,
-            ["complete=true"] => Some(true),
-            ["complete=false"] => Some(false),
-            [first, ..] => {
-                return Err(wrong(
-                    "complete",
-                    first.trim_start_matches("complete="),
-                    "give true or false, once",
-                ));
-            }
-        };
-        Ok((Self(is_required), others.join("&")))
+/// Attaches the gaps to an answer, or refuses an answer that lacks more than its caller accepts.
+pub fn answer<T>(
+    completeness: Completeness,
+    answer: T,
+    gaps: Gaps,
+) -> Result<WithGaps<T>, Problem> {
+    if completeness == Completeness::Partial || gaps.is_complete() {
+        return Ok(WithGaps::new(answer, gaps));
     }
 
-    pub fn required_by_default(self) -> Self {
-        Self(self.0.or(Some(true)))
+    if gaps.hidden {
+        return Err(Problem::forbidden(gaps.to_string()));
     }
 
-    /// Attaches the gaps to an answer, or refuses an incomplete answer if completeness is required.
-    pub fn answer<T>(self, answer: T, gaps: Gaps) -> Result<WithGaps<T>, Problem> {
-        if self.0 != Some(true) || gaps.is_complete() {
-            return Ok(WithGaps::new(answer, gaps));
-        }
-
-        if gaps.hidden {
-            return Err(Problem::forbidden(gaps.to_string()));
-        }
-
-        let errors = gaps
-            .awaited()
-            .map(|gap| detail(&gap.private_id, "this node lacks a private record"))
-            .collect();
-        Err(Problem::not_ready(gaps.to_string()).with(|problem| problem.errors = errors))
-    }
+    let errors = gaps
+        .awaited()
+        .map(|gap| detail(&gap.private_id, "this node lacks a private record"))
+        .collect();
+    Err(Problem::not_ready(gaps.to_string()).with(|problem| problem.errors = errors))
 }
 
 fn detail(id: &Hash, message: &str) -> ErrorDetail {

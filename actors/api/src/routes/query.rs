@@ -81,8 +81,8 @@ impl PagedQuery {
                 "order" => question.order = order(text)?,
                 "limit" => limit = page_of(text)?,
                 "after" => after = Some(text),
-                // The handler has taken `complete` out already.
-                _ => return Err(wrong(name, text, format_args!("{KNOWN}, complete"))),
+                // `partial` has been taken out already.
+                _ => return Err(wrong(name, text, format_args!("{KNOWN}, partial"))),
             }
         }
         match (field, value) {

@@ -8,12 +8,13 @@ use minidlt_storage::index::{
     query::{Attribute, TransactionQuery},
 };
 use minidlt_wire::{
-    CommittedTag, FoundTransaction, FoundTransactions, ProblemKind, limits::INDEX_WAIT,
+    CommittedTag, Completeness, FoundTransaction, FoundTransactions, ProblemKind,
+    limits::INDEX_WAIT,
 };
 
 use super::{
     contents::add_names,
-    gaps::Completeness,
+    gaps,
     query::{PagedQuery, apply_type},
     records::history::{made_by, made_by_edits},
 };
@@ -21,6 +22,7 @@ use crate::{
     State,
     server::{
         auth::By,
+        completeness,
         json::{PageItems, encode},
         parameters::query,
         problem::Problem,
@@ -34,8 +36,8 @@ pub async fn list(
     By(caller): By,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let (completeness, rest) = Completeness::split(&request)?;
-    let parameters: Vec<(String, String)> = query(&rest)?;
+    let completeness = completeness::of(&request);
+    let parameters: Vec<(String, String)> = query(request.query_string())?;
     let mut asked = PagedQuery::parse(&parameters)?;
     let record_type = asked.question.record_type();
     apply_type(
@@ -138,7 +140,7 @@ fn page(
         looked_at: page.looked_at,
         lacking: (page.lacking > 0).then_some(page.lacking),
     };
-    transactions.within(&completeness.answer(page, gaps)?)
+    transactions.within(&gaps::answer(completeness, page, gaps)?)
 }
 
 /// Whether some private records meet the public parts of a query. Any of them may have been shared

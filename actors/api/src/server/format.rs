@@ -7,10 +7,7 @@ use actix_web::{
     HttpMessage as _, HttpRequest, ResponseError as _,
     body::{BoxBody, MessageBody as _},
     dev::{ServiceRequest, ServiceResponse},
-    http::{
-        Uri,
-        header::{self, AcceptEncoding, Encoding, Header as _, HeaderMap, HeaderValue},
-    },
+    http::header::{self, AcceptEncoding, Encoding, Header as _, HeaderMap, HeaderValue},
     web::Bytes,
 };
 use flate2::{Compression, write::GzEncoder};
@@ -20,6 +17,7 @@ use super::{
     integers::{self, Integers},
     parameters::wrong,
     problem::Problem,
+    query_string::take,
 };
 use crate::blocking;
 
@@ -124,34 +122,10 @@ fn compressed(text: &[u8]) -> Result<Bytes, Problem> {
         .map_err(|error| Problem::internal(format!("the answer cannot be compressed: {error}")))
 }
 
-/// Takes the parameter out of the query.
 fn take_integers(request: &mut ServiceRequest) -> Result<Integers, Problem> {
-    if !request.query_string().contains(INTEGERS) {
-        return Ok(Integers::AsNumbers);
+    match take(request, INTEGERS)?.as_deref() {
+        None => Ok(Integers::AsNumbers),
+        Some(TEXT) => Ok(Integers::AsText),
+        Some(other) => Err(wrong(INTEGERS, other, "write integers=text, or leave it out")),
     }
-    let mut asked = None;
-    let is_of_others = |pair: &&str| {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        if name == INTEGERS {
-            asked = Some(value.to_owned());
-        }
-        name != INTEGERS
-    };
-    let rest: Vec<&str> = request.query_string().split('&').filter(is_of_others).collect();
-    let rest = rest.join("&");
-    match asked.as_deref() {
-        None => return Ok(Integers::AsNumbers),
-        Some(TEXT) => {}
-        Some(other) => return Err(wrong(INTEGERS, other, "write integers=text, or leave it out")),
-    }
-    let place = if rest.is_empty() {
-        request.path().to_owned()
-    } else {
-        format!("{}?{rest}", request.path())
-    };
-    let mut parts = request.uri().clone().into_parts();
-    parts.path_and_query = place.parse().ok();
-    let uri = Uri::from_parts(parts).map_err(|error| Problem::bad_request(error.to_string()))?;
-    request.head_mut().uri = uri;
-    Ok(Integers::AsText)
 }

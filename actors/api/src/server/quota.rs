@@ -24,7 +24,7 @@ use minidlt_protocol::types::{Identity, Name};
 use minidlt_services::quota::{self, QuotaUsage, Quotas, quota_of};
 use minidlt_wire::limits::SMALL_ANSWER_BYTES;
 
-use super::{format::Format, problem::Problem};
+use super::{completeness, format::Format, problem::Problem};
 use crate::State;
 
 /// A limit on the total use of something, on each caller's share, and on that of each organisation.
@@ -117,7 +117,8 @@ pub async fn within_share(
     mut request: ServiceRequest,
     next: Next<impl MessageBody + 'static>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
-    let form = match Format::asked(&mut request) {
+    let form = match completeness::extract(&mut request).and_then(|()| Format::asked(&mut request))
+    {
         Ok(form) => form,
         Err(problem) => return Ok(request.into_response(problem.error_response())),
     };

@@ -24,7 +24,9 @@ pub const INTRODUCTION: &str = "HTTP/1.1 over TLS 1.3, with the client certifica
                                 later releases. HEAD is answered wherever GET is. Large JSON \
                                 answers are compressed for callers that accept gzip. With \
                                 `integers=text`, integers beyond 2^53 - 1 come as strings, because \
-                                JavaScript would round them.";
+                                JavaScript would round them. An answer is whole and current, or an \
+                                error. Every route takes `partial=true`, which accepts less; the \
+                                answer then says what it lacks.";
 
 pub fn document() -> Value {
     let mut generator = schemas::settings().for_serialize().into_generator();
@@ -38,7 +40,10 @@ pub fn document() -> Value {
             .iter()
             .any(|(status, _, body)| *status == 101 || matches!(body, Some(Payload::Json(_))))
         {
-            path["parameters"] = json!([{ "$ref": "#/components/parameters/Integers" }]);
+            path["parameters"] = json!([
+                { "$ref": "#/components/parameters/Integers" },
+                { "$ref": "#/components/parameters/Partial" },
+            ]);
         }
         if !tags.contains(&json!({ "name": endpoint.tag })) {
             tags.push(json!({ "name": endpoint.tag }));
@@ -81,6 +86,12 @@ pub fn document() -> Value {
                 "required": false,
                 "description": "Write integers beyond 2^53 - 1 as strings.",
                 "schema": { "type": "string", "enum": ["text"] },
+            }, "Partial": {
+                "name": "partial",
+                "in": "query",
+                "required": false,
+                "description": "Accept an answer that is incomplete or may be out of date.",
+                "schema": { "type": "boolean" },
             } },
             "responses": {
                 "Problem": refusal("Refused; the problem says why.", &[]),

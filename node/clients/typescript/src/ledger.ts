@@ -126,11 +126,12 @@ export class Ledger {
     readonly user: User,
     options: LedgerOptions = {},
   ) {
-    const { patienceMs = 60_000, lifetimeMs = 3_600_000 } = known<Omit<LedgerOptions, "passphrase">>(
-      options,
-      LEDGER_OPTIONS,
-    );
-    this.#connection = new Connection(user, patienceMs);
+    const {
+      patienceMs = 60_000,
+      lifetimeMs = 3_600_000,
+      partial,
+    } = known<Omit<LedgerOptions, "passphrase">>(options, LEDGER_OPTIONS);
+    this.#connection = new Connection(user, patienceMs, partial);
     this.#contents = new Contents(this.#connection, user);
     this.#privacy = new Privacy(this.#connection, user);
     this.#proposals = new Proposals(

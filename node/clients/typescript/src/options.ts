@@ -14,9 +14,15 @@ export interface LedgerOptions {
   readonly patienceMs?: number;
   /** A transaction that is not committed within this time never will be. Default: an hour. */
   readonly lifetimeMs?: number;
+  /** All reads accept an answer that is incomplete or may be out of date. Default: that is an error. */
+  readonly partial?: boolean;
 }
 
-export const LEDGER_OPTIONS: Names<Omit<LedgerOptions, "passphrase">> = { patienceMs: true, lifetimeMs: true };
+export const LEDGER_OPTIONS: Names<Omit<LedgerOptions, "passphrase">> = {
+  patienceMs: true,
+  lifetimeMs: true,
+  partial: true,
+};
 
 export interface SubmitOptions extends EndorseOptions {
   /** The name of the record's type. */

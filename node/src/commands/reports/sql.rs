@@ -86,7 +86,7 @@ impl SqlCommand {
             ));
         }
         block_on(async {
-            let session = self.connect.session(&self.node)?;
+            let session = self.completeness.apply(self.connect.session(&self.node)?);
             let path = self.copy.clone().map_or_else(|| cache(&session), Ok)?;
             let own = session.user.identity.organisation.clone();
             let mut partial = Vec::new();
@@ -158,7 +158,7 @@ impl SqlCommand {
     }
 
     fn warn_or_fail(&self, omission: String) -> Result<(), Failure> {
-        if self.completeness.complete {
+        if !self.completeness.partial {
             return Err(Failure::failed(ClientError::Usage(omission)));
         }
         say::warn(omission);

@@ -155,7 +155,7 @@ impl Transactions {
     /// Fetches the matching transactions page by page, and prints or exports them.
     async fn find(self) -> Result<(), Failure> {
         let format = self.format()?;
-        let session = self.connect.session()?;
+        let session = self.completeness.apply(self.connect.session()?);
         let own = session.user.identity.organisation.clone();
         let home = session.user.home().clone();
         let node = session.into_node().await?;
@@ -195,7 +195,7 @@ impl Transactions {
             let page = found.answer;
 
             report.add(found.gaps)?;
-            if page.partial && self.completeness.complete {
+            if page.partial && !self.completeness.partial {
                 let what = format!(
                     "this node knows the chain only up to block {}; try again later",
                     page.to

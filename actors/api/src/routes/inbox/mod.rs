@@ -13,10 +13,12 @@ mod step_checks;
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_wire::{InboxQuery, WithGaps, limits::INBOX_RECORDS};
 
-use super::gaps::Completeness;
+use super::gaps;
 use crate::{
     State,
-    server::{auth::By, json::encode, parameters::query, problem::Problem, turns::in_turn},
+    server::{
+        auth::By, completeness, json::encode, parameters::query, problem::Problem, turns::in_turn,
+    },
 };
 
 pub async fn get(
@@ -24,8 +26,8 @@ pub async fn get(
     By(caller): By,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let (completeness, rest) = Completeness::split(&request)?;
-    let limit = query::<InboxQuery>(&rest)?.limit.unwrap_or(INBOX_RECORDS);
+    let completeness = completeness::of(&request);
+    let limit = query::<InboxQuery>(request.query_string())?.limit.unwrap_or(INBOX_RECORDS);
     if limit > INBOX_RECORDS {
         return Err(Problem::bad_request(format!("limit: at most {INBOX_RECORDS}, not {limit}")));
     }
@@ -33,7 +35,7 @@ pub async fn get(
         search::inbox_of(&state, &caller.identity).await?;
     inbox.proposals.truncate(limit);
     inbox.steps.truncate(limit);
-    let answer = completeness.answer(inbox, gaps)?;
+    let answer = gaps::answer(completeness, inbox, gaps)?;
     if let Ok(access) = state.private.access(&caller.identity) {
         answer
             .answer

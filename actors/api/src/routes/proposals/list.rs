@@ -15,8 +15,11 @@ use tokio::time::timeout;
 use super::view::Viewer;
 use crate::{
     State,
-    routes::{gaps::Completeness, submit::place_to_wait},
-    server::{auth::By, json::PageItems, parameters::query, problem::Problem, turns::in_turn},
+    routes::{gaps, submit::place_to_wait},
+    server::{
+        auth::By, completeness, json::PageItems, parameters::query, problem::Problem,
+        turns::in_turn,
+    },
 };
 
 /// How long a request waits for a change.
@@ -30,8 +33,8 @@ pub async fn get(
     By(caller): By,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let (completeness, rest) = Completeness::split(&request)?;
-    let ProposalsQuery { changes, folder, limit, after } = query(&rest)?;
+    let completeness = completeness::of(&request);
+    let ProposalsQuery { changes, folder, limit, after } = query(request.query_string())?;
     let limit = limit.unwrap_or(LISTED_PROPOSALS);
     if limit > LISTED_PROPOSALS {
         return Err(Problem::bad_request(format!(
@@ -72,7 +75,7 @@ pub async fn get(
         let last = chosen[..count].last().filter(|_| count < chosen.len());
         let next = last.map(|((time, id), _)| format!("{time}-{id}"));
         let page = WaitingProposals::<()> { changes, proposals: Vec::new(), counts, next };
-        shown.within(&completeness.answer(page, viewer.gaps()?)?)
+        shown.within(&gaps::answer(completeness, page, viewer.gaps()?)?)
     });
     listed.await
 }

@@ -20,9 +20,10 @@ use minidlt_wire::{
 use super::{Target, complete, moment, selection::View};
 use crate::{
     State,
-    routes::gaps::Completeness,
+    routes::gaps,
     server::{
         auth::By,
+        completeness,
         json::encode,
         parameters::{page_limit, query},
         problem::Problem,
@@ -39,8 +40,8 @@ pub async fn get(
     path: web::Path<(String, String)>,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let (completeness, rest) = Completeness::split(&request)?;
-    let query: RevisionsQuery = query(&rest)?;
+    let completeness = completeness::of(&request);
+    let query: RevisionsQuery = query(request.query_string())?;
     let target = Target::new(path.into_inner(), &caller.identity)?;
     let reading = state.clone();
     let target =
@@ -54,8 +55,7 @@ pub async fn get(
             let mut history = History { target: &target, view, contents, gaps: Gaps::default() };
             let subject = history.subject(height)?;
             let page = page(&reading, &mut history, &subject, after, limit)?;
-            // A reader could easily overlook a gap in a history.
-            encode(&completeness.required_by_default().answer(page, history.gaps)?)
+            encode(&gaps::answer(completeness, page, history.gaps)?)
         })
     })
     .await

@@ -26,11 +26,12 @@ use super::{
 use crate::{
     State,
     routes::{
-        gaps::Completeness,
+        gaps,
         query::{apply_type, with_conditions},
     },
     server::{
         auth::By,
+        completeness,
         json::encode,
         parameters::{page_limit, part, query, wrong},
         problem::Problem,
@@ -45,11 +46,11 @@ pub async fn of_type(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let record_type: Name = part("type", &path)?;
-    let (completeness, rest) = Completeness::split(&request)?;
+    let completeness = completeness::of(&request);
     let (
         RecordsQuery { owner, cancelled, height, time, limit, after, holders, private, .. },
         mut conditions,
-    ) = with_conditions(&rest)?;
+    ) = with_conditions(request.query_string())?;
     let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
     let selection = Selection::new(
         &state,
@@ -100,7 +101,7 @@ pub async fn of_type(
                 lacking: gaps.lacking(),
                 private_omitted,
             };
-            encode(&completeness.answer(page, gaps)?)
+            encode(&gaps::answer(completeness, page, gaps)?)
         })
     })
     .await
@@ -112,9 +113,9 @@ pub async fn links(
     path: web::Path<(String, String)>,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let (completeness, rest) = Completeness::split(&request)?;
+    let completeness = completeness::of(&request);
     let LinksQuery { direction, depth, height, time, limit, after, holders, private } =
-        query(&rest)?;
+        query(request.query_string())?;
     let target = Target::new(path.into_inner(), &caller.identity)?;
     let reading = state.clone();
     let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
@@ -161,7 +162,7 @@ pub async fn links(
                 && target.selection.hides(view, referring_types(view.registry))?;
             let page =
                 RecordLinks { height: as_of.height, record, links, next, lacking: gaps.lacking() };
-            encode(&completeness.answer(page, gaps)?)
+            encode(&gaps::answer(completeness, page, gaps)?)
         })
     })
     .await

@@ -90,6 +90,13 @@ impl Session {
         Ok(Self { user: Rc::new(user), nodes, notices })
     }
 
+    /// Sets whether requests accept an answer that is incomplete or may be out of date. By default,
+    /// a node refuses to give one.
+    pub fn with_partial(mut self, is_partial: bool) -> Self {
+        self.nodes = self.nodes.into_iter().map(|node| node.with_partial(is_partial)).collect();
+        self
+    }
+
     /// The first node that answers. If a read fails there later, another one is asked.
     pub async fn into_node(mut self) -> Result<NodeClient, ClientError> {
         let (node, status) = self.first_alive().await?;

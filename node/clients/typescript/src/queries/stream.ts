@@ -6,7 +6,7 @@ import type { Node } from "../platform.js";
 import { pause } from "../support/pause.js";
 import { AnySignal } from "../support/signals.js";
 import { Watchdog } from "../support/watchdog.js";
-import { type Connection, type Query, isTransient, mayBeThisNodes, pathWith } from "../transport/connection.js";
+import { type Connection, type Query, isTransient, mayBeThisNodes } from "../transport/connection.js";
 import { isCutOff } from "../transport/status.js";
 
 const PAUSE_MS = 500;
@@ -51,7 +51,7 @@ export async function* follow<Frame extends { readonly height: number }>(
       try {
         await streamOptions.check?.(node, next, signal);
         begin = performance.now();
-        const path = pathWith("/v1/events", { from: next, ...query });
+        const path = connection.pathWith("/v1/events", { from: next, ...query });
         for await (const text of framesOf(node, path, connection, signal, streamOptions)) {
           const frame = parseJson(text) as Frame;
           if (frame.height < next) continue;

@@ -46,6 +46,8 @@ export class Connection {
     user: User,
     /** How long to try if no node answers. */
     readonly patienceMs: number,
+    /** Whether all requests accept an answer that is incomplete or may be out of date. */
+    readonly partial = false,
   ) {
     this.#nodes = nodesOf(user);
     if (this.#nodes.length === 0) throw new TypeError("the user has no nodes");
@@ -113,7 +115,7 @@ export class Connection {
           toLeave = undefined;
 
           const { query = {}, type, body, file, receive } = request;
-          const question = { method, path: pathWith(path, query), type, body, file, receive, signal };
+          const question = { method, path: this.pathWith(path, query), type, body, file, receive, signal };
           return understood(accepted(await node.ask(question)), read);
         } catch (error) {
           // Whoever ends the waiting does not learn what the node did.
@@ -135,6 +137,11 @@ export class Connection {
       if (performance.now() + wait > latest) throw failure;
       await pause(wait, signal);
     }
+  }
+
+  /** Adds parameters to a path, with those that all requests have. */
+  pathWith(path: string, query: Query): string {
+    return pathWith(path, this.partial ? { ...query, partial: "true" } : query);
   }
 
   /** Returns the organisation that runs a node. It is empty if no certificate tells. */
@@ -174,10 +181,11 @@ export function route(parts: TemplateStringsArray, ...values: readonly string[])
 }
 
 /** Adds parameters to a path. */
-export function pathWith(path: string, query: Query): string {
+function pathWith(path: string, query: Query): string {
   const parameters = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) {
     for (const one of [value ?? []].flat()) parameters.append(name, String(scalarOf(one, name)));
   }
-  return parameters.size > 0 ? `${path}?${parameters.toString()}` : path;
+  if (parameters.size === 0) return path;
+  return `${path}${path.includes("?") ? "&" : "?"}${parameters.toString()}`;
 }

@@ -39,7 +39,7 @@ pub struct InboxCommand {
 impl InboxCommand {
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
-            let mut session = self.connect.session()?;
+            let mut session = self.completeness.apply(self.connect.session()?);
             if let Some(address) = &self.mail {
                 return self.subscribe(&session.own_node().await?, address).await;
             }

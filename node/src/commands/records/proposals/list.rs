@@ -86,7 +86,7 @@ impl List {
     /// Prints the proposals, or writes them to `--out`. With `--follow`, continues to print each
     /// proposal that arrives, changes or ends.
     pub async fn run(self) -> Result<(), Failure> {
-        let session = self.connect.session()?;
+        let session = self.completeness.apply(self.connect.session()?);
         let node = session.clone().into_node().await?;
         let folder =
             if self.ended { Some(Folder::Ended) } else { self.mine.then_some(Folder::AsksYou) };

@@ -62,7 +62,7 @@ impl Links {
             writeln!(say::out(), "{line}").map_err(Failure::from)
         };
         let walked = block_on(async {
-            let mut session = connect.session()?;
+            let mut session = completeness.apply(connect.session()?);
             let query = LinksQuery {
                 holders: privacy.query(&session).holders,
                 private: Some(!privacy.public_only),

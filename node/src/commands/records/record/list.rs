@@ -171,7 +171,7 @@ impl List {
                 ..Default::default()
             };
 
-            let mut session = self.connect.session()?;
+            let mut session = self.completeness.apply(self.connect.session()?);
             let record_type = self.record_type.clone();
             let query = RecordsQuery { holders: self.privacy.query(&session).holders, ..query };
             let node = self.privacy.node(&mut session, &[&record_type]).await?;

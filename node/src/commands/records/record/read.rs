@@ -158,7 +158,7 @@ impl History {
     /// Fetches the history page by page, and prints a line for each revision.
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
-            let mut session = self.connect.session()?;
+            let mut session = self.completeness.apply(self.connect.session()?);
             let OneRecordQuery { holders, private, .. } = self.privacy.query(&session);
             let Target { record_type, mut key } = self.target;
             let node = self.privacy.node(&mut session, &[&record_type]).await?;

@@ -44,8 +44,9 @@ class _UnprovenError(ssl.SSLCertVerificationError):
 class AsyncNode:
     """A node, known by its address."""
 
-    def __init__(self, url: str, user: User, patience: float) -> None:
+    def __init__(self, url: str, user: User, patience: float, partial: bool = False) -> None:
         self.url = url
+        self._partial = partial
         self._user = user
         self._patience = max(_LEAST, patience)
         self._owner: str | None = None
@@ -78,6 +79,8 @@ class AsyncNode:
         long for each piece of the answer, which `take` gets in place of the caller.
         """
         await self._require_proof()
+        if self._partial:
+            params = httpx.QueryParams(params or httpx.URL(path).params).set("partial", "true")
         body = _chunks(content) if isinstance(content, Path) else content
         # A node may have to send or take other files first.
         usual, most = (_TRANSFER, _TRANSFER) if "/attachments/" in path else (self._patience, _ANSWER)
@@ -140,6 +143,8 @@ class AsyncNode:
         """Open a websocket."""
         await self._require_proof()
         pool = await self._pool()
+        if self._partial:
+            path += "&partial=true" if "?" in path else "?partial=true"
         try:
             socket = await connect(self.url.replace("http", "ws", 1) + path, self._tls, self._proxy, _CONNECT)
         except InvalidStatus as error:

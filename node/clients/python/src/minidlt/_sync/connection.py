@@ -22,11 +22,12 @@ _LONGEST_PAUSE = 5.0
 class Connection:
     """The connections with the nodes of one user."""
 
-    def __init__(self, user: User, patience: float) -> None:
+    def __init__(self, user: User, patience: float, partial: bool = False) -> None:
         if not user.nodes:
             raise ValueError("the user has no nodes")
         self.patience = patience
-        self._nodes = [Node(url, user, patience) for url in user.nodes]
+        self.partial = partial
+        self._nodes = [Node(url, user, patience, partial) for url in user.nodes]
 
     @property
     def nodes(self) -> list[Node]:

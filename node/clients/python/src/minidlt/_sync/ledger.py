@@ -76,18 +76,20 @@ class Ledger:
     committed twice by that.
     """
 
-    def __init__(self, user: User, *, patience: float = 60, lifetime: float = 3600) -> None:
+    def __init__(self, user: User, *, patience: float = 60, lifetime: float = 3600, partial: bool = False) -> None:
         """Use the ledger as this user. `patience` is how long to try, in seconds, if no node answers.
 
         Each node has so long to answer, too, but at least 8 s and at most 35 s. Attachments may take longer.
 
         A transaction that is not committed within `lifetime` seconds never will be.
+
+        An answer is whole and current, or an error. With `partial`, all reads accept less.
         """
         # Else a transaction could be committed, the answer lost, and the next try be told that it has expired.
         if lifetime <= patience:
             raise ValueError("lifetime must be longer than patience")
         self.user = user
-        self.connection = Connection(user, patience)
+        self.connection = Connection(user, patience, partial)
         self._reader = Reader(self.connection, user.identity.organisation, user.host)
         self._proposals = Proposals(self.connection, user, self.send)
         self._privacy = Privacy(self.connection, user)

@@ -104,7 +104,7 @@ impl NodeClient {
         Ok(self.get_records(&record_path(of, name), query).await?.answer)
     }
 
-    /// Returns a page of a record's revisions. Missing revisions are named, and are not an error.
+    /// Returns a page of a record's revisions, and names those that it lacks.
     pub async fn record_history_with_gaps(
         &self,
         record_type: &Name,
@@ -112,9 +112,7 @@ impl NodeClient {
         query: &RevisionsQuery,
     ) -> Result<WithGaps<RecordHistory>, ClientError> {
         let path = format!("{}/history", record_path(record_type, name));
-        let mut query = json!(query);
-        query["complete"] = false.into();
-        self.get_records(&path, &query).await
+        self.get_records(&path, query).await
     }
 
     async fn get_records<T: DeserializeOwned>(

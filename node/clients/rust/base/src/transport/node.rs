@@ -81,6 +81,8 @@ pub struct NodeClient {
     clock: Rc<Cell<Option<i64>>>,
     /// Finds the node that is asked if this one fails.
     another: Option<Rc<Failover>>,
+    /// Whether requests accept an answer that is incomplete or may be out of date.
+    is_partial: bool,
 }
 
 impl NodeClient {
@@ -100,6 +102,7 @@ impl NodeClient {
             notices: Notices::default(),
             clock: Rc::default(),
             another: None,
+            is_partial: false,
         }
     }
 
@@ -125,6 +128,16 @@ impl NodeClient {
         another: impl Fn() -> LocalBoxFuture<'static, Result<Self, ClientError>> + 'static,
     ) -> Self {
         Self { another: Some(Rc::new(another)), ..self }
+    }
+
+    /// Sets whether requests accept an answer that is incomplete or may be out of date. By default,
+    /// the node refuses to give one.
+    pub fn with_partial(self, is_partial: bool) -> Self {
+        Self { is_partial, ..self }
+    }
+
+    pub fn is_partial(&self) -> bool {
+        self.is_partial
     }
 
     pub fn url(&self) -> &NodeUrl {
@@ -185,7 +198,7 @@ impl NodeClient {
     ) -> Result<T, ClientError> {
         match (ask(self).await, &self.another) {
             (Err(error), Some(another)) if error.may_be_this_nodes() => {
-                ask(&another().await?).await
+                ask(&another().await?.with_partial(self.is_partial)).await
             }
             (asked, _) => asked,
         }
@@ -203,7 +216,11 @@ impl NodeClient {
     }
 
     pub(crate) fn address(&self, path: &str) -> String {
-        format!("{}{path}", self.url)
+        if !self.is_partial {
+            return format!("{}{path}", self.url);
+        }
+        let separator = if path.contains('?') { '&' } else { '?' };
+        format!("{}{path}{separator}partial=true", self.url)
     }
 
     pub(crate) async fn answer(

@@ -70,7 +70,7 @@ pub fn with_query(path: &str, query: &impl Serialize) -> String {
         for value in value.as_array().map_or(slice::from_ref(value), Vec::as_slice) {
             match value {
                 Value::Null => {}
-                Value::Bool(false) if name != "private" && name != "complete" => {}
+                Value::Bool(false) if name != "private" => {}
                 Value::String(text) => pairs.push(format!("{name}={}", escaped(text))),
                 other => pairs.push(format!("{name}={other}")),
             }

@@ -46,8 +46,18 @@ impl Cluster {
         command
     }
 
-    /// Sends a GET request as the admin. The status is 0 if the node does not answer.
+    /// Sends a GET request as the admin. Tests look at what one node has, also while it is cut off,
+    /// so this accepts a partial answer.
     fn try_get(&self, node: usize, path: &str) -> (u16, String) {
+        match self.send_get(node, &with_partial(path)) {
+            // Nodes of 0.6.0 do not know the parameter.
+            (400, _) => self.send_get(node, path),
+            answer => answer,
+        }
+    }
+
+    /// The status is 0 if the node does not answer.
+    fn send_get(&self, node: usize, path: &str) -> (u16, String) {
         if self.client_way_in().is_some() {
             return self.request(node, "admin", path, &[]);
         }
@@ -122,6 +132,15 @@ impl Cluster {
     pub fn metric(&self, node: usize, name: &str) -> f64 {
         self.samples(node, &[name]).sum()
     }
+}
+
+/// Makes a path accept an answer that is incomplete or out of date, unless it says what it accepts.
+pub fn with_partial(path: &str) -> String {
+    if path.contains("partial=") || path.contains("complete=") {
+        return path.to_owned();
+    }
+    let separator = if path.contains('?') { '&' } else { '?' };
+    format!("{path}{separator}partial=true")
 }
 
 /// Returns the heights of the blocks that hold a transaction. A height is repeated if its block

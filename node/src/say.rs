@@ -8,7 +8,7 @@
 use std::{
     fmt::{Arguments, Display},
     io::{self, IsTerminal, Write},
-    sync::{Mutex, Once, PoisonError},
+    sync::{Mutex, PoisonError},
 };
 
 use minidlt_actors::log_limit::OneLine;
@@ -63,11 +63,10 @@ pub fn one_line(text: &str) -> String {
     OneLine(text).to_string()
 }
 
-/// Prints the notices of the client. A command may wait for the same thing many times, and ask the
-/// same node: that is said once.
+/// Prints the notices of the client. A command may wait for the same thing many times: that is said
+/// once.
 pub fn notices() -> Notices {
     static LAST_WAIT: Mutex<Option<Notice>> = Mutex::new(None);
-    static ISOLATION: Once = Once::new();
     Notices::to(|notice| match notice {
         Notice::Note(_) => note(notice),
         Notice::Warning(_) => warn(notice),
@@ -77,9 +76,6 @@ pub fn notices() -> Notices {
             if last.as_ref() != Some(&notice) {
                 note(notice);
             }
-        }
-        Notice::Isolation(_) => {
-            ISOLATION.call_once(|| warn(format_args!("{notice}; use --node to try another one")))
         }
     })
 }

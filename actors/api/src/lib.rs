@@ -53,7 +53,7 @@ use minidlt_services::{
         network::GetPeers,
         proposals::Propose,
         signer::{SignFrame, SignMessage},
-        sync::{GetSyncStatus, Progress},
+        sync::{Currency, GetSyncStatus, PollValidators, Progress},
     },
     metrics::Metrics,
     private_records::PrivateRecords,
@@ -133,6 +133,9 @@ pub struct Api {
     pub consensus: Recipient<GetConsensusStatus>,
     pub peers: Recipient<GetPeers>,
     pub sync: Recipient<GetSyncStatus>,
+    pub poll: Recipient<PollValidators>,
+    /// What the node needs in order to be current.
+    pub currency: watch::Receiver<Currency>,
     /// How far the node is, compared with the others.
     pub progress: watch::Receiver<Progress>,
     /// The file that keeps the activity of the last hours while the node is off.

@@ -392,6 +392,15 @@ impl Handler<Work> for Consensus {
     }
 }
 
+impl Consensus {
+    /// Tells Sync that a peer votes on a height in which this node takes no part yet.
+    fn tell_sync(&self, peer: Identity, voted_on: Height) {
+        let (Some(sync), Some(height)) = (&self.sync, voted_on.previous()) else { return };
+        // If the mailbox is full, Sync has been told already.
+        let _ = sync.try_send(Behind { peer, height });
+    }
+}
+
 impl Handler<FromPeer<CheckedConsensus>> for Consensus {
     type Result = ();
 
@@ -416,19 +425,17 @@ impl Handler<FromPeer<CheckedConsensus>> for Consensus {
             if is_signed {
                 self.start_height(ctx);
             }
+            if is_signed && !self.can_vote() {
+                self.tell_sync(peer.clone(), height);
+            }
             self.receive(peer, content, ctx);
             return;
         }
 
         // Messages of the following height are kept until this node gets there.
         self.early_messages.keep(self.height(), &peer, content);
-        if is_signed
-            && !self.is_committing
-            && let Some(sync) = &self.sync
-            && let Some(peer_head) = height.previous()
-        {
-            // If the mailbox is full, Sync has been told already.
-            let _ = sync.try_send(Behind { peer, height: peer_head });
+        if is_signed && !self.is_committing {
+            self.tell_sync(peer, height);
         }
     }
 }

@@ -16,17 +16,22 @@
 //! order, and the certificate of a header, unless its block is on this node's own chain. Consensus
 //! checks and commits each fetched block before the next.
 //!
+//! It also publishes what this node needs in order to be [current](currency).
+//!
 //! **`--vote-from`.** The operator of a node without its vote log may say from which height on it
 //! never voted. Nobody can check all of this. But if there is a block at this height or above, and
 //! this node was a validator there, it may have voted there, and in the height after it. So such a
 //! claim does not count, and the node finds out by itself from when on it may vote. The Signer
 //! begins its log only when this is clear.
 
+mod currency;
+mod poll;
 mod server;
 mod voting;
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
+    mem::replace,
     path::PathBuf,
     sync::Arc,
 };
@@ -41,6 +46,7 @@ use minidlt_protocol::{
     consensus::Absences,
     message::{Alive, Content, Recipient as To, SyncContent},
     receipt::CertifiedHeader,
+    registry::MemberStatus,
     sync::{
         BlockId, Chain, Input, Output, Participation, Settings, Synchroniser, TICK_EVERY,
         VoteRecord,
@@ -55,7 +61,7 @@ use minidlt_services::{
         consensus::{Behind, FetchedBlock, Halt, Rebroadcast, StartVoting},
         network::{Class, FromPeer, PeerChanged},
         signer::{HeldKeys, SignMessage, SignPrepared, VoteFrom},
-        sync::{GetSyncStatus, Progress, SyncStatus},
+        sync::{Currency, GetSyncStatus, Progress, SyncStatus},
     },
     metrics::{Metrics, SIGNER_FULL, count},
 };
@@ -66,7 +72,11 @@ use minidlt_storage::{
 };
 use tokio::{sync::watch, time::Instant};
 
-use self::server::{PeerRequest, Server};
+use self::{
+    currency::Knowledge,
+    poll::Polls,
+    server::{PeerRequest, Server},
+};
 
 /// Limit: a node that lacks more blocks than this is not ready, until it lacks no more than
 /// [`NEARLY_THERE`].
@@ -105,6 +115,8 @@ pub struct Links {
     pub keys: HeldKeys,
     /// Where this actor publishes how far the node is.
     pub progress: watch::Sender<Progress>,
+    /// Where this actor publishes what the node needs in order to be current.
+    pub currency: watch::Sender<Currency>,
     /// Where this actor publishes which validators are away.
     pub absences: watch::Sender<Absences>,
 }
@@ -148,6 +160,11 @@ pub struct Sync {
     head: Height,
     /// The peers that were asked where they stand, and have not answered yet.
     asked: BTreeSet<Identity>,
+    polls: Polls,
+    /// The connected peers, each with the highest block that it has claimed in this session.
+    claims: BTreeMap<Identity, Option<Height>>,
+    /// The last height on which a validator was seen to vote without this node.
+    voted_on: Height,
     /// The header that is being processed. It is verified, and has only the signatures of a quorum.
     showing: Option<CertifiedHeader>,
     /// Each peer's highest header that this node has not reached yet. All are verified, and have
@@ -209,6 +226,9 @@ impl Sync {
             metrics,
             started: Instant::now(),
             asked: BTreeSet::new(),
+            polls: Polls::default(),
+            claims: BTreeMap::new(),
+            voted_on: Height::GENESIS,
             showing: None,
             shown: BTreeMap::new(),
             below: BTreeMap::new(),
@@ -251,6 +271,7 @@ impl Sync {
         let outputs = self.ask_rules(input);
         outputs.into_iter().for_each(|output| self.carry_out(output, ctx));
         self.compare_heights();
+        self.publish_currency();
 
         let absences = self.rules.absences();
         if *self.links.absences.borrow() != absences {
@@ -278,6 +299,39 @@ impl Sync {
 
         if progress == Progress::CaughtUp && self.responder.take().is_some() {
             info!(height = height.get(); "height {height}: reached with blocks of other nodes");
+        }
+    }
+
+    fn publish_currency(&self) {
+        let registry = self.members.registry();
+        let own = registry.organisations.get(&self.me.organisation);
+        let claims = self.connected_validators().filter_map(|peer| self.claims[peer]);
+        let requirement = currency::requirement(Knowledge {
+            validators: self.validators.as_slice().len(),
+            quorum: self.validators.quorum(),
+            head: self.head,
+            is_witness: self.is_witness(),
+            claims: claims.collect(),
+            proven: self.proven(),
+            has_left: own.is_some_and(|own| own.standing == MemberStatus::Revoked),
+        });
+
+        let currency = Currency { requirement, voted_on: self.voted_on };
+        self.links.currency.send_if_modified(|before| replace(before, currency) != currency);
+    }
+
+    fn connected_validators(&self) -> impl Iterator<Item = &Identity> {
+        self.claims.keys().filter(|peer| **peer != self.me && self.validators.get(peer).is_some())
+    }
+
+    /// The highest block whose certificate this node has checked.
+    fn proven(&self) -> Height {
+        self.shown.values().map(|shown| shown.header.height).fold(self.head, Height::max)
+    }
+
+    fn note_claim(&mut self, peer: &Identity, height: Height) {
+        if let Some(claim) = self.claims.get_mut(peer) {
+            *claim = Some(height).max(*claim);
         }
     }
 
@@ -464,19 +518,35 @@ impl Sync {
         self.fork = Some(fork);
     }
 
-    /// Verifies the header with which a peer proves its standing, and passes the result to the
-    /// `Synchroniser`. No header means the genesis.
+    /// Takes a peer's standing as the answer to the `Synchroniser`, or else to a poll.
     fn on_standing(
         &mut self,
         peer: Identity,
         shown: Option<CertifiedHeader>,
         ctx: &mut Context<Self>,
     ) {
-        if !self.asked.remove(&peer) {
-            return count(&self.metrics.messages_refused, UNASKED_STANDING);
+        if self.asked.remove(&peer) {
+            self.check_standing(peer, shown, ctx);
+        } else if self.polls.unanswered.remove(&peer) {
+            self.check_standing(peer, shown, ctx);
+            self.count_poll_answer(ctx);
+        } else {
+            count(&self.metrics.messages_refused, UNASKED_STANDING);
         }
+        self.publish_currency();
+    }
 
+    /// Verifies the header with which a peer proves its standing, and passes the result to the
+    /// `Synchroniser`. No header means the genesis.
+    fn check_standing(
+        &mut self,
+        peer: Identity,
+        shown: Option<CertifiedHeader>,
+        ctx: &mut Context<Self>,
+    ) {
         let height = shown.as_ref().map_or(Height::GENESIS, |shown| shown.header.height);
+        self.note_claim(&peer, height);
+
         let network = self.links.reader.lineage().network_at(height);
         let place = BlockId { height, block: shown.as_ref().map_or(network, |shown| shown.hash) };
         self.look_at_head(ctx);
@@ -533,6 +603,8 @@ impl Sync {
     fn ask_below(&mut self, peer: Identity, place: BlockId) {
         let at = self.members.validators_known_after(self.head);
         self.below.insert(peer.clone(), place.height);
+        // Only one answer may follow. A second lower header would pass for the peer's last one.
+        self.polls.unanswered.remove(&peer);
         self.asked.insert(peer.clone());
         self.tell(To::One(peer), SyncContent::Synchronise { at: Some(at) });
     }
@@ -616,6 +688,13 @@ impl Handler<PeerChanged> for Sync {
 
     fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, ctx: &mut Self::Context) {
         self.asked.remove(&peer);
+        self.polls.unanswered.remove(&peer);
+        if connected {
+            self.claims.insert(peer.clone(), None);
+        } else {
+            self.claims.remove(&peer);
+        }
+
         self.step(if connected { Input::Connected(peer) } else { Input::Gone(peer) }, ctx);
     }
 }
@@ -632,6 +711,7 @@ impl Handler<FromPeer<SyncContent>> for Sync {
         match content {
             SyncContent::Alive(alive) => {
                 let place = BlockId { height: alive.height, block: alive.head };
+                self.note_claim(&peer, alive.height);
                 self.step(Input::Claim { peer, place }, ctx);
             }
             SyncContent::HeadProof(shown) => self.on_standing(peer, shown, ctx),
@@ -659,7 +739,11 @@ impl Handler<Behind> for Sync {
 
     fn handle(&mut self, Behind { peer, height }: Behind, ctx: &mut Self::Context) {
         self.look_at_head(ctx);
-        if height > self.head {
+        self.note_claim(&peer, height);
+        if height == self.head {
+            self.voted_on = height.next();
+            self.publish_currency();
+        } else if height > self.head {
             // The peer's votes show that it has reached this height, but not which block it has
             // there.
             self.feed(Input::Claim { peer, place: BlockId { height, block: Hash::ZERO } }, ctx);

@@ -84,6 +84,23 @@ impl Sync {
         is_alone && !votes && self.members.peers().nodes.len() > 1
     }
 
+    /// Whether this node is a validator that has all blocks for which it has voted. Without its vote
+    /// log it cannot know that, unless no other node could have more.
+    pub(super) fn is_witness(&self) -> bool {
+        if self.validators.get(&self.me).is_none() {
+            return false;
+        }
+        if self.members.peers().nodes.len() == 1 {
+            return true;
+        }
+        match self.rules.participation() {
+            Participation::TakesPart { from } | Participation::Waits { from, .. } => {
+                from <= self.head.next()
+            }
+            Participation::Abstains { .. } | Participation::Halted => false,
+        }
+    }
+
     /// Why this node abstains. A wrong `data_dir` looks like a lost disk, and then all else is
     /// wrong, too. If the operator has claimed something that does not hold, this says so.
     fn without_record(&self, reason: &str) -> String {

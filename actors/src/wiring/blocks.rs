@@ -13,7 +13,10 @@ use minidlt_protocol::{
     sync::BlockId,
     vote::ValidatorSet,
 };
-use minidlt_services::messages::{signer::ReadLog, sync::Progress};
+use minidlt_services::messages::{
+    signer::ReadLog,
+    sync::{Currency, Progress},
+};
 use tokio::sync::watch;
 
 use super::{Arbiters, Node, StartError, network::Network};
@@ -46,6 +49,7 @@ pub struct Blocks {
     pub consensus: Addr<Consensus>,
     pub sync: Addr<Sync>,
     pub progress: watch::Receiver<Progress>,
+    pub currency: watch::Receiver<Currency>,
 }
 
 /// Starts each actor after those that it sends to. The two links in the other direction are set
@@ -101,7 +105,8 @@ pub async fn start(
     .await?;
     mempool.send(Wake(consensus.clone().recipient())).await?;
 
-    let sync = start_sync(node, arbiters, network, (&consensus, progress, absences));
+    let (currency, told_currency) = watch::channel(Currency::UNKNOWN);
+    let sync = start_sync(node, arbiters, network, (&consensus, progress, currency, absences));
     consensus.send(Follow(sync.clone().recipient())).await?;
 
     Ok(Blocks {
@@ -112,6 +117,7 @@ pub async fn start(
         consensus,
         sync,
         progress: told_progress,
+        currency: told_currency,
     })
 }
 
@@ -253,9 +259,10 @@ fn start_sync(
     node: &Node,
     arbiters: &Arbiters,
     network: &Network,
-    (consensus, progress, absences): (
+    (consensus, progress, currency, absences): (
         &Addr<Consensus>,
         watch::Sender<Progress>,
+        watch::Sender<Currency>,
         watch::Sender<Absences>,
     ),
 ) -> Addr<Sync> {
@@ -271,6 +278,7 @@ fn start_sync(
         reader: node.reader.clone(),
         keys: held.clone(),
         progress,
+        currency,
         absences,
     };
 

@@ -10,7 +10,7 @@ use minidlt_actors::{
         consensus::{FetchedBlock, Halt, NotTaken, Rebroadcast, StartVoting},
         network::{FromPeer, PeerChanged},
         signer::{SignMessage, SignPrepared, VoteFrom},
-        sync::{GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
+        sync::{Currency, GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
     },
     metrics::{Metrics, Reason},
     store::{Writer, reader::Reader},
@@ -198,6 +198,7 @@ impl World {
             reader: reader.clone(),
             keys: watch::channel([node_key(me).public_key()].into()).1,
             progress: watch::channel(Progress::Unknown).0,
+            currency: watch::channel(Currency::UNKNOWN).0,
             absences: watch::channel(Default::default()).0,
         };
         let metrics = Arc::new(Metrics::new());

@@ -23,6 +23,7 @@ use crate::{Endpoint, tagged};
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
         Endpoint::new("getStatus", "GET /v1/status", "This node's status")
+            .query::<StatusQuery>()
             .answers::<Status>(200, "The node, its network, its peers."),
         Endpoint::new(
             "getActivity",
@@ -42,6 +43,17 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .answers::<Map<String, Value>>(200, "OpenAPI 3.1."),
     ];
     tagged("node", endpoints)
+}
+
+/// The header of an answer that may be out of date. It says why the node is not current.
+pub const STALE_HEADER: &str = "minidlt-stale";
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+pub struct StatusQuery {
+    /// Whether the node first fetches the latest blocks. If `stale` is then left out, `height`
+    /// includes all that was committed before the request.
+    #[serde(default)]
+    pub catch_up: bool,
 }
 
 /// A private book, and what this node has found in checking its keeper.
@@ -85,6 +97,10 @@ pub struct Status {
     pub head: Hash,
     /// The time of its last block.
     pub created: Timestamp,
+    /// Why the node is not current, and refuses reads without `partial`. Left out if it is current,
+    /// or only a moment behind.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stale: Option<String>,
     pub peers: Vec<Peer>,
     pub rules: RulesStatus,
     pub certificates: Certificates,

@@ -88,7 +88,7 @@ pub fn change_page(path: &str, body: &mut Vec<u8>, lie: Lie) {
 }
 
 pub fn change_status(path: &str, body: &mut Vec<u8>, lie: impl Fn(&mut Value)) {
-    if path == "/v1/status" {
+    if path.starts_with("/v1/status") {
         let mut status = serde_json::from_slice(body).unwrap();
         lie(&mut status);
         *body = status.to_string().into_bytes();
@@ -244,6 +244,6 @@ fn follower_leaves_a_node_that_lags_and_does_not_call_it_complete() {
     let [archive, nodes @ ..] = [place(&cluster, "archive"), cluster.api(3), cluster.api(0)];
     let words = ["archive", &archive, "--node", &nodes[0], "--node", &nodes[1]];
     let said = refused(&cluster, "trader", &words);
-    assert!(said.contains("is not connected to any other node"), "{said}");
+    assert!(said.contains("may lack the latest blocks"), "{said}");
     assert_eq!((cluster.height(3), read_all(archive.as_ref())), (0, height));
 }

@@ -73,7 +73,7 @@ impl<C: clap::Args + Into<ConnectNode>> Author<C> {
         let how: Delivery = self.how;
         block_on(async {
             let session = connect.session()?;
-            let (node, _) = session.first_to_sign_for().await?;
+            let (node, _) = session.first_for_change().await?;
             let Some(act) = act(&node).await? else { return Ok(()) };
             how.carry_out(session, &node, act.operation()).await
         })

@@ -12,6 +12,7 @@ mod books;
 mod catch_up;
 mod contents;
 mod contracts;
+mod currency;
 mod display_names;
 mod documents;
 pub mod events;

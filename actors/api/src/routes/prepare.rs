@@ -81,11 +81,11 @@ impl Preparations {
 
     /// Waits for a turn. The number of waiting requests of one caller is limited, so that it cannot
     /// fill the queue.
-    pub async fn run(
+    pub async fn run<T: Send + 'static>(
         &self,
         caller: &Identity,
-        work: impl FnOnce() -> Result<String, Problem> + Send + 'static,
-    ) -> Result<String, Problem> {
+        work: impl FnOnce() -> Result<T, Problem> + Send + 'static,
+    ) -> Result<T, Problem> {
         let full = || {
             Problem::caller_share_full(
                 caller,

@@ -3,16 +3,24 @@
 use minidlt_protocol::{advice::may_have_private, comparison::SignedTypes, types::Name};
 use minidlt_wire::limits::INDEX_WAIT;
 
+use super::currency;
 use crate::{State, server::problem::Problem};
 
 /// Returns the types in which users of an organisation have signed private records, on the ledger or
-/// in proposals. Without a current index, it returns all in which they may have.
+/// in proposals. If the node or its index is behind, it returns all in which they may have.
 pub async fn signed_types(state: &State, organisation: &Name) -> Result<SignedTypes, Problem> {
     // Proposals are read first, because one leaves the inbox when it is committed.
     let registry = state.api.members.registry();
     let mut signed = SignedTypes::default();
     for proposal in state.api.proposals.inbox.store.now().all() {
         signed.add(proposal.transaction(), organisation, &registry);
+    }
+
+    // The blocks that this node lacks may have private records of any type.
+    if currency::staleness(state).is_some() {
+        signed.0.insert(None);
+        signed.0.extend(registry.record_types.keys().cloned().map(Some));
+        return Ok(signed);
     }
 
     match state.api.index.signed_types(organisation, INDEX_WAIT).await {

@@ -20,16 +20,27 @@ use minidlt_services::{
 use minidlt_storage::{fork, index::Progress};
 use minidlt_wire::{
     Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Indexes, NetworkName,
-    NextExpiry, Peer, PeerState, RecordedEvidence, RulesStatus, Status, Validity,
+    NextExpiry, Peer, PeerState, RecordedEvidence, RulesStatus, Status, StatusQuery, Validity,
 };
 
-use super::private_books;
+use super::{currency, private_books};
 use crate::{
     State, blocking,
-    server::{auth::By, problem::Problem},
+    server::{auth::By, parameters::Query, problem::Problem},
 };
 
-pub async fn get(state: web::Data<State>, By(caller): By) -> Result<HttpResponse, Problem> {
+pub async fn get(
+    state: web::Data<State>,
+    By(caller): By,
+    Query(query): Query<StatusQuery>,
+) -> Result<HttpResponse, Problem> {
+    let staleness = if query.catch_up {
+        currency::fetch_latest(&state).await;
+        currency::until_current(&state).await.err()
+    } else {
+        currency::staleness(&state)
+    };
+
     let api = &state.api;
     let (consensus, peers, mempool, sync) = tokio::try_join!(
         state.ask("consensus", &api.consensus, GetConsensusStatus),
@@ -73,6 +84,7 @@ pub async fn get(state: web::Data<State>, By(caller): By) -> Result<HttpResponse
         height: head.height,
         head: head.hash,
         created: head.created,
+        stale: staleness.map(|staleness| staleness.to_string()),
         peers: peers.into_iter().map(|one| peer(one, &api.members)).collect(),
         rules: rules(&state),
         certificates: Certificates {

@@ -43,7 +43,7 @@ pub fn cross_origin(origins: &[String]) -> Cors {
             header::LOCATION,
             header::RETRY_AFTER,
         ])
-        .expose_headers([minidlt_wire::SUPERSEDED_HEADER])
+        .expose_headers([minidlt_wire::STALE_HEADER, minidlt_wire::SUPERSEDED_HEADER])
         .supports_credentials()
         .block_on_origin_mismatch(false)
         .max_age(REMEMBERED_SECONDS);

@@ -39,7 +39,10 @@ use minidlt_services::{
         network::{GetPeers, Peer, PeerState},
         proposals::Propose,
         signer::SignMessage,
-        sync::{GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
+        sync::{
+            Currency, GetSyncStatus, PollValidators, Progress, Requirement, SyncStatus,
+            VotingState, VotingStatus,
+        },
     },
     metrics::Metrics,
     proposals::Inbox,
@@ -73,6 +76,7 @@ pub struct Fake {
     full: bool,
     pub voting: VotingStatus,
     pub progress: watch::Sender<Progress>,
+    pub currency: watch::Sender<Currency>,
     /// The other nodes close each connection with this one.
     pub turned_away: bool,
     /// Since when the current height is being decided.
@@ -260,6 +264,14 @@ impl Handler<GetSyncStatus> for Fake {
     }
 }
 
+impl Handler<PollValidators> for Fake {
+    type Result = MessageResult<PollValidators>;
+
+    fn handle(&mut self, _: PollValidators, _: &mut Context<Self>) -> Self::Result {
+        MessageResult(Height::GENESIS)
+    }
+}
+
 impl Handler<SignMessage> for Fake {
     type Result = ();
 
@@ -379,6 +391,10 @@ impl Node {
             ledger: ledger.clone(),
         });
         let (progress, told_progress) = watch::channel(Progress::CaughtUp);
+        let (currency, told_currency) = watch::channel(Currency {
+            requirement: Requirement::Block(Height::GENESIS),
+            voted_on: Height::GENESIS,
+        });
         let fake = Fake {
             network: network.genesis.id(),
             members: members.clone(),
@@ -395,6 +411,7 @@ impl Node {
                 reason: None,
             },
             progress,
+            currency,
             turned_away: false,
             began: None,
             to_sign: to_sign.clone(),
@@ -450,7 +467,9 @@ impl Node {
             consensus: fake.clone().recipient(),
             peers: fake.clone().recipient(),
             sync: fake.clone().recipient(),
+            poll: fake.clone().recipient(),
             progress: told_progress,
+            currency: told_currency,
             activity: directory.path().join("activity.json"),
             backups: directory.path().join("backups"),
             signer: fake.clone().recipient(),

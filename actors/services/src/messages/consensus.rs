@@ -43,7 +43,7 @@ pub struct Rebroadcast {
 #[rtype(result = "()")]
 pub struct Halt;
 
-/// From Consensus to Sync: a peer has committed a height that this node has not.
+/// From Consensus to Sync: a peer has committed this height, and votes on the next without this node.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
 pub struct Behind {

@@ -14,8 +14,10 @@ pub const SCANNED_MOVEMENTS: usize = 100_000;
 /// A page of a node's private contents ends after this time, because large attachments take long to
 /// check.
 pub const PAGE_TIME: Duration = Duration::from_secs(2);
-/// How long a request waits for a node that is getting its data back, beyond the time in which
-/// other nodes connect. Then: 503.
+/// How long a read waits for blocks that the node is known to lack. Then: 503.
+pub const CURRENT_WAIT: Duration = Duration::from_secs(2);
+/// How long a request waits for a node that is getting its data back, or hears too few validators,
+/// beyond the time in which other nodes connect. Then: 503.
 pub const RECOVERY_WAIT: Duration = Duration::from_secs(1);
 /// Most records that an inbox counts. Beyond it, the answer has `more`.
 pub const INBOX_RECORDS: usize = 1_000;

@@ -45,6 +45,14 @@ class Node:
         time.sleep(20 * QUIET)
 
 
+class Stale(Node):
+    """A node that says that it is not current."""
+
+    def __init__(self, frames, *state):
+        super().__init__(frames, *state)
+        self.status[1]["stale"] = "this node may lack the latest blocks"
+
+
 class Short(Node):
     """A node that ends the stream after these frames. With `after`, its network was recovered after that block."""
 
@@ -178,19 +186,17 @@ class Stream(unittest.TestCase):
             ended.wait(30)
             ended.set()
 
-        cut_off, well = Node(frames(), 6, [None, None]), Node(blocks(7, 8), 8, [None, 8])
+        cut_off, well = Stale(frames(), 6, [None, None]), Node(blocks(7, 8), 8, [None, 8])
         with patch("minidlt._sync.stream._QUIET", QUIET):
             following = self.open(cut_off, well, patience=0.1).blocks(start=5)
             self.assertEqual([next(following).height for _ in range(4)], [5, 6, 7, 8])
             self.assertFalse(ended.is_set(), "it stayed until the node ended the stream")
 
-    def test_only_node_is_warned_of_once_if_it_is_cut_off(self):
+    def test_node_that_is_cut_off_is_kept_if_no_other_is_current(self):
         with patch("minidlt._sync.stream._QUIET", QUIET):
-            for others in [], [Node((), 6, [None])]:
-                with self.assertWarnsRegex(RuntimeWarning, "connected with no other node") as warned:
-                    following = self.open(Node(late(5, 6, 7), 7, [None]), *others).blocks(start=5)
-                    self.assertEqual([next(following).height for _ in range(3)], [5, 6, 7])
-                self.assertEqual((len(warned.warnings), warned.filename), (1, __file__))
+            for others in [], [Stale((), 6, [None])]:
+                following = self.open(Stale(late(5, 6, 7), 7, [None]), *others).blocks(start=5)
+                self.assertEqual([next(following).height for _ in range(3)], [5, 6, 7])
 
     def test_quiet_network_is_waited_for(self):
         async def follow(node):

@@ -73,6 +73,7 @@ fn report(status: &Status) -> String {
         height,
         head,
         created,
+        stale,
         peers,
         rules,
         certificates,
@@ -92,6 +93,7 @@ fn report(status: &Status) -> String {
         format!("head       {height}, {head}, {}", rfc3339(*created)),
         format!("mempool    {} transactions, {} bytes", mempool.transactions, mempool.bytes),
     ];
+    lines.extend(stale.as_ref().map(|reason| format!("STALE      {reason}")));
     lines.extend(
         disk.map(|disk| format!("{}       {disk}", if disk.short { "DISK" } else { "disk" })),
     );

@@ -4,7 +4,7 @@ use std::{io::Write as _, path::PathBuf};
 
 use minidlt_client::{
     Progress as _,
-    api::{record_types::existing_type, status::lag},
+    api::record_types::existing_type,
     block_on,
     export::{Export, Format, State, What, blocks_between},
 };
@@ -125,11 +125,9 @@ impl ExportCommand {
         let mut interrupts = Interrupts::listen()?;
         let mut progress = Meter::new("blocks");
         let exporting = async {
-            let (node, status) = session.first_alive().await?;
-            let (since, until) = blocks_between(&node, self.since, end, status.height).await?;
-            if let Some(lack) = lag(&node, &status).filter(|_| self.to.is_none() && end.is_none()) {
-                say::warn(format_args!("{lack}: export the rest later, or use another --node"));
-            }
+            let (node, _) = session.first_alive().await?;
+            let head = node.current_height().await?;
+            let (since, until) = blocks_between(&node, self.since, end, head).await?;
             let record_type = match &self.record_type {
                 Some(name) => Some((name.clone(), existing_type(&node, name).await?)),
                 None => None,
@@ -139,7 +137,7 @@ impl ExportCommand {
                 // The chain's first id, so that an export goes on across a recovery.
                 network: session.user.genesis.at(Height::GENESIS).id(),
                 own: session.user.identity.organisation.clone(),
-                head: status.height,
+                head,
                 what: self.what,
                 format,
                 fields: self.columns.concat(),

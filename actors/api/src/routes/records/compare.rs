@@ -30,8 +30,7 @@ use super::{
 use crate::{
     State,
     routes::{
-        catch_up::is_up_to_date, gaps::explain, prepare::with_json, private_books,
-        signed_types::signed_types,
+        currency, gaps::explain, prepare::with_json, private_books, signed_types::signed_types,
     },
     server::{
         auth::By,
@@ -52,35 +51,59 @@ pub async fn post(
 ) -> Result<HttpResponse, Problem> {
     let name: Name = part("name", &path)?;
     let body = body::read(&state, &caller.identity, &request, payload, PREPARATION_BYTES).await?;
-    is_up_to_date(&state).await?;
 
-    let keeper = state.api.members.registry().keeper_of(&name).cloned();
+    let head = state.api.ledger.head().height;
+    let compare_now = || compare(&state, &caller.identity, &name, &query, &body.bytes);
+    let mut answer = compare_now().await?;
+
+    // The funds or the record that a row lacks may be in a block that was committed a moment ago.
+    if answer.has_objection {
+        currency::fetch_latest(&state).await;
+        if state.api.ledger.head().height > head {
+            answer = compare_now().await?;
+        }
+    }
+    Ok(json_text(answer.text))
+}
+
+struct Answer {
+    text: String,
+    has_objection: bool,
+}
+
+async fn compare(
+    state: &web::Data<State>,
+    caller: &Identity,
+    name: &Name,
+    query: &CompareQuery,
+    body: &web::Bytes,
+) -> Result<Answer, Problem> {
+    let keeper = state.api.members.registry().keeper_of(name).cloned();
     // If its copy of the private books is not up to date, the node leaves it to the keeper to
     // detect insufficient balances.
     let has_books = match keeper {
-        Some(keeper) => private_books::caught_up(&state, &keeper).await.is_ok(),
+        Some(keeper) => private_books::caught_up(state, &keeper).await.is_ok(),
         None => false,
     };
 
     // A private type needs `public-only` whatever was signed.
-    let is_private = state.api.members.registry().privacy(&name).is_some();
+    let is_private = state.api.members.registry().privacy(name).is_some();
     let signed_types = if is_private {
         SignedTypes::default()
     } else {
-        signed_types(&state, &caller.identity.organisation).await?
+        signed_types(state, &caller.organisation).await?
     };
 
     let question = Question {
         state: state.clone(),
-        caller: caller.identity.clone(),
-        record_type: name,
-        query,
+        caller: caller.clone(),
+        record_type: name.clone(),
+        query: query.clone(),
         has_books,
         signed_types,
     };
-    let bytes = body.bytes.clone();
-    let text = state.preparations.run(&caller.identity, move || question.answer(&bytes));
-    Ok(json_text(text.await?))
+    let body = body.clone();
+    state.preparations.run(caller, move || question.answer(&body)).await
 }
 
 /// A request without its body, on its way to a thread that may block.
@@ -95,12 +118,15 @@ struct Question {
 }
 
 impl Question {
-    fn answer(&self, body: &[u8]) -> Result<String, Problem> {
+    fn answer(&self, body: &[u8]) -> Result<Answer, Problem> {
         let registry = self.state.api.members.registry();
         let looks =
             registry.record_types.get(&self.record_type).map_or(1, RecordType::looks_per_value);
         with_json(&self.state, &self.caller, body, looks, |asked| {
-            encode(&self.compare(member("", &asked)?)?)
+            let compared = self.compare(member("", &asked)?)?;
+            let has_objection =
+                compared.rows.iter().any(|row| row.refusal.is_some() || row.shortfall.is_some());
+            Ok(Answer { text: encode(&compared)?, has_objection })
         })
     }
 

@@ -17,9 +17,6 @@ pub enum Notice {
     Warning(String),
     /// What a request waits for, once it has waited for three seconds.
     Wait(String),
-    /// The node at this URL is used although it is connected with no other node. It may be
-    /// suspended or cut off.
-    Isolation(String),
 }
 
 impl Display for Notice {
@@ -27,12 +24,6 @@ impl Display for Notice {
         match self {
             Self::Note(text) | Self::Warning(text) => f.write_str(text),
             Self::Wait(what) => write!(f, "waiting for {what}"),
-            Self::Isolation(url) => {
-                write!(
-                    f,
-                    "{url} is not connected to any other node, so it may not have the latest blocks"
-                )
-            }
         }
     }
 }

@@ -20,11 +20,10 @@ use crate::{
     api::{
         proven,
         record_types::{Visibility, existing_type, visibility},
-        status::{is_apart, lag},
     },
     error::ClientError,
     lineage,
-    notices::{Notice, Notices},
+    notices::Notices,
     transport::{
         node::{NodeClient, UserOrganisation, http_client},
         tls::Tls,
@@ -99,10 +98,7 @@ impl Session {
 
     /// The first node that answers. If a read fails there later, another one is asked.
     pub async fn into_node(mut self) -> Result<NodeClient, ClientError> {
-        let (node, status) = self.first_alive().await?;
-        if let Some(lack) = lag(&node, &status) {
-            self.notices.warn(format_args!("{lack}; use --node to try another one"));
-        }
+        let (node, _) = self.first_alive().await?;
 
         // The others come first: they are asked when this node has failed.
         self.nodes.sort_by_key(|other| other.url() == node.url());
@@ -114,13 +110,13 @@ impl Session {
         }))
     }
 
-    /// Returns the first node that answers, and its status. A node that is cut off from all its
-    /// peers is chosen last.
+    /// Returns the first node that answers, and its status. A node that is not current is chosen
+    /// last.
     pub async fn first_alive(&self) -> Result<(NodeClient, Status), ClientError> {
-        self.first(|status| !is_apart(status)).await
+        self.first(|status| status.stale.is_none()).await
     }
 
-    /// Returns the first node that answers, even if it is cut off from its peers, and its status.
+    /// Returns the first node that answers, even if it is not current, and its status.
     pub async fn first_answering(&self) -> Result<(NodeClient, Status), ClientError> {
         self.first(|_| true).await
     }
@@ -165,7 +161,6 @@ impl Session {
 
         if let Some((node, status)) = second {
             distrusted.iter().for_each(|error| self.notices.warn(error));
-            self.notices.tell(Notice::Isolation(node.url().to_string()));
             return Ok((node, status));
         }
 
@@ -351,6 +346,14 @@ impl Session {
         }
 
         Ok((node, status))
+    }
+
+    /// The node with which to prepare a change of the registry. If none is current, old entries are
+    /// accepted, because the change may be what repairs the network. It names the revisions that it
+    /// is based on, so it fails if they are out of date.
+    pub async fn first_for_change(&self) -> Result<(NodeClient, Status), ClientError> {
+        let (node, status) = self.first_to_sign_for().await?;
+        Ok((node.with_partial(status.stale.is_some()), status))
     }
 }
 

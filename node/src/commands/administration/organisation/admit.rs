@@ -78,7 +78,7 @@ impl Admit {
         let Some(certification) = certification else { return Ok(()) };
         // A certificate lets its holder read, so a request that fails must not get one.
         let is_member = block_on(async {
-            let (node, _) = session.first_to_sign_for().await?;
+            let (node, _) = session.first_for_change().await?;
             is_admitted(&request, &node).await
         })?;
         if !is_member {

@@ -51,7 +51,6 @@ class AsyncStream[Frame: BlockFrame | api.BlockIds | api.ContractEvents]:
         self._was_served = False
         """Whether a node has served `_network`. Only then is the stream's height known to be one of that network."""
         self._previous = previous
-        self._warned = False
         self._socket: WebSocket | None = None
         self._ended = False
 
@@ -151,17 +150,13 @@ class AsyncStream[Frame: BlockFrame | api.BlockIds | api.ContractEvents]:
                 f"the chain was replaced: block {self._next - 1} was expected to have the hash {self._previous}, "
                 f"and no node has a block above {max(known)}; {_ANEW}"
             )
-        if not _is_cut_off(status):
+        if "stale" not in status:
             return
-        why = f"{node.url} is connected with no other node, so it may not know the last blocks"
         for other in self._connection.nodes:
-            if other is not node and await _is_connected(other):
+            if other is not node and await _is_current(other):
                 # What is submitted should go to the other one, too.
                 self._connection.leave(node)
-                raise Unreachable(why)
-        if not self._warned:
-            self._warned = True
-            warnings.warn(why, RuntimeWarning, stacklevel=5)
+                raise Unreachable(f"{node.url}: {status['stale']}")
 
     async def stop(self) -> None:
         """End the stream, also from another thread."""
@@ -174,14 +169,8 @@ async def _status(node: AsyncNode) -> api.Status:
     return await node.json("GET", "/v1/status", timeout=_STATUS)
 
 
-def _is_cut_off(status: api.Status) -> bool:
-    """Whether there are other nodes, and none of them is connected."""
-    peers = status["peers"]
-    return bool(peers) and all(peer["state"] != "connected" for peer in peers)
-
-
-async def _is_connected(node: AsyncNode) -> bool:
+async def _is_current(node: AsyncNode) -> bool:
     try:
-        return not _is_cut_off(await _status(node))
+        return "stale" not in await _status(node)
     except LedgerError:
         return False

@@ -1,33 +1,34 @@
 //! Where a node stands.
 
-use minidlt_wire::{PeerState, Status};
+use minidlt_protocol::types::Height;
+use minidlt_wire::Status;
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{error::ClientError, transport::node::NodeClient};
-
-/// So many blocks a node may lack for a moment, as `/readyz` has it.
-const FEW: u64 = 200;
 
 impl NodeClient {
     pub async fn status(&self) -> Result<Status, ClientError> {
         self.get("/v1/status").await
     }
 
+    /// The status after the node has fetched the latest blocks. If it could not, `stale` says why.
+    pub async fn current_status(&self) -> Result<Status, ClientError> {
+        self.get("/v1/status?catch_up=true").await
+    }
+
+    /// The height of the last block. Unlike the status, a node that is not current refuses it.
+    pub async fn current_height(&self) -> Result<Height, ClientError> {
+        #[derive(Deserialize)]
+        struct Latest {
+            height: Height,
+        }
+
+        let latest: Latest = self.get("/v1/blocks/latest").await?;
+        Ok(latest.height)
+    }
+
     pub async fn raw_status(&self) -> Result<Value, ClientError> {
         self.get("/v1/status").await
     }
-}
-
-/// Whether there are other nodes, and none of them is connected.
-pub fn is_apart(status: &Status) -> bool {
-    !status.peers.is_empty() && status.peers.iter().all(|peer| peer.state != PeerState::Connected)
-}
-
-/// Says how far a node is, if it is still fetching blocks.
-pub fn lag(node: &NodeClient, status: &Status) -> Option<String> {
-    let own = status.height;
-    let others = status.peers.iter().filter_map(|peer| peer.height).max()?;
-    (others.get() > own.get() + FEW).then(|| {
-        format!("{} has the blocks up to {own} so far, and others have {others}", node.url())
-    })
 }

@@ -12,14 +12,7 @@ use minidlt_wire::PeerState;
 use tokio::time::sleep;
 
 use super::{ANSWER_TIME, FollowError, Position, task::Task};
-use crate::{
-    api::status::{is_apart, lag},
-    error::ClientError,
-    notices::Notice,
-    session::Session,
-    time::now,
-    transport::node::NodeClient,
-};
+use crate::{error::ClientError, session::Session, time::now, transport::node::NodeClient};
 
 /// Limit: the time for a node to tell its status.
 const STATUS_TIME: Duration = Duration::from_secs(10);
@@ -149,7 +142,7 @@ fn is_outdated(error: &FollowError) -> bool {
 }
 
 async fn ask(node: &NodeClient, network: Hash, position: Position) -> Result<Claim, FollowError> {
-    let status = node.within(STATUS_TIME, node.status()).await?;
+    let status = node.within(STATUS_TIME, node.current_status()).await?;
     let url = node.url().to_string();
     if status.network.id != network {
         let theirs = status.network.id.to_string();
@@ -163,8 +156,14 @@ async fn ask(node: &NodeClient, network: Hash, position: Position) -> Result<Cla
     {
         return Err(FollowError::Behind { url, height: position.height, last: status.height });
     }
-    let doubt = lag(node, &status)
-        .or_else(|| is_apart(&status).then(|| Notice::Isolation(url).to_string()));
+
+    let mut doubt = None;
+    match &status.stale {
+        Some(reason) if node.is_partial() => node.warn_stale(reason),
+        Some(reason) => doubt = Some(format!("{url}: {reason}")),
+        None => {}
+    }
+
     let missed = status.peers.iter().filter(|peer| peer.state != PeerState::Connected).count();
     Ok(Claim { height: status.height, doubt, is_stranded: 3 * missed > status.peers.len() })
 }

@@ -7,7 +7,6 @@ use std::{
 };
 
 use minidlt_protocol::types::Hash;
-use minidlt_wire::PeerState;
 use serde_json::{Value, json};
 
 use super::*;
@@ -21,16 +20,6 @@ fn status(network: &Hash) -> Value {
     let mut status = fixture::status(&[]);
     status.network.id = *network;
     json!(status)
-}
-
-#[test]
-fn node_without_connections_is_apart() {
-    let is_apart = |states| is_apart(&fixture::status(states));
-    assert!(is_apart(&[PeerState::Disconnected, PeerState::Disconnected]));
-    assert!(
-        !is_apart(&[PeerState::Disconnected, PeerState::Connected]) && !is_apart(&[]),
-        "a network can have one node"
-    );
 }
 
 /// Starts a mock node that answers with its status and a list of users. If it `stops`, it sends

@@ -25,7 +25,7 @@ use minidlt_proxy::{
     TlsConnector,
     http::{self, Timeouts},
 };
-use minidlt_wire::{Problem, Status, limits::BLOCKS_ANSWER_BYTES};
+use minidlt_wire::{Problem, STALE_HEADER, Status, limits::BLOCKS_ANSWER_BYTES};
 use openssl::error::ErrorStack;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
@@ -79,6 +79,8 @@ pub struct NodeClient {
     pub notices: Notices,
     /// How many seconds this machine's clock was ahead of the node's at its last answer.
     clock: Rc<Cell<Option<i64>>>,
+    /// Whether the user was told that this node is not current.
+    was_stale: Rc<Cell<bool>>,
     /// Finds the node that is asked if this one fails.
     another: Option<Rc<Failover>>,
     /// Whether requests accept an answer that is incomplete or may be out of date.
@@ -101,6 +103,7 @@ impl NodeClient {
             asker: None,
             notices: Notices::default(),
             clock: Rc::default(),
+            was_stale: Rc::default(),
             another: None,
             is_partial: false,
         }
@@ -273,6 +276,10 @@ impl NodeClient {
             request.send_body(body).await.map_err(|error| self.unreachable(error))?;
         self.clock
             .set(response.headers().get(DATE).and_then(|date| seconds_ahead(date.to_str().ok()?)));
+        if let Some(Ok(reason)) = response.headers().get(STALE_HEADER).map(|value| value.to_str()) {
+            self.warn_stale(reason);
+        }
+
         let bytes = response.body().limit(MAX_ANSWER_BYTES).await.map_err(|error| match error {
             PayloadError::Incomplete(_) => {
                 self.unreachable("it stopped in the middle of its answer")
@@ -280,6 +287,13 @@ impl NodeClient {
             error => self.unreachable(error),
         })?;
         Ok((response, bytes.into()))
+    }
+
+    /// Passes on, once, the node's reason why its answers may be out of date.
+    pub(crate) fn warn_stale(&self, reason: &str) {
+        if !self.was_stale.replace(true) {
+            self.notices.warn(format_args!("{}: {reason}", self.url));
+        }
     }
 
     pub(crate) fn refusal(&self, response: &ClientResponse, body: &[u8]) -> ClientError {

@@ -86,7 +86,7 @@ impl TakeOver {
             // The former operator's node would see each change early, and could hide its spares.
             let mut session = self.connect.session()?;
             session.own_node().await?;
-            let node = session.first_to_sign_for().await?.0;
+            let node = session.first_for_change().await?.0;
             if !office.exists() {
                 let entries = self.entries(&node).await?;
                 office.create(self.newcomer(&session), &session.user.genesis, &entries)?;

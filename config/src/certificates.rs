@@ -227,10 +227,6 @@ impl Credential {
         Self { chain: certificate.into(), key, authority: None }
     }
 
-    pub fn ends_with_its_ca(&self) -> bool {
-        self.authority.as_ref().is_some_and(|ca| ca.not_after() == self.chain.leaf.not_after())
-    }
-
     pub fn certificate(&self) -> &X509Ref {
         &self.chain.leaf
     }

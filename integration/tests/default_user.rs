@@ -44,7 +44,7 @@ fn user_comes_from_the_flag_then_the_environment_then_the_default() {
         !expect("trader", "endorse copy.json --as admin", 0, "endorsed by admin@Org01")
             .contains("acting as")
     );
-    expect("admin", "use trader", 0, "MINIDLT_AS is set");
+    expect("admin", "use trader", 2, "MINIDLT_AS is set");
     // A node refuses other unknown variables with this prefix.
     expect("admin", "check-config ../node0", 0, "ok: node0@Org01");
 

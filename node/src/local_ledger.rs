@@ -4,21 +4,18 @@ use std::sync::Arc;
 
 use minidlt_actors::{
     restore::LEDGER,
-    store::{peek, reader::Reader},
+    store::{OpenError, peek, reader::Reader},
 };
 use minidlt_config::Settings;
 
-use crate::say;
-
-/// `None` if it has no readable one.
-pub fn open(node: &Settings) -> Option<Reader> {
+/// `None` if it has none yet.
+pub fn open(node: &Settings) -> Result<Option<Reader>, OpenError> {
     let directory = node.data_dir.join(LEDGER);
+    if !directory.exists() {
+        return Ok(None);
+    }
+
     // A running node may remove a file meanwhile.
     let open = || peek(&directory, Arc::new(node.genesis.clone()));
-    let opened = directory.exists().then(|| open().or_else(|_| open()))?;
-    opened
-        .inspect_err(|error| {
-            say::warn(format_args!("the genesis file is used instead of the ledger: {error}"))
-        })
-        .ok()
+    open().or_else(|_| open()).map(Some)
 }

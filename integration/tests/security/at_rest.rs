@@ -14,15 +14,11 @@ fn encrypted_keys_work_with_their_passphrase_only() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let files = "node0/node.key node0/tls.key users/trader/user.key users/trader/tls.key \
                  organisations/Org01/ca.key";
-    sh(
-        &cluster,
-        &format!(
-            "mkdir secrets; echo 'größe 7' >secrets/passphrase; minidlt encrypt-key {files} \
-             --passphrase-file secrets/passphrase"
-        ),
-        0,
-        "tls.p12 has the same key",
-    );
+    let encrypt = format!("minidlt encrypt-key {files} --passphrase-file secrets/passphrase");
+    sh(&cluster, "mkdir secrets; echo 'größe 7' >secrets/passphrase", 0, "");
+    sh(&cluster, &encrypt, 2, "tls.p12 has the same key");
+    sh(&cluster, "head -1 node0/node.key", 0, "BEGIN PRIVATE");
+    sh(&cluster, &format!("rm users/trader/tls.p12; {encrypt}"), 0, "encrypted: ");
     sh(&cluster, "minidlt start node0", 2, "node.key is encrypted");
     sh(
         &cluster,

@@ -126,10 +126,10 @@ fn no_key(bytes: &[u8], path: &Path) -> String {
     )
 }
 
-/// The key of a user who signs now.
+/// The key of a user who signs now. It may differ from the one in the genesis: the signature is
+/// checked at once against the key on the ledger.
 pub fn signing_key(user: &UserSettings) -> Result<SecretKey, ConfigError> {
-    let (key, doubt) = user.signing_key()?;
-    doubt.iter().for_each(say::warn);
+    let (key, _doubt) = user.signing_key()?;
     Ok(key)
 }
 

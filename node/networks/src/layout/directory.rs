@@ -46,6 +46,10 @@ impl StagingDirectory {
         let mode = replaceable(target)?;
         let prefix =
             staging_prefix(target).ok_or_else(|| LayoutError::NoName(target.to_owned()))?;
+        if let Some(left) = leftovers(target).pop() {
+            return Err(LayoutError::Leftover(left));
+        }
+
         let parent = parent_of(target);
         fs::create_dir_all(parent)
             .map_err(|error| LayoutError::Io { path: parent.to_owned(), error })?;
@@ -143,13 +147,15 @@ fn replaceable(target: &Path) -> Result<Option<Permissions>, LayoutError> {
 
 /// Directories that killed runs have left beside `target`, with private keys in them. Those of
 /// running processes are left out, because they may still be written to.
-pub fn leftovers(target: &Path) -> Vec<PathBuf> {
+fn leftovers(target: &Path) -> Vec<PathBuf> {
     let Some(prefix) = staging_prefix(target) else { return Vec::new() };
     let is_left = |path: &PathBuf| {
         let pid = path
             .file_name()
             .and_then(|name| name.to_str()?.strip_prefix(&prefix)?.parse::<u32>().ok());
-        pid.is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists())
+        let has_ended = pid.is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists());
+        // A run that has just ended has taken its directory away.
+        has_ended && path.exists()
     };
     let entries = parent_of(target).read_dir().into_iter().flatten();
     let mut found: Vec<PathBuf> =

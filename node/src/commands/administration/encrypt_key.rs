@@ -1,6 +1,7 @@
 //! `minidlt encrypt-key`: gives key files a passphrase, or another one.
 
 use std::{
+    fs,
     io::Write as _,
     path::{Path, PathBuf},
 };
@@ -12,6 +13,8 @@ use minidlt_config::{
     tls::replace_key_file,
     uri_in,
 };
+use minidlt_networks::layout::P12_PASSWORD;
+use openssl::pkcs12::Pkcs12;
 
 use crate::{failure::Failure, say};
 
@@ -44,14 +47,6 @@ impl EncryptKey {
         for (path, found) in self.files.iter().zip(keys) {
             let pem = pkcs8::encode(&found.key, Some(&passphrase)).map_err(Failure::failed)?;
             replace_key_file(path, pem).map_err(Failure::failed)?;
-            let bundle = path.with_extension("p12");
-            if bundle.exists() {
-                say::warn(format_args!(
-                    "{} has the same key with a public password; delete it once your browser has \
-                     it",
-                    bundle.display()
-                ));
-            }
         }
         Ok(self
             .files
@@ -79,5 +74,18 @@ fn read(path: &Path) -> Result<PrivateKey, Problem> {
             path.display()
         )));
     }
+    let bundle = path.with_extension("p12");
+    if has_public_password(&bundle) {
+        return Err(Problem::Wrong(format!(
+            "{} has the same key with a public password; import it into your browser if you need \
+             it, delete it, and run this again",
+            bundle.display()
+        )));
+    }
     pkcs8::decode(&pem, path)?.ok_or_else(|| Problem::NotAKey { path: path.into() })
+}
+
+fn has_public_password(bundle: &Path) -> bool {
+    let Ok(bytes) = fs::read(bundle) else { return false };
+    Pkcs12::from_der(&bytes).and_then(|bundle| bundle.parse2(P12_PASSWORD)).is_ok()
 }

@@ -242,25 +242,16 @@ fn lay_out(
     let nodes = block_on(async {
         let mut all = Vec::new();
         let mut own = Vec::new();
-        let mut unknown = gateways.to_vec();
         for node in &session.nodes {
             let url = node.url().to_string();
             if let Ok(status) = node.status().await
                 && gateways.contains(&status.node)
             {
-                unknown.retain(|gateway| *gateway != status.node);
                 own.push(url.clone());
             }
             all.push(url);
         }
 
-        if !unknown.is_empty() {
-            let unknown = unknown.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-            say::warn(format_args!(
-                "the URL of {unknown} is not known here: write it into {at}/{USER_FILE}, under \
-                 nodes; until then {user} does not submit there"
-            ));
-        }
         if own.is_empty() { all } else { own }
     });
 

@@ -43,6 +43,12 @@ impl DefaultUser {
             ClientError::Usage("HOME is not set; set it or XDG_CONFIG_HOME".into())
         })?;
         if let Some(directory) = &self.directory {
+            if from_environment().is_some() {
+                return Err(Failure::usage(ClientError::Usage(format!(
+                    "{USER_VARIABLE} is set, and would override this user; run: unset \
+                     {USER_VARIABLE}"
+                ))));
+            }
             save(directory, &file)?;
         } else if file.exists() {
             fs::remove_file(&file).map_err(|reason| ClientError::File {
@@ -50,9 +56,6 @@ impl DefaultUser {
                 action: "be removed",
                 reason,
             })?;
-        }
-        if from_environment().is_some() {
-            say::warn(format_args!("{USER_VARIABLE} is set, and overrides the default user"));
         }
         Ok(())
     }

@@ -14,7 +14,7 @@ use minidlt_config::{
 };
 use minidlt_networks::{
     interrupt::Interrupts,
-    layout::{LayoutError, RECOVERY_KEY_FILE, Stop, lay_out, lay_out_own, leftovers},
+    layout::{LayoutError, RECOVERY_KEY_FILE, Stop, lay_out, lay_out_own},
 };
 use minidlt_protocol::{
     crypto::KeyKind,
@@ -45,8 +45,8 @@ use crate::{
 /// validators, organisations and policies require the admins of a majority of organisations.
 ///
 /// The directory is created atomically, and an existing network is never overwritten. SIGKILL or a
-/// power failure can leave .DIR.init-PID next to it. Remove that directory, because it contains
-/// private keys.
+/// power failure can leave .DIR.init-PID next to it. That directory contains private keys, so the
+/// next run asks you to remove it.
 #[derive(Debug, Args)]
 pub struct Init {
     /// Number of nodes, one per organisation, all on this machine
@@ -84,7 +84,6 @@ pub struct Init {
 
 impl Init {
     pub fn run(self) -> Result<(), Failure> {
-        warn_of_leftovers(&self.dir);
         match &self.organisation {
             Some(organisation) => self.own_members(organisation),
             None => self.new_network(),
@@ -185,10 +184,6 @@ pub fn laid_out(genesis: &Genesis, dir: &Path) -> String {
         dir.display(),
         nodes.join(", ")
     )
-}
-
-pub fn warn_of_leftovers(dir: &Path) {
-    leftovers(dir).into_iter().for_each(|left| say::warn(LayoutError::Leftover(left)));
 }
 
 /// Lays out files on a thread of its own, because this blocks, and a signal must be noticed

@@ -23,10 +23,7 @@ use minidlt_protocol::{
     types::Name,
 };
 
-use super::{
-    init::{run_until_interrupted, warn_of_leftovers},
-    renew,
-};
+use super::{init::run_until_interrupted, renew};
 use crate::{certificate_request, failure::Failure, output::write_file, say};
 
 /// Ask to join a network, or to move from your host
@@ -141,7 +138,6 @@ impl Join {
 
     pub fn run(self) -> Result<(), Failure> {
         let accepts = self.acceptances()?;
-        warn_of_leftovers(&self.dir);
         let genesis = load_genesis(&self.genesis)?;
         let recovery_key = self.recovery_key.as_deref().map(read_key).transpose()?;
         if recovery_key.is_none() {

@@ -382,7 +382,6 @@ fn init_leaves_nothing_when_it_is_stopped() {
 fn leftovers_are_only_those_of_killed_runs() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("network");
-    assert_eq!(leftovers(&dir), Vec::<PathBuf>::new());
     // Larger than any process id.
     let dead = parent.path().join(".network.init-4194305");
     for name in
@@ -392,11 +391,11 @@ fn leftovers_are_only_those_of_killed_runs() {
     }
     let own = parent.path().join(format!(".network.init-{}", std::process::id()));
     fs::create_dir(&own).unwrap();
-    assert_eq!(leftovers(&dir), std::slice::from_ref(&dead));
+    assert!(matches!(lay_out(&local(1), &dir), Err(LayoutError::Leftover(path)) if path == dead));
+    fs::remove_dir(&dead).expect("it is for its owner to remove");
     assert!(matches!(lay_out(&local(1), &dir), Err(LayoutError::Leftover(path)) if path == own));
     fs::remove_dir(&own).unwrap();
     lay_out(&local(1), &dir).unwrap();
-    assert!(dead.exists(), "it is for its owner to remove");
 }
 
 /// Two organisations that found a network: the directory of each, and the file that it gives to the

@@ -59,7 +59,7 @@ use crate::{
     application::Example,
     commands::{
         audit::verify_receipt::verify,
-        operation::init::{laid_out, lay_out_new, warn_of_leftovers},
+        operation::init::{laid_out, lay_out_new},
         records::submit::outcome::{IDS_KEPT, conclude, print},
     },
     failure::Failure,
@@ -258,7 +258,6 @@ impl Demo {
         let network = Network { keys, ..network };
 
         check_free_for(&network)?;
-        warn_of_leftovers(&self.dir);
         match lay_out_new(network, &self.dir, interrupts).await {
             Ok(genesis) => laid_out(&genesis, &fs::canonicalize(&self.dir)?).lines().for_each(note),
             // Another run was faster, and is starting the network now.

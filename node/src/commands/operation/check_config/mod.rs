@@ -43,7 +43,7 @@ struct RunOut(String);
 
 impl CheckConfig {
     pub fn run(self) -> Result<(), Failure> {
-        let (identity, genesis, warnings) = if self.path.join(USER_FILE).exists() {
+        let (identity, genesis) = if self.path.join(USER_FILE).exists() {
             if self.flags != NodeFlags::default() || self.review.production {
                 return Err(Failure::usage(NodesFlags(self.path)));
             }
@@ -58,7 +58,8 @@ impl CheckConfig {
                 found => user.warnings.extend(found?.1),
             }
             user.warnings.extend(user.former_issuer());
-            (user.identity, user.genesis, user.warnings)
+            user.warnings.iter().for_each(say::warn);
+            (user.identity, user.genesis)
         } else {
             let mut node = minidlt_config::load(&self.path, self.flags.into())?;
             // A node starts with an expired certificate, but is of no use until it is renewed.
@@ -74,15 +75,13 @@ impl CheckConfig {
             if let Some(mail) = node.sign_in.as_ref().and_then(|sign_in| sign_in.mail.as_ref()) {
                 Mailer::check(mail).map_err(Failure::usage)?;
             }
+            node.warnings.iter().for_each(say::warn);
             if self.review.production {
-                node.warnings.drain(..).for_each(say::warn);
                 self.review.run(&node)?;
             }
-            (node.identity, node.genesis, node.warnings)
+            (node.identity, node.genesis)
         };
-        for warning in warnings {
-            say::warn(warning);
-        }
+
         writeln!(
             say::out(),
             "ok: {identity} of network {}, genesis {}",

@@ -44,7 +44,7 @@ fn finding(is_found: bool, what: impl Into<String>, remedy: impl Into<String>) -
 impl Production {
     /// Prints each finding with its remedy, and fails if there is any.
     pub fn run(&self, node: &Settings) -> Result<(), Failure> {
-        let ledger = local_ledger::open(node);
+        let ledger = local_ledger::open(node).map_err(Failure::failed)?;
         let registry = ledger
             .as_ref()
             .map_or_else(|| node.genesis.registry().into(), |ledger| ledger.registry());

@@ -88,6 +88,12 @@ pub enum RenewError {
     BadCa { dir: PathBuf, error: BadCa },
     #[error("the certificate issued by the CA in {} is unusable: {unfit}", dir.display())]
     Useless { dir: PathBuf, unfit: Unfit },
+    #[error(
+        "the CA in {} has been replaced on the ledger, so peers would refuse its certificates; \
+         name the current one with --ca",
+        .0.display()
+    )]
+    DroppedCa(PathBuf),
     #[error("{} is not installed: {unfit}", path.display())]
     Unfit { path: PathBuf, unfit: Unfit },
     #[error("{} holds no certificate to copy the subject and names from; have one issued by other \
@@ -265,26 +271,24 @@ impl Member {
         let turn = self.files.turn()?;
         let issued = self.issue(ca, days)?;
 
-        let in_genesis = |one: &Chain| {
-            self.genesis.as_ref().is_some_and(|genesis| genesis.issuer(one).is_some())
-        };
-        if self.is_node && in_genesis(&issued.chain) && !in_genesis(&self.old) {
-            say::warn(format_args!(
-                "{} has the CA of the genesis file, and the certificate before came from another \
-                 one. If the organisation replaced its CA, renew again with the new one before the \
-                 node restarts",
-                ca.display()
-            ));
-        }
-        if issued.ends_with_its_ca() {
-            let organisation = &self.files.identity.organisation;
-            say::warn(format_args!(
-                "the CA of {organisation} also expires then: replace it beforehand with minidlt \
-                 organisation change-ca"
-            ));
+        if self.is_from_dropped_ca(&issued.chain) {
+            return Err(RenewError::DroppedCa(ca.to_owned()));
         }
 
         self.install(&turn, &issued)
+    }
+
+    /// Whether the certificate comes from a CA of the genesis that the node's ledger no longer has.
+    fn is_from_dropped_ca(&self, new: &Chain) -> bool {
+        let is_in_genesis = self.genesis.as_ref().is_some_and(|cas| cas.issuer(new).is_some());
+        is_in_genesis && self.ledger_cas().is_some_and(|cas| cas.issuer(new).is_none())
+    }
+
+    /// The CAs on a node's ledger. A ledger that cannot be read must not prevent a renewal.
+    fn ledger_cas(&self) -> Option<Authority> {
+        let node = minidlt_config::load(&self.path, NodeFlags::default().into()).ok()?;
+        let ledger = local_ledger::open(&node).ok()??;
+        Some(Authority::of_those_that_hold(ledger.registry().organisations.values()).0)
     }
 
     fn install(&self, turn: &Turn, issued: &Credential) -> Result<X509, RenewError> {
@@ -387,32 +391,23 @@ impl Member {
         thread::sleep(delivery::time_until_valid(&bytes.certificate));
         let new = files.parse(&bytes)?;
 
-        let lost =
-            self.check(&new).map_err(|unfit| RenewError::Unfit { path: path.clone(), unfit })?;
-        if !lost.is_empty() {
-            let path = path.display();
-            let lost = lost.join(", ");
-            say::warn(format_args!(
-                "{path} does not name {lost}, as the old certificate did: clients refuse it there"
-            ));
-        }
+        self.check(&new).map_err(|unfit| RenewError::Unfit { path, unfit })?;
 
         let certificate = self.install(&turn, &Credential::elsewhere(new.chain(), new.key))?;
         fs::remove_file(&key).map_err(|error| ReplaceError::Io { path: key, error })?;
         Ok(certificate)
     }
 
-    /// Checks a certificate that was issued elsewhere. Returns the hosts that it no longer names.
-    fn check(&self, new: &Tls) -> Result<Vec<String>, Unfit> {
+    /// Checks a certificate that was issued elsewhere.
+    fn check(&self, new: &Tls) -> Result<(), Unfit> {
         self.check_issuer(&new.chain())?;
         self.check_complete(&new.chain(), &new.files.certificate)?;
 
         fitness::check_use(new, self.purposes())?;
         if self.is_node {
-            fitness::lost_hosts(hosts(&self.old.leaf), &hosts(&new.certificate))
-        } else {
-            Ok(Vec::new())
+            fitness::lost_hosts(hosts(&self.old.leaf), &hosts(&new.certificate))?;
         }
+        Ok(())
     }
 
     /// Checks that the new chain leads to a CA that the member knows. The ledger may have a newer
@@ -423,15 +418,7 @@ impl Member {
             let is_known = cas.issuer(new).is_some() || cas.is_from_unassigned(new);
             is_known.then(|| cas.check_undated(new, Purpose::Client))
         };
-        let by_ledger = || {
-            let node = minidlt_config::load(&self.path, NodeFlags::default().into()).ok()?;
-            check(
-                &Authority::of_those_that_hold(
-                    local_ledger::open(&node)?.registry().organisations.values(),
-                )
-                .0,
-            )
-        };
+        let by_ledger = || check(&self.ledger_cas()?);
         if let Some(checked) = check(genesis).or_else(by_ledger) {
             // Without intermediate CAs, only the certificate's uses can be wrong, and their check
             // has its own message.
@@ -471,10 +458,7 @@ impl Member {
                 user.former_issuer().into_iter().chain(user.warnings).collect::<Vec<_>>()
             })
         };
-        match warnings {
-            Ok(warnings) => warnings.into_iter().for_each(say::warn),
-            Err(error) => say::warn(error),
-        }
+        warnings.unwrap_or_default().iter().for_each(say::warn);
     }
 }
 

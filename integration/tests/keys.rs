@@ -84,7 +84,7 @@ fn members_change(cluster: &Cluster, kind: &str) {
     fs::copy(&next, cluster.user("admin-Org02").join("user.key")).expect("copied");
     rotate_node_key(cluster, kind);
     let policy = r#"{"majority": "admin"}"#;
-    agree(cluster, 0, &["policy", "set", "of-three", policy], "admin", ENDORSERS);
+    agree(cluster, 0, &["policy", "set", "hosted-members", policy], "admin", ENDORSERS);
 }
 
 /// The second node takes another key, and its precommits with this key decide blocks.
@@ -270,7 +270,7 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     done(
         &cluster,
         "admin",
-        &["policy", "set", "other", r#"{"majority": "admin"}"#, "--out", &file],
+        &["policy", "set", "hosted-members", r#"{"majority": "admin"}"#, "--out", &file],
     );
     let said = sign("admin-Org02", &file);
     assert!(said.contains("endorsed by admin-Org02@Org02; the file has 1 endorsement"), "{said}");
@@ -316,13 +316,9 @@ fn endorsement_by_openssl_is_taken_from_a_file() {
     let path = |name: &str| cluster.directory.path().join(name);
     for number in 0..6 {
         let file = path(&format!("change{number}.json"));
-        let name = format!("policy{number}");
+        let policy = json!({"any": vec![json!({"majority": "admin"}); number + 1]}).to_string();
         let out = file.display().to_string();
-        done(
-            &cluster,
-            "admin",
-            &["policy", "set", &name, r#"{"majority": "admin"}"#, "--out", &out],
-        );
+        done(&cluster, "admin", &["policy", "set", "hosted-members", &policy, "--out", &out]);
         done(&cluster, "admin-Org02", &["endorse", &out]);
         let mut draft: Value =
             serde_json::from_slice(&fs::read(&file).expect("written")).expect("JSON");

@@ -397,6 +397,8 @@ fn policy_change_needs_the_consent_of_three_admins() {
     let three = json!({ "at_least": 3, "of": parts }).to_string();
     // The first change needs the consent that the default policy asks for: admins of more than half
     // of the organisations.
+    let (code, said) = minidlt(&cluster, "admin", &["policy", "set", "polices", &three]);
+    assert!(code == 2 && said.contains("nothing uses a policy 'polices'"), "{said}");
     let said = refused(&cluster, "admin", &["policy", "set", "policies", &three]);
     assert!(said.contains("policy 'policies' is not met; missing: "), "{said}");
     let said = done(&cluster, "admin", &["policy", "set", "policies", &three, "--out", &file]);

@@ -27,7 +27,7 @@ fn use_contract_and_policies(cluster: &Cluster, number: usize) {
         1 + number % 2
     );
     let file = cluster.directory.path().join("policy.json").display().to_string();
-    done(cluster, "admin", &["policy", "set", "of-the-upgrade", &policy, "--out", &file]);
+    done(cluster, "admin", &["policy", "set", "hosted-members", &policy, "--out", &file]);
     ["admin-Org02", "admin-Org03"]
         .iter()
         .for_each(|admin| drop(done(cluster, admin, &["endorse", &file])));

@@ -14,7 +14,7 @@ use minidlt_integration::{
 use minidlt_protocol::types::RulesVersion;
 use serde_json::json;
 
-const POLICY: &str = r#"{"majority": "admin"}"#;
+const POLICY: &str = r#"{"any": [{"majority": "admin"}]}"#;
 
 /// The ids of the proposals at a node. `None` if the node does not answer yet.
 fn waiting(cluster: &Cluster, node: usize) -> Option<Vec<String>> {
@@ -63,14 +63,14 @@ fn following(cluster: &Cluster, user: &str) -> Command {
 fn admins_sign_at_their_own_nodes_while_that_of_the_author_is_down() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let mut seen = Foreground::start(following(&cluster, "admin-Org04"));
-    let id = propose(&cluster, "one");
+    let id = propose(&cluster, "hosted-members");
     seen.wait_for(&format!("to sign it: minidlt proposals sign {id}"), PATIENCE);
     until_there(&cluster, &[0, 1, 2, 3], &[&id]);
     let mine = |user| done(&cluster, user, &["proposals", "list", "--mine"]);
     assert!(mine("trader").starts_with("nothing waits for your signature"));
     let said = done(&cluster, "admin-Org02", &["proposals", "sign", &id]);
     assert!(
-        said.contains(r#""name": "one""#)
+        said.contains(r#""name": "hosted-members""#)
             && said.contains("signed by admin-Org02@Org02; it waits for"),
         "{said}"
     );
@@ -85,12 +85,12 @@ fn admins_sign_at_their_own_nodes_while_that_of_the_author_is_down() {
     // Only the author's node may submit it, and it may not have heard of the last signature before
     // it ended.
     let mut last = Foreground::start(command);
-    last.wait_for(r#""name": "one""#, PATIENCE);
+    last.wait_for(r#""name": "hosted-members""#, PATIENCE);
     until("the last signature is there", || {
         cluster.get(3, "/v1/proposals")["proposals"][0]["complete"] == true
     });
     cluster.start_node(0);
-    last.wait_for("policy one set in block 1", PATIENCE);
+    last.wait_for("policy hosted-members set in block 1", PATIENCE);
     seen.wait_for(&format!("{id}  admin@Org01  committed at 2"), PATIENCE);
     until_there(&cluster, &[0, 1, 2, 3], &[]);
 }
@@ -99,7 +99,7 @@ fn admins_sign_at_their_own_nodes_while_that_of_the_author_is_down() {
 #[ignore = "full"]
 fn signature_with_another_key_than_that_on_the_ledger_is_refused() {
     let cluster = Cluster::start(4, Mode::Bft);
-    let id = propose(&cluster, "one");
+    let id = propose(&cluster, "hosted-members");
     until_there(&cluster, &[1], &[&id]);
     let own = cluster.user("admin-Org02").join("user.key");
     let other = cluster.user("admin-Org03").join("user.key");
@@ -131,7 +131,7 @@ fn ledger_under_the_first_rules_adopts_the_newest_by_a_proposal_that_waits_a_day
     }
     assert!(done(&cluster, "admin", &["status"]).contains("takes no records until it adopts"));
 
-    done(&cluster, "admin", &words(&format!("policy set old '{POLICY}' --out old.json")));
+    done(&cluster, "admin", &words(&format!("policy set orderers '{POLICY}' --out old.json")));
     done(&cluster, "admin", &words(&adopt));
     let listed = &cluster.get(0, "/v1/proposals")["proposals"][0];
     assert_eq!(
@@ -157,8 +157,8 @@ fn ledger_under_the_first_rules_adopts_the_newest_by_a_proposal_that_waits_a_day
 #[ignore = "full"]
 fn withdrawn_proposal_comes_back_from_no_node() {
     let mut cluster = Cluster::start(4, Mode::Bft);
-    let first = propose(&cluster, "one");
-    let second = propose(&cluster, "two");
+    let first = propose(&cluster, "hosted-members");
+    let second = propose(&cluster, "orderers");
     until_there(&cluster, &[0, 1, 2, 3], &[&first, &second]);
     let said = refused(&cluster, "admin-Org02", &["proposals", "withdraw", &first]);
     assert!(said.contains("only admin@Org01 and admins of Org01 can withdraw it"), "{said}");
@@ -192,13 +192,13 @@ fn copies_of_withdrawn_signatures_are_useless(cluster: &Cluster, waiting: &str) 
         let (code, said) = minidlt(cluster, user, &words(command));
         assert!(code == 1 && said.contains(reason), "{command}: {said}");
     };
-    let replace = format!("policy set other '{POLICY}' --propose --replaces");
-    for (name, command) in [
-        ("withdrawn", "proposals withdraw"),
-        ("replaced", &replace),
-        ("token", "proposals withdraw --out w.json"),
+    let replace = format!("policy set hosted-members '{POLICY}' --propose --replaces");
+    for (name, policy, command) in [
+        ("withdrawn", "organisations", "proposals withdraw"),
+        ("replaced", "policies", &replace),
+        ("token", "private.purge", "proposals withdraw --out w.json"),
     ] {
-        run("admin", &format!("policy set {name} '{POLICY}' --out {name}.json"));
+        run("admin", &format!("policy set {policy} '{POLICY}' --out {name}.json"));
         let said = run("admin", &format!("send {name}.json --propose"));
         run("admin", &format!("{command} {}", said.split_whitespace().last().expect("an id")));
         if name == "token" {

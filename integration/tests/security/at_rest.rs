@@ -58,7 +58,7 @@ fn data_directory_is_useless_without_the_wrapping_key() {
         r#"for key in one two; do openssl rand -hex 32 >$key; done; cp one node0/data/inside
         minidlt user enrol second@Org01 --new users/second --roles admin $A
         minidlt policy set policies '{"organisation": "Org01", "role": "admin", "count": 2}' $A
-        id=$(minidlt policy set plan '{"majority": "admin"}' --propose $A | sed 's/.* //'); echo $id >id
+        id=$(minidlt policy set hosted-members '{"majority": "admin"}' --propose $A | sed 's/.* //'); echo $id >id
         minidlt proposals comment $id 'quoted-price' $A; grep -rq quoted-price node0/data"#,
         0,
         "",

@@ -63,7 +63,12 @@ fn revoked_certificate_loses_its_connections_at_every_node() {
         assert!(matches!(ask(client), (403, said) if said.contains("is revoked on the ledger")));
     }
     assert_eq!(watch.end(), Some(1));
-    sh(&cluster, r#"minidlt policy set secret-plan '{"majority": "admin"}' --propose $A"#, 0, "");
+    sh(
+        &cluster,
+        r#"minidlt policy set hosted-members '{"majority": "admin"}' --propose $A"#,
+        0,
+        "",
+    );
     let mut answer = String::new();
     slow.get_ref().set_read_timeout(Some(Duration::from_secs(40))).unwrap();
     let _broken = slow.read_to_string(&mut answer);

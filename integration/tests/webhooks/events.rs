@@ -161,8 +161,8 @@ fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
         done(&cluster, user, &["policy", "set", name, r#"{"majority": "admin"}"#, "--propose"])
     };
     configure(&cluster, &[("inbox", receiver.port, "events: [{event: proposal}]")]);
-    propose("admin", "own");
-    propose("admin-Org02", "first");
+    propose("admin", "hosted-members");
+    propose("admin-Org02", "orderers");
     until("both are there", || cluster.get(0, "/v1/proposals")["proposals"][1].is_object());
 
     let forger = liar(&cluster, |path, body| {
@@ -188,9 +188,9 @@ fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
     });
     assert_eq!(sender.interrupt(), Some(130));
     let _restarted = deliver(&cluster, "trader", &[]);
-    propose("admin-Org02", "second");
+    propose("admin-Org02", "organisations");
     let names = each(&receiver.first(2, "inbox"), "/body/data/operation/change/set_policy/name");
-    assert_eq!(names, json!(["first", "second"]));
+    assert_eq!(names, json!(["orderers", "organisations"]));
 
     let id = |at: usize| {
         cluster.get(0, "/v1/proposals")["proposals"][at]["id"].as_str().unwrap().to_owned()

@@ -52,7 +52,7 @@ enum Action {
 struct Set {
     #[command(flatten)]
     author: Author,
-    /// The policy's name
+    /// The policy's name: orderers, organisations, policies, private.purge or hosted-members
     #[arg(value_name = "NAME")]
     name: Name,
     /// The required signatures, as JSON or a JSON file
@@ -77,6 +77,15 @@ struct Explain {
 #[error("it would be refused now: {0}")]
 struct NotYet(String);
 
+/// A misspelt name would leave the intended policy as it is.
+#[derive(Debug, Error)]
+#[error(
+    "nothing uses a policy '{name}', so it would have no effect; write one of {}",
+    policies::IN_USE.join(", "),
+    name = .0
+)]
+struct UnusedPolicy(Name);
+
 impl PolicyCommand {
     pub fn run(self) -> Result<(), Failure> {
         match self.action {
@@ -93,12 +102,7 @@ impl Set {
         let policy = policy::parse(&self.policy)?;
         let name = self.name;
         if !is_used(&name) {
-            let known = policies::ALL.join(", ");
-            say::warn(format_args!(
-                "nothing uses a policy '{name}', so it has no effect; the policies in use are \
-                 {known} and {}",
-                policies::PURGE
-            ));
+            return Err(Failure::usage(UnusedPolicy(name)));
         }
         self.author.make(async |node| {
             // A policy that every network has gets its first revision when it is first set.

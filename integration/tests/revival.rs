@@ -373,18 +373,20 @@ fn recovery_genesis_that_lacks_blocks_is_not_signed() {
         out
     };
     let admin = cluster.user("admin-Org02");
-    let refuses = |file: &PathBuf, words: &str| {
+    let refuses_with = |node: usize, file: &PathBuf, words: &str| {
         let before = fs::read(file).expect("the successor");
         let sign: &[&dyn AsRef<Path>] =
-            &[&"recover", &"sign", file, &"--as", &admin, &"--from", &ledger(1)];
+            &[&"recover", &"sign", file, &"--as", &admin, &"--from", &ledger(node)];
         let output = minidlt(&cluster, sign);
         let said = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.code() == Some(1) && said.contains(words), "{words}: {output:?}");
         assert_eq!(fs::read(file).expect("the successor"), before, "it is as it was");
     };
+    let refuses = |file: &PathBuf, words: &str| refuses_with(1, file, words);
     let short = make(0, "short.yaml");
     refuses(&short, "the recovery genesis would discard all blocks after ");
     let whole = make(1, "whole.yaml");
+    refuses_with(0, &whole, "cannot be checked against it");
     let text = fs::read_to_string(&whole).expect("the successor");
     let created = text.lines().find(|line| line.starts_with("created: ")).expect("its time");
     let early = whole.with_file_name("early.yaml");
@@ -413,4 +415,11 @@ fn recovery_genesis_that_lacks_blocks_is_not_signed() {
     let said = first.wait_with_output().expect("its output").stdout;
     let said = String::from_utf8_lossy(&said);
     assert!(said.contains("signed by  admin@Org01, admin-Org02@Org02"), "{said}");
+
+    // A second one is signed only once the user has given up the first.
+    let second = make(1, "second.yaml");
+    refuses(&second, "two valid ones would split the network");
+    let marker = admin.join(format!("recovery-of-{}.signed", cluster.genesis().id()));
+    fs::remove_file(marker).expect("the marker");
+    done(&cluster, &[&"recover", &"sign", &second, &"--as", &admin, &"--from", &ledger(1)]);
 }

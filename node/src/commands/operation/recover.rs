@@ -9,7 +9,7 @@ use std::{
     cmp::Ordering,
     collections::BTreeSet,
     fmt::Display,
-    fs::{File, TryLockError},
+    fs::{self, File, TryLockError},
     io::{self, Write},
     path::{Path, PathBuf},
     sync::Arc,
@@ -23,7 +23,7 @@ use minidlt_actors::{
     fork::FORK_FILE,
     store::{
         OpenError, open_copy,
-        reader::{ReadError, Reader},
+        reader::ReadError,
         verify::{Options, Summary, VerifyError, verify_directory_with},
     },
 };
@@ -38,7 +38,6 @@ use minidlt_protocol::{
         make_recovery_genesis,
     },
     limits::{CLOCK_WINDOW_MILLIS, MAX_GENESIS_BYTES},
-    state::ExecutionResult,
     types::{Hash, Height, Identity, Timestamp},
 };
 use thiserror::Error;
@@ -92,7 +91,8 @@ struct Create {
 
 /// Check a recovery genesis against your copy of the chain, and sign it
 ///
-/// Shows its contents and adds your signature to the file.
+/// Shows its contents and adds your signature to the file. A user can sign only one for each
+/// network.
 #[derive(Debug, Args)]
 struct Sign {
     /// The recovery genesis file
@@ -100,7 +100,7 @@ struct Sign {
     file: PathBuf,
     #[command(flatten)]
     user: UserFlag,
-    /// Your own copy of the chain: your node's ledger, or a backup of it
+    /// A copy of the chain up to the file's last block: your node's ledger, or a backup
     #[arg(long, value_name = "COPY")]
     from: PathBuf,
 }
@@ -143,6 +143,25 @@ enum RecoverError {
          do not sign; create a new one from this copy", path.display()
     )]
     Longer { path: PathBuf, found: Height, last: Height },
+    #[error(
+        "{}: it ends at block {found}, so the recovery genesis cannot be checked against it; give \
+         --from a copy with block {last}, such as that of the member who created the file",
+        path.display()
+    )]
+    Shorter { path: PathBuf, found: Height, last: Height },
+    #[error(
+        "{}: release 0.2.0 or earlier created it, and it would begin a new chain; create a new one \
+         with minidlt recover create",
+        .0.display()
+    )]
+    Restart(PathBuf),
+    #[error(
+        "{user} has already signed recovery genesis {earlier}, and two valid ones would split the \
+         network; if that one has not been used and all its copies are destroyed, remove {}, and \
+         sign again",
+        marker.display()
+    )]
+    SecondSignature { user: Identity, earlier: String, marker: PathBuf },
     #[error("{}: its block {height} differs from the one in the recovery genesis: do not sign; \
              find out who signed both blocks", path.display())]
     Fork { path: PathBuf, height: Height },
@@ -215,9 +234,10 @@ impl Sign {
         let successor = load_unsigned_genesis(&self.file)?;
         let no_successor = || RecoverError::NoSuccessor(self.file.clone());
         let predecessor = successor.predecessor.as_deref().ok_or_else(no_successor)?;
+        if successor.restarted().is_some() {
+            return Err(RecoverError::Restart(self.file).into());
+        }
 
-        // A restart's block times begin at `created`. If that is in the future, transactions signed
-        // before then would be too old for its blocks.
         let created = successor.created;
         let now = clock::now();
         // The successor cannot begin before the last block, whose time is in the future if all
@@ -227,7 +247,6 @@ impl Sign {
         }
 
         let user = user::load(&self.user.directory()?)?;
-        user.warnings.iter().for_each(say::warn);
         let found = user.network;
         let expected = predecessor.genesis.id();
         if found != expected {
@@ -255,13 +274,13 @@ impl Sign {
         let taken = genesis::check_unsigned(&successor);
         taken.map_err(|error| RecoverError::Refused { user: user.identity.clone(), error })?;
 
+        record_signature(user, compared)?;
         write(&self.file, &successor)?;
         Ok(successor)
     }
 
     /// Checks that the signer's copy of the chain ends with the last block that the successor
-    /// names, and leads to the members that it lists. A shorter copy cannot be compared, and only
-    /// causes a warning.
+    /// names, and leads to the members that it lists.
     fn compare(&self, successor: &Genesis, predecessor: &Predecessor) -> Result<(), Failure> {
         let path = || self.from.clone();
         let summary = verify(&self.from, &predecessor.genesis)?;
@@ -292,26 +311,34 @@ impl Sign {
                 let genesis = Arc::from(predecessor.genesis.clone());
                 let reader = open_copy(&self.from, genesis)
                     .map_err(|error| copy(&self.from, error.into()))?;
-                if successor.restarted().is_some() {
-                    return tell_changed(&self.from, &reader, predecessor);
-                }
                 let fits = genesis::succeed(successor, &head, &reader.registry()).map(drop);
                 Ok(fits
                     .map_err(|error| RecoverError::Untrue { path: path(), error: error.into() })?)
             }
-            Ordering::Less => {
-                say::warn(format_args!(
-                    "{} ends at block {}, before the file's last block {}: whether that chain has \
-                     all blocks of this copy, and led to the file's members, was not checked. To \
-                     check it, sign with a copy that has the last block",
-                    self.from.display(),
-                    head.height,
-                    last.header.height
-                ));
-                Ok(())
+            Ordering::Less => Err(RecoverError::Shorter {
+                path: path(),
+                found: head.height,
+                last: last.header.height,
             }
+            .into()),
         }
     }
+}
+
+/// Notes in the user's directory which successor the user signs, and refuses a second one.
+fn record_signature(user: &UserSettings, successor: &Hash) -> Result<(), Failure> {
+    let marker = user.directory.join(format!("recovery-of-{}.signed", user.network));
+    let successor = successor.to_string();
+    if !marker.exists() {
+        return Ok(write_file(&marker, successor)?);
+    }
+
+    let earlier = fs::read_to_string(&marker)?;
+    if earlier != successor {
+        let user = user.identity.clone();
+        return Err(RecoverError::SecondSignature { user, earlier, marker }.into());
+    }
+    Ok(())
 }
 
 /// Locks the directory of a file that several users may sign at the same time. Waits for the lock,
@@ -329,41 +356,6 @@ fn take_turn(file: &Path) -> Result<File, RecoverError> {
             Ok(()) | Err(TryLockError::Error(_)) => return Ok(directory),
         }
     }
-}
-
-/// Executes the last block again on the state that a restart carries, which has no records. Warns
-/// of each call whose result differs from the original one.
-fn tell_changed(from: &Path, reader: &Reader, predecessor: &Predecessor) -> Result<(), Failure> {
-    let anew = genesis::outcomes(predecessor).map_err(RecoverError::from)?;
-    let ids: Vec<Hash> = anew.iter().map(|(id, _)| *id).collect();
-    let before = reader
-        .outcomes(&ids)
-        .map_err(|error| RecoverError::Read { path: from.to_owned(), error })?;
-
-    let differ = |anew: &ExecutionResult, before: &ExecutionResult| {
-        anew != before && (anew.is_ok() || before.is_ok())
-    };
-    for ((id, anew), before) in
-        anew.iter().zip(&before).filter(|((_, anew), before)| differ(anew, before))
-    {
-        let advice = if anew.is_ok() {
-            // The call may only have used a different amount of fuel: contracts pay for removed
-            // keys, which are not carried over.
-            "tell its author to check its effect there, and not to submit it again"
-        } else {
-            "records of the old chain are not available there; tell its author to submit it again"
-        };
-        let said = |outcome: &ExecutionResult| match outcome.clone().readable() {
-            ExecutionResult::Failed { reason } => format!("failed ({reason})"),
-            ExecutionResult::Ok | ExecutionResult::Returned(_) => "took effect".to_owned(),
-        };
-        say::warn(format_args!(
-            "transaction {id} of the last block {}, and on the recovered network it {}: {advice}",
-            said(before),
-            said(anew)
-        ));
-    }
-    Ok(())
 }
 
 fn verify(from: &Path, genesis: &Genesis) -> Result<Summary, Failure> {

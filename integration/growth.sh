@@ -114,6 +114,6 @@ timed archive "$program" archive archive "${trader[@]}"
 say "the archive has $(du -sm archive | cut -f 1) MiB"
 stop
 rm -r network/node{0,1}/data
-for node in 0 1; do timed "restore from the archive" "$program" restore "network/node$node" --from archive; done
+for node in 0 1; do timed "restore from the archive" "$program" restore "network/node$node" --from archive --public-only; done
 start "$program" '0 1' --vote-from "$(sed -n 's/.* --vote-from //p' step.out)"
 goes_on "the loss of all disks"

@@ -571,7 +571,7 @@ fn restore_from_an_archive(market: &mut Market) {
     (0..2).for_each(|node| market.0.kill_node(node));
     type_in(
         &market.0,
-        "for node in network/node?; do rm -r $node/data; minidlt restore $node --from backup; done",
+        "for node in network/node?; do rm -r $node/data; minidlt restore $node --from backup --public-only; done",
     );
     (0..2).for_each(|node| market.0.start_node_with(node, &["--vote-from", &next]));
     (0..2).for_each(|node| market.0.wait_ready(node));

@@ -217,9 +217,21 @@ fn documents_come_back_from_an_archive_when_all_disks_are_lost() {
 
     cluster.kill_node(0);
     fs::remove_dir_all(cluster.node(0).join("data")).expect("removed");
-    expect(&cluster, None, "restore network/node0 --from backup", 0, "restored 1 document");
+    expect(
+        &cluster,
+        None,
+        "restore network/node0 --from backup --public-only",
+        0,
+        "restored 1 document",
+    );
     cluster.lose_private_records(0);
-    expect(&cluster, None, "restore network/node0 --from backup", 0, "restored 1 document");
+    expect(
+        &cluster,
+        None,
+        "restore network/node0 --from backup --public-only",
+        0,
+        "restored 1 document",
+    );
     cluster.start_node(0);
     cluster.wait_started(0);
     let (status, text) =

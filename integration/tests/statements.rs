@@ -61,11 +61,11 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
         fails minidlt statement --type lot --key L-19 --out none $trader
         minidlt statement --type lot --key L-18 --out found $trader
         minidlt statement --type trade --disclose prise --out slip $trader 2>&1
-        $verify slip trades.statement 2>&1";
+        fails $verify slip trades.statement";
     says(
         &cluster,
         slips,
-        &["with its dashes", "with --private-to", "check the spelling", "warning: the periods of "],
+        &["with its dashes", "with --private-to", "absent, or withheld", "bad: the periods of "],
     );
     let other = cluster.directory.path().join("other").display().to_string();
     let words = [

@@ -193,7 +193,7 @@ fn archive_goes_on_across_a_recovery() {
     expect(
         &cluster,
         None,
-        "restore network/node0 --from backup",
+        "restore network/node0 --from backup --public-only",
         0,
         &format!("{height} blocks, 3 transactions"),
     );

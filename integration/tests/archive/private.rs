@@ -74,11 +74,11 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
         assert!(file.path().exists(), "{missing}");
     }
     as_trader(&cluster, "archive backup --private other.crt", 1, "its setting private.archive_to");
-    let verify = |key: &str| {
-        expect(&cluster, None, &format!("verify backup --private-key {key}.key"), 0, "decrypted")
+    let verify = |key: &str, code| {
+        expect(&cluster, None, &format!("verify backup --private-key {key}.key"), code, "decrypted")
     };
     let unsaved = "the private records of Org01 from block 1 on are not saved";
-    assert!(verify("other").contains(unsaved) && !verify("archive").contains("not saved"));
+    assert!(verify("other", 1).contains(unsaved) && !verify("archive", 0).contains("not saved"));
     expect(&cluster, Some("admin"), &format!("private purge {purged}"), 0, " purged in block ");
     until("its term is over", || {
         cluster.request(0, "trader", &format!("/v1/transactions/{expired}/private"), &[]).0 == 404
@@ -89,6 +89,7 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
 
     cluster.kill_node(0);
     fs::remove_dir_all(cluster.node(0).join("data")).unwrap();
+    expect(&cluster, None, "restore network/node0 --from backup", 2, "with --private-key, or");
     let restore = "restore network/node0 --from backup --private-key archive.key";
     let folders =
         fs::read_dir(here.join("backup/private")).unwrap().map(|entry| entry.unwrap().path());

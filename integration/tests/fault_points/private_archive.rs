@@ -69,13 +69,19 @@ fn fault_while_archiving_private_records_loses_none() {
         let output = save(disk.program(Some(point)));
         println!("{point:?}, {:?}: {output:?}", disk.changes().get(point.0 - 1));
         assert!(matches!(output.status.code(), None | Some(0 | 1)));
-        expect(
-            &cluster,
-            None,
-            VERIFY,
-            0,
-            if output.status.success() { whole } else { " can be decrypted" },
-        );
+        if output.status.success() {
+            expect(&cluster, None, VERIFY, 0, whole);
+        } else {
+            // The run may have ended before it saved everything, but it leaves no gap or damage.
+            let mut verify = program(&[]);
+            verify.args(VERIFY.split(' ')).current_dir(cluster.directory.path());
+            let verdict = verify.output().unwrap();
+            let said = String::from_utf8_lossy(&verdict.stdout);
+            let findings = String::from_utf8_lossy(&verdict.stderr);
+            assert!(said.contains(" can be decrypted"), "{verdict:?}");
+            assert_eq!(verdict.status.success(), !said.contains("are not saved"), "{verdict:?}");
+            assert!(!findings.contains("bad: ") && !findings.contains("missing: "), "{verdict:?}");
+        }
         expect(&cluster, Some("trader"), SAVE, 0, "has all blocks");
         expect(&cluster, None, VERIFY, 0, whole);
     }

@@ -315,7 +315,7 @@ fn events_sort_after_those_that_a_recovery_has_left_out() {
     fs::remove_dir_all(cluster.node(0).join("data")).unwrap();
     fs::copy(cluster.directory.path().join("next.yaml"), cluster.network().join("genesis.yaml"))
         .unwrap();
-    expect(&cluster, None, "restore network/node0 --from backup", 0, "");
+    expect(&cluster, None, "restore network/node0 --from backup --public-only", 0, "");
     cluster.start_node_with(0, &["--vote-from", "3"]);
     cluster.wait_ready(0);
     configure(

@@ -1,6 +1,6 @@
 //! The documents in an archive: checked, and put back into a node's vault.
 
-use std::io::Write as _;
+use std::io::{self, Write as _};
 
 use minidlt_actors::custody::Refill;
 use minidlt_client::{
@@ -23,7 +23,7 @@ pub fn verify(archive: &Archive) -> Result<(), Failure> {
             if archive.document(document, |_| Ok::<_, ArchiveError>(()))? {
                 count += 1;
             } else {
-                warn_of_lost(id, document);
+                list_lost(id, document)?;
             }
         }
         Ok(())
@@ -49,7 +49,7 @@ pub fn restore(archive: &Archive, refill: &Refill) -> Result<(), Failure> {
             match archive.document(document, |piece| incoming.write(piece).map_err(Failure::failed))
             {
                 Ok(true) => count += incoming.finish().map(|()| 1).map_err(Failure::failed)?,
-                Ok(false) => warn_of_lost(id, document),
+                Ok(false) => list_lost(id, document)?,
                 Err(failure) => restored = Err(failure),
             }
         }
@@ -72,9 +72,11 @@ fn for_each(
     Ok(())
 }
 
-fn warn_of_lost(id: &Hash, document: &Attachment) {
-    say::warn(format_args!(
-        "the archive lacks document {:?} of transaction {id}: it was lost",
-        document.name
-    ));
+/// Names a document whose loss was accepted with `archive --skip-missing`.
+fn list_lost(id: &Hash, document: &Attachment) -> io::Result<()> {
+    let name = &document.name;
+    writeln!(
+        say::out(),
+        "missing: the archive lacks document {name:?} of transaction {id}: it was lost"
+    )
 }

@@ -124,14 +124,6 @@ impl StatementCommand {
             }
         })?;
         writeln!(say::lines(), "{}: {}", one_line(&out.display().to_string()), told(&summary))?;
-        if summary.counts.lacking > 0 {
-            say::warn(
-                "private records lack fields of --disclose, so they look withheld; check the \
-                 spelling, and that `minidlt status` shows no private records that the node is \
-                 still getting; a holder that joined later or has left has only the revisions of \
-                 its time",
-            );
-        }
         Ok(())
     }
 }

@@ -15,7 +15,8 @@ use crate::{failure::Failure, flags::user::implicit_user, say};
 /// Verify proofs, or the chain of a stopped node or an archive
 ///
 /// A proof is a receipt, a statement, a printable file or any other that minidlt writes. It needs
-/// only the genesis file. Exits with 1 if any is invalid.
+/// only the genesis file. Exits with 1 if any is invalid, or if the periods of statements leave a gap
+/// or overlap.
 ///
 /// Of a chain, this checks all hashes, links, roots, signatures, balances and the state. Exits with
 /// 1 if verification fails, and with 2 if the ledger is in use. A large state is recomputed on

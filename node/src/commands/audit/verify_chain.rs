@@ -87,8 +87,8 @@ impl ChainCheck {
                 header.height
             )
         });
-        writeln!(say::out(), "ok: {summary}{former}")?;
-        warn_if_short(&lineage, summary.head.height);
+        let unchecked = later_recovery(&lineage, summary.head.height);
+        writeln!(say::out(), "ok: {summary}{former}{unchecked}")?;
         node.map_or(Ok(()), |node| verify_store(&node, ledger.parent().unwrap_or(&node)))
     }
 
@@ -98,8 +98,8 @@ impl ChainCheck {
         let given = self.genesis.as_deref().map(load_genesis).transpose()?;
         let genesis = given.as_ref().unwrap_or(source.0.genesis());
         let summary = source.verify(genesis, scratch, failure)?;
-        writeln!(say::out(), "ok: {summary}; an archive of network {}", genesis.id())?;
-        warn_if_short(&Lineage::of(genesis), summary.head.height);
+        let unchecked = later_recovery(&Lineage::of(genesis), summary.head.height);
+        writeln!(say::out(), "ok: {summary}; an archive of network {}{unchecked}", genesis.id())?;
         let documents = documents::verify(&source.0);
         key.map_or(Ok(()), |key| private::verify(archive, &source.0, &key)).and(documents)
     }
@@ -131,14 +131,13 @@ fn of_its_network<'a>(
     (if lineage.has_been(&own.id()) { lineage } else { Lineage::of(own) }, last)
 }
 
-/// Only the chain shows that a recovery genesis names the true members.
-fn warn_if_short(lineage: &Lineage, end: Height) {
-    if let Some(later) = lineage.recoveries().iter().find(|recovery| recovery.height > end) {
-        let height = later.height;
-        say::warn(format_args!(
-            "this copy ends before the recovery after block {height}, which was not checked"
-        ));
-    }
+/// Names a recovery that the verdict does not cover. Only the chain up to it shows that its genesis
+/// names the true members.
+fn later_recovery(lineage: &Lineage, end: Height) -> String {
+    let Some(later) = lineage.recoveries().iter().find(|recovery| recovery.height > end) else {
+        return String::new();
+    };
+    format!("; it ends before the recovery after block {}, which was not checked", later.height)
 }
 
 /// The node is running, so nothing was verified. Nothing is known to be wrong with the ledger.

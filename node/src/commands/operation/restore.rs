@@ -17,7 +17,10 @@ use minidlt_actors::{
 };
 use minidlt_client::archive::{Archive, PrivateReader};
 use minidlt_config::{Flags, RecipientKey, Settings, typed};
-use minidlt_protocol::{registry::Registry, types::Height};
+use minidlt_protocol::{
+    registry::Registry,
+    types::{Height, Name},
+};
 use thiserror::Error;
 
 use crate::{
@@ -53,6 +56,9 @@ pub struct Restore {
     /// The node keeps its ledger if that already has all the archive's blocks.
     #[arg(long, value_name = "FILE")]
     private_key: Option<PathBuf>,
+    /// Leave out the private records and logins that the archive has for the node's organisation
+    #[arg(long, conflicts_with = "private_key")]
+    public_only: bool,
     /// Report damaged files of private records or logins, and restore the rest
     #[arg(long, requires = "private_key")]
     skip_damaged: bool,
@@ -63,6 +69,13 @@ pub struct Restore {
 #[error("--from {0}; stop its node, or have it make a backup")]
 struct InUse(OpenError);
 
+#[derive(Debug, Error)]
+#[error(
+    "the archive has private records of {0}; restore them with --private-key, or leave them out \
+     with --public-only"
+)]
+struct KeyNeeded(Name);
+
 impl Restore {
     /// Restores from an archive or a ledger. A ledger is tried as one from before a recovery, then
     /// as one from before a restart, and last as one of the current network.
@@ -71,7 +84,6 @@ impl Restore {
             &self.node,
             Flags { genesis: self.genesis.clone(), ..Flags::default() },
         )?;
-        settings.warnings.iter().for_each(say::warn);
 
         if Archive::is_at(&self.from) {
             return self.restore_archive(&settings);
@@ -107,11 +119,8 @@ impl Restore {
         let own = &settings.identity.organisation;
         let key = self.private_key.as_deref().map(RecipientKey::load).transpose()?;
         source.0.check_network(&settings.genesis)?;
-        if key.is_none() && PrivateReader::exists(&self.from, own)? {
-            say::warn(
-                "the archive also has private records; run this again with --private-key to \
-                 restore them",
-            );
+        if key.is_none() && !self.public_only && PrivateReader::exists(&self.from, own)? {
+            return Err(Failure::usage(KeyNeeded(own.clone())));
         }
 
         let has_documents = source.0.has_documents();
@@ -136,8 +145,9 @@ impl Restore {
         // A broken private store must not lock the users out, too.
         if refill.is_err()
             && let Some(records) = &records
+            && let Err(error) = records.restore_logins(&destination, &ledger)
         {
-            records.restore_logins(&destination, &ledger).unwrap_or_else(say::warn);
+            Failure::failed(error).tell();
         }
 
         let refill = refill?;

@@ -28,7 +28,7 @@ use super::{
     amounts,
     logins::{self, LoginsError},
     readers,
-    verify::warn_of_files,
+    verify::list_bad_files,
 };
 use crate::{failure::Failure, from_archive::Destination, progress::Meter, say};
 
@@ -50,6 +50,11 @@ enum PrivateRestoreError {
          blocks"
     )]
     Forged(String),
+    #[error(
+        "{0} private records or attachments are not restored; free some disk space, and run this \
+         again"
+    )]
+    NoRoom(usize),
 }
 
 /// What an archive has for one node.
@@ -91,7 +96,7 @@ impl<'a> PrivateBackup<'a> {
         }
         let found =
             inventory.compare(archive, &readers, &tenants, &mut Meter::new("blocks"), drop)?;
-        warn_of_files(&found);
+        list_bad_files(&found);
         if !found.damaged.is_empty() && !skips_damaged {
             return Err(Failure::failed(PrivateRestoreError::Damaged(counted(
                 found.damaged.len(),
@@ -159,7 +164,9 @@ impl<'a> PrivateBackup<'a> {
     ) -> Result<Extent, Failure> {
         let records = self.restore_records(refill);
         match self.restore_logins(to, ledger) {
-            Err(error) if self.skips_damaged || records.is_err() => say::warn(error),
+            Err(error) if self.skips_damaged || records.is_err() => {
+                say::note(format_args!("bad: {error}"));
+            }
             restored => restored.map_err(Failure::failed)?,
         }
         records
@@ -203,7 +210,7 @@ impl<'a> PrivateBackup<'a> {
             accepted.extend(reader.skipped()?);
         }
 
-        let mut lacking = 0;
+        let mut lacking = 0_usize;
         let mut first_gap = None;
         let note = |record: &Hash, private: Option<Height>| {
             lacking += 1;
@@ -214,15 +221,14 @@ impl<'a> PrivateBackup<'a> {
         refill.for_each_lacking(note).map_err(Failure::failed)?;
 
         if lacking > 0 && !refill.has_room().map_err(Failure::failed)? {
-            say::warn(format_args!(
-                "{lacking} private records or attachments are not restored; free some disk space, \
-                 and run this again"
-            ));
-        } else if lacking > 0 {
-            say::warn(format_args!(
+            return Err(Failure::failed(PrivateRestoreError::NoRoom(lacking)));
+        }
+        if lacking > 0 {
+            writeln!(
+                say::out(),
                 "{lacking} private records or attachments are not in the archive; the node asks \
                  other holders, and minidlt private missing lists what it still lacks"
-            ));
+            )?;
         }
         Ok(first_gap)
     }

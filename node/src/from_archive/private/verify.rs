@@ -37,7 +37,7 @@ pub fn copies(
     readers.retain(|reader| inventory.has_served(reader.organisation(), &tenants));
     let mut copies = BTreeSet::new();
     let found = |id| _ = copies.insert(id);
-    warn_of_files(&inventory.find_copies(
+    list_bad_files(&inventory.find_copies(
         &source.0,
         &readers,
         // A restore also puts back the records of members that have moved away.
@@ -57,15 +57,14 @@ pub fn verify(directory: &Path, archive: &Archive, key: &RecipientKey) -> Result
     for reader in &readers {
         is_sound &= verify_records(archive, &inventory, reader)?;
         if let Err(error) = logins::verify(reader) {
-            say::warn(error);
+            Failure::failed(error).tell();
             is_sound = false;
         }
     }
     if is_sound { Ok(()) } else { Err(Failure::failed(IncompleteArchive)) }
 }
 
-/// Returns whether all is there, except for what the user has skipped, and what no run has come to
-/// yet.
+/// Returns whether all is there, except for what the user has skipped.
 fn verify_records(
     archive: &Archive,
     inventory: &Inventory,
@@ -83,7 +82,7 @@ fn verify_records(
             first_unsaved.get_or_insert(object.height);
             return;
         }
-        say::warn(format_args!("the archive lacks {object}"));
+        say::note(format_args!("missing: the archive lacks {object}"));
         gaps += 1;
         are_all_skipped &= skipped.contains(&object.id.record);
     };
@@ -94,9 +93,9 @@ fn verify_records(
         &mut Meter::new("blocks"),
         report,
     )?;
-    warn_of_files(&found);
+    list_bad_files(&found);
     if !are_all_skipped && let Err(cause) = reader.check_whole() {
-        say::warn(cause);
+        Failure::failed(cause).tell();
     }
 
     let whose = match tenants.len() - 1 {
@@ -111,19 +110,23 @@ fn verify_records(
         gaps => writeln!(say::out(), "incomplete: {summary}; {gaps} missing")?,
     }
     if let Some(height) = first_unsaved {
-        say::warn(format_args!(
-            "the private records of {organisation} from block {height} on are not saved; run \
-             minidlt archive"
-        ));
+        writeln!(
+            say::out(),
+            "the private records of {organisation} from block {height} on are not saved"
+        )?;
+        return Ok(false);
     }
     Ok(are_all_skipped && found.damaged.is_empty() && found.forged.is_empty())
 }
 
-pub fn warn_of_files(comparison: &Comparison) {
-    comparison.damaged.iter().for_each(say::warn);
+/// Names the files whose contents do not count. The caller fails if it needs them.
+pub fn list_bad_files(comparison: &Comparison) {
+    for damage in &comparison.damaged {
+        say::note(format_args!("bad: {damage}"));
+    }
     for path in &comparison.forged {
-        say::warn(format_args!(
-            "{}: it has content that does not match the ledger",
+        say::note(format_args!(
+            "bad: {}: it has content that does not match the ledger",
             path.display()
         ));
     }

@@ -115,6 +115,10 @@ struct Unreadable {
     all: usize,
 }
 
+#[derive(Debug, Error)]
+#[error("the statements do not form one period; to verify them as they are, name one at a time")]
+struct PeriodsDoNotFit;
+
 impl VerifyReceipt {
     pub fn run(self) -> Result<(), Failure> {
         self.flags.verify(&self.files, &load_genesis(&self.genesis)?)
@@ -193,8 +197,13 @@ impl ProofFlags {
             }
         }
 
+        let mut do_periods_fit = true;
         for seam in statements::seams(periods) {
-            seam.map_or_else(say::warn, |fit| tell(Ok(ok(one_line(&fit)))));
+            do_periods_fit &= seam.is_ok();
+            tell(Ok(match seam {
+                Ok(fit) => ok(one_line(&fit)),
+                Err(misfit) => writeln!(say::out(), "bad: {misfit}"),
+            }));
         }
 
         documents
@@ -203,6 +212,9 @@ impl ProofFlags {
 
         // A bad proof is reported even if the lines cannot be printed.
         found.verdict()?;
+        if !do_periods_fit {
+            return Err(Failure::failed(PeriodsDoNotFit));
+        }
         printed.map_err(Failure::from)
     }
 }

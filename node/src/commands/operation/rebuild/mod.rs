@@ -142,6 +142,8 @@ impl Rebuild {
             let mut restore = program(["restore"])?;
             restore.arg(&self.directory).arg("--from").arg(archive).stdout(Stdio::null());
             restore.args(flag("--private-key", &self.private_key));
+            // The last step finds what is missing without the key.
+            restore.args(self.private_key.is_none().then_some("--public-only"));
             step(&mut restore, "the archive was not restored")?;
         }
 

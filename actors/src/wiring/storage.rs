@@ -6,11 +6,12 @@ use std::{
     sync::Arc,
 };
 
+use log::warn;
 use minidlt_config::{PrivateLimits, WrappingKeys};
 use minidlt_protocol::{
     genesis::Genesis,
     membership::MembershipProof,
-    types::{Hash, Identity, Timestamp},
+    types::{Hash, Identity, RulesVersion, Timestamp},
 };
 use minidlt_services::{clock, members::Members, metrics::Metrics, proposals::Inbox};
 use minidlt_storage::{
@@ -131,6 +132,17 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
     // Forget proposals whose private content is gone before other nodes announce theirs, so that
     // pending ones are fetched again. At time zero, no private record counts as expired.
     inbox.forget_orphans(Timestamp::default());
+
+    let rules = reader.registry().rules;
+    if rules.is_retired() {
+        warn!(
+            "as of block {}, this ledger is under version {rules} of the rules, and takes no \
+             records. Unless the network has newer ones already, follow operate/earlier-rules.md \
+             in the manual, and run: minidlt rules adopt {} --propose",
+            reader.head().height,
+            RulesVersion::LATEST
+        );
+    }
 
     let node = Node { me, network, genesis, data_dir, reader, vault, inbox, members, metrics };
     Ok((node, Storage { writer, index, follower, private_indexer, ports }))

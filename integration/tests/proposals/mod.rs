@@ -130,6 +130,7 @@ fn ledger_under_the_first_rules_adopts_the_newest_by_a_proposal_that_waits_a_day
         assert!(code == 2 && said.contains(reason), "{command}: {said}");
     }
     assert!(done(&cluster, "admin", &["status"]).contains("takes no records until it adopts"));
+    assert_eq!(cluster.log(0).matches(&format!("run: minidlt {adopt}")).count(), 1);
 
     done(&cluster, "admin", &words(&format!("policy set orderers '{POLICY}' --out old.json")));
     done(&cluster, "admin", &words(&adopt));

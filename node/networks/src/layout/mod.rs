@@ -25,7 +25,7 @@ mod network;
 mod user;
 
 pub use self::{
-    directory::{PRIVATE_DIRECTORY, Stop, leftovers},
+    directory::{PRIVATE_DIRECTORY, Stop},
     error::LayoutError,
     files::{P12_PASSWORD, RECOVERY_KEY_FILE},
     founding::{found, lay_out_own},

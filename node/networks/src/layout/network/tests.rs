@@ -24,7 +24,7 @@ use openssl::{nid::Nid, pkcs12::Pkcs12, pkey::PKey, x509::X509};
 use super::*;
 use crate::{
     interrupt::Signal,
-    layout::{P12_PASSWORD, founding, leftovers},
+    layout::{P12_PASSWORD, founding},
 };
 
 fn lay_out(network: &Network, dir: &Path) -> Result<Genesis, LayoutError> {

@@ -24,10 +24,13 @@ describe("rules", { skip }, () => {
   after(() => people.leave().finally(() => browser.close()));
 
   test("a policy is built part by part, and signed by others", async () => {
-    const name = fresh("deliveries");
+    const name = "hosted-members";
     const page = await people.show("admin", "policies");
     await page.getByRole("button", { name: "Add a policy" }).click();
     const form = page.getByRole("form");
+    await form.getByLabel("Name").fill("deliveries");
+    await form.getByText("The network uses only these policies").waitFor();
+    assert.ok(await form.getByRole("button", { name: "Set" }).isDisabled());
     await form.getByLabel("Name").fill(name);
     await form.getByLabel("Required signers").selectOption("Several of these");
     assert.equal(await form.getByLabel("How many").inputValue(), "1");

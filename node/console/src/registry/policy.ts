@@ -166,7 +166,11 @@ const PURPOSES = new Map([
     "private.purge",
     "Defines who must approve destroying a private record. Each holder's admin must also sign, unless it has accepted this policy.",
   ],
+  ["hosted-members", "Defines who must approve admitting a hosted member that has no vote."],
 ]);
+
+/** The names of the policies that have an effect, apart from agreements on rules. */
+export const USED_NAMES = [...PURPOSES.keys()];
 
 /** Whether the network does anything by it. */
 export function isUsed(name: string): boolean {

@@ -1,7 +1,7 @@
 import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { isMeetable, rulesVersion } from "../../registry/policy.js";
+import { USED_NAMES, isMeetable, isUsed, rulesVersion } from "../../registry/policy.js";
 import { PolicyBuilder } from "../../registry/policy-builder.js";
 import { useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
@@ -24,13 +24,14 @@ export function SetPolicy({ entry, close }: SetPolicyProps) {
     <Form
       title={entry ? `Change policy ${name}` : "Add a policy"}
       submit={entry ? "Change" : "Set"}
-      isReady={!isTaken && agreed === undefined && isMeetable(policy, "network", registry)}
+      isReady={isUsed(name) && !isTaken && agreed === undefined && isMeetable(policy, "network", registry)}
       isSame={isSame}
       operation={{ change: { set_policy } }}
       close={close}
     >
       {!entry && <NameField label="Name" value={name} set={setName} />}
       {isTaken && <p role="status">A policy with this name already exists. Open it to change it.</p>}
+      {!isUsed(name) && <p role="status">The network uses only these policies: {USED_NAMES.join(", ")}.</p>}
       {agreed !== undefined && <p role="status">This name is reserved for approving version {agreed} of the rules.</p>}
       <PolicyBuilder label="Who has to sign" use="network" value={policy} set={setPolicy} />
     </Form>

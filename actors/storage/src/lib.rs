@@ -30,6 +30,7 @@ pub mod observer;
 mod open_files;
 mod own_files;
 pub mod panics;
+mod proposal_signers;
 pub mod proposals;
 pub mod restore;
 mod rocks;

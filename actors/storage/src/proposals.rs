@@ -11,13 +11,14 @@ use std::{
 use minidlt_config::WrappingKeys;
 use minidlt_protocol::{
     codec,
+    comparison::SignedTypes,
     private::ID_PREFIX_BYTES,
     proposals::{
         Changes, MAX_COPIES_BYTES, NotKept, Proposal, Proposals, StoredProposal, Withdrawal,
     },
     registry::Registry,
     transaction::TransactionBytes,
-    types::{Hash, Timestamp},
+    types::{Hash, Name, Timestamp},
 };
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -26,6 +27,7 @@ use tokio::sync::watch;
 use crate::{
     atomic_file,
     own_files::own_files,
+    proposal_signers::PrivateSigners,
     vault::sealer::{self, DIRECTORY, Sealer},
 };
 
@@ -54,6 +56,8 @@ pub struct ProposalStore {
     /// Comments may quote private records.
     sealer: Option<Sealer>,
     proposals: Mutex<Proposals>,
+    /// Follows `proposals`, and is locked after them.
+    signers: Mutex<PrivateSigners>,
     /// Held while a change is made and written. Readers need not wait for the disk.
     writing: Mutex<()>,
     changes: watch::Sender<Changes>,
@@ -127,12 +131,18 @@ impl ProposalStore {
         }
         // Where room is needed, the first go first.
         loaded.sort_by_key(|proposal| proposal.ending().map(|ending| ending.time));
-        loaded.into_iter().for_each(|proposal| proposals.put(proposal.into()));
+        let mut signers = PrivateSigners::default();
+        for proposal in loaded {
+            signers.add(proposal.transaction());
+            proposals.put(proposal.into());
+        }
+
         let changes = watch::Sender::new(proposals.changes());
         Ok(Self {
             directory,
             sealer,
             proposals: proposals.into(),
+            signers: signers.into(),
             writing: Mutex::default(),
             changes,
         })
@@ -145,6 +155,11 @@ impl ProposalStore {
     /// The proposals of this moment. Nobody else can use them meanwhile.
     pub fn now(&self) -> MutexGuard<'_, Proposals> {
         lock(&self.proposals)
+    }
+
+    /// The types in which users of an organisation have signed private records in proposals.
+    pub fn signed_types(&self, organisation: &Name, registry: &Registry) -> SignedTypes {
+        lock(&self.signers).signed_types(organisation, registry)
     }
 
     pub fn get(&self, id: &Hash) -> Option<Arc<Proposal>> {
@@ -178,7 +193,7 @@ impl ProposalStore {
             self.make_room(&new, now)?;
             self.write(&new)?;
         }
-        self.change(|proposals| proposals.put(new.clone()));
+        self.change(&new.id(), |proposals| proposals.put(new.clone()));
         Ok(new)
     }
 
@@ -197,7 +212,7 @@ impl ProposalStore {
     fn remove(&self, id: &Hash) {
         // A file that stays is forgotten again after the next start.
         let _ = fs::remove_file(self.directory.join(id.to_string()));
-        self.change(|proposals| proposals.forget(id));
+        self.change(id, |proposals| proposals.forget(id));
     }
 
     fn write(&self, proposal: &Proposal) -> Result<(), NotKept> {
@@ -209,10 +224,19 @@ impl ProposalStore {
         kept.map_err(|error| NotKept::Unwritten(format!("{}: {error}", self.directory.display())))
     }
 
-    fn change(&self, change: impl FnOnce(&mut Proposals)) {
+    /// `change` adds, replaces or removes the proposal with this id, and no other.
+    fn change(&self, id: &Hash, change: impl FnOnce(&mut Proposals)) {
         let changes = {
             let mut proposals = self.now();
+            let mut signers = lock(&self.signers);
+
+            if let Some(before) = proposals.get(id) {
+                signers.remove(before.transaction());
+            }
             change(&mut proposals);
+            if let Some(after) = proposals.get(id) {
+                signers.add(after.transaction());
+            }
             proposals.changes()
         };
         self.changes.send_if_modified(|known| std::mem::replace(known, changes) != changes);

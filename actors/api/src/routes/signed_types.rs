@@ -11,10 +11,7 @@ use crate::{State, server::problem::Problem};
 pub async fn signed_types(state: &State, organisation: &Name) -> Result<SignedTypes, Problem> {
     // Proposals are read first, because one leaves the inbox when it is committed.
     let registry = state.api.members.registry();
-    let mut signed = SignedTypes::default();
-    for proposal in state.api.proposals.inbox.store.now().all() {
-        signed.add(proposal.transaction(), organisation, &registry);
-    }
+    let mut signed = state.api.proposals.inbox.store.signed_types(organisation, &registry);
 
     // The blocks that this node lacks may have private records of any type.
     if currency::staleness(state).is_some() {

@@ -32,7 +32,7 @@ fn party_that_is_no_member_and_public_record_are_refused() {
         market.fails(SELLER, set, 2, &["private needs a list `holders`"]);
     }
     market.write("offer.yaml", format!("{offer} {{holders: [/banks]}}\n"));
-    market.run(SELLER, set, &["/banks is a list or object"]);
+    market.fails(SELLER, set, 2, &["/banks is a list or object"]);
 
     let author = Author::of(&market.0, USERS[SELLER]);
     let body =

@@ -28,7 +28,7 @@ use minidlt_protocol::{
 use minidlt_wire::PolicyReport;
 
 use super::{
-    commit::{propose, submit, summary, warn_if_hopeless},
+    commit::{propose, submit, summary, warn_if_hopeless, warn_of_refusal},
     impact,
     lifetime::lifetime_millis,
 };
@@ -173,7 +173,7 @@ impl Delivery {
             say::note(advice);
         }
         warn_if_cut_off(&operation, node).await;
-        impact::show(&operation, || Ok(session.clone())).await;
+        impact::note(&operation, session).await;
         self.sign(session, operation).await
     }
 
@@ -192,7 +192,7 @@ impl Delivery {
                     Err(error @ ClientError::Refused { .. })
                         if !error.is_transient() && draft.signed.signature != UNSIGNED =>
                     {
-                        say::warn(error);
+                        warn_of_refusal(error);
                     }
                     _ => {}
                 }

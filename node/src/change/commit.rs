@@ -2,6 +2,7 @@
 //! of it.
 
 use std::{
+    fmt::Display,
     io::Write as _,
     slice,
     time::{Duration, Instant},
@@ -54,12 +55,17 @@ enum NotDone {
 #[error("this needs the signature of {0}; use --propose to collect signatures")]
 pub struct NeedsPeople(pub String);
 
-/// Warns of a refusal that endorsements cannot prevent, before others endorse the transaction. This
-/// is no error, because the reason may be gone by the time it is sent.
+/// Warns of a refusal that endorsements cannot prevent.
 pub fn warn_if_hopeless(Objection { kind, detail, .. }: &Objection) {
     if !is_lack_of_signatures(kind) {
-        say::warn(format_args!("it would be refused now: {detail}"));
+        warn_of_refusal(detail);
     }
+}
+
+/// Warns before others endorse a transaction in vain. This is no error, because the reason may be
+/// gone by the time it is sent.
+pub fn warn_of_refusal(reason: impl Display) {
+    say::warn(format_args!("it would be refused now: {reason}"));
 }
 
 /// Says how many of the records that a check has found would be public.

@@ -30,7 +30,7 @@ pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<bool> 
             }
             Err(error) => {
                 is_complete = false;
-                say::warn(format_args!("this is not compared with what is on the ledger: {error}"));
+                writeln!(say::out(), "this is not compared with what is on the ledger: {error}")?;
                 // Print the new values anyway: `app apply` has no other display of what it signs.
                 if let Some(key) = changed(&part) {
                     writeln!(say::out(), "{key} is set to:")?;

@@ -1,4 +1,4 @@
-//! Warns the author and the signers of a type that may give `addMonths` a date-time.
+//! Tells the author and the signers of a type that may give `addMonths` a date-time.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,11 @@ use minidlt_application::months;
 use minidlt_client::{ClientError, Session, api::record_types::record_type};
 use minidlt_protocol::{governance::Change, registry::RecordType, types::Name};
 
-use crate::say;
-
 /// `connect` is called only if a referenced type may show that a field is a date.
-pub async fn warn(change: &Change, connect: impl Fn() -> Result<Session, ClientError>) {
+pub async fn describe(
+    change: &Change,
+    connect: impl Fn() -> Result<Session, ClientError>,
+) -> Vec<String> {
     let mut changed = BTreeMap::new();
     for set in change.types_set() {
         if let Ok(compiled) = set.compile() {
@@ -17,6 +18,7 @@ pub async fn warn(change: &Change, connect: impl Fn() -> Result<Session, ClientE
         }
     }
 
+    let mut lines = Vec::new();
     let mut types = changed.clone();
     for (name, found) in &changed {
         if months::warnings(found, &types).is_empty() {
@@ -26,9 +28,10 @@ pub async fn warn(change: &Change, connect: impl Fn() -> Result<Session, ClientE
         // Without a node, the referenced fields count as date-times.
         let _unknown = add_targets(found, &mut types, &connect).await;
         for warning in months::warnings(found, &types) {
-            say::warn(format_args!("record type {name}: {warning}"));
+            lines.push(format!("record type {name}: {warning}"));
         }
     }
+    lines
 }
 
 /// Fetches the referenced types that `types` lacks.

@@ -1,14 +1,15 @@
-//! Warns the signers of a type that moves a private book behind the back of that book's readers.
+//! Tells the signers of a type that moves a private book behind the back of that book's readers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_client::{ClientError, Session};
 use minidlt_protocol::{governance::Change, registry::KeyRules, types::Name};
 
-use crate::say;
-
-/// Signing continues without a node, and then without the warning.
-pub async fn warn(change: &Change, connect: impl Fn() -> Result<Session, ClientError>) {
+/// Returns nothing if no node answers.
+pub async fn describe(
+    change: &Change,
+    connect: impl Fn() -> Result<Session, ClientError>,
+) -> Vec<String> {
     let mut changed = BTreeMap::new();
     for set in change.types_set() {
         let rules = set.keyed.as_ref();
@@ -16,17 +17,19 @@ pub async fn warn(change: &Change, connect: impl Fn() -> Result<Session, ClientE
         changed.extend(moving.map(|rules| (set.name.clone(), rules.clone())));
     }
     if changed.is_empty() {
-        return;
+        return Vec::new();
     }
 
-    let Ok(mut types) = keyed_types(connect).await else { return };
+    let Ok(mut types) = keyed_types(connect).await else { return Vec::new() };
     types.extend(changed.clone());
+
+    let mut lines = Vec::new();
     for (name, rules) in &changed {
         for book in books(rules) {
             let moving = types.values().filter(|other| books(other).contains(book));
             let of_book: BTreeSet<_> = moving.flat_map(readers).collect();
             for reader in of_book.difference(&readers(rules)) {
-                say::warn(format_args!(
+                lines.push(format!(
                     "record type {name}: {reader} reads book {book}, but not this type; after its \
                      first record, {reader} checks only its own accounts. To prevent that, add it \
                      to `readers`"
@@ -34,6 +37,7 @@ pub async fn warn(change: &Change, connect: impl Fn() -> Result<Session, ClientE
             }
         }
     }
+    lines
 }
 
 async fn keyed_types(

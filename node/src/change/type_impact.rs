@@ -1,4 +1,4 @@
-//! Fetches what the client core needs to review changed types, and prints its findings to authors
+//! Fetches what the client core needs to review changed types, and words its findings for authors
 //! and signers.
 
 use minidlt_client::{
@@ -8,50 +8,53 @@ use minidlt_client_core::{
     impact::{Impact, Report},
     type_review::{CurrentDefinitions, TypeReview},
 };
-use minidlt_import::{Fields, Type};
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
     types::Name,
 };
 use minidlt_wire::{RecordsQuery, limits::PAGE_RECORDS};
 
-use crate::{progress::Meter, say};
+use crate::progress::Meter;
 
-/// Prints the review of the types that a change sets. Without a node, it reports only what follows
-/// from the change itself.
-pub async fn show(change: &Change, connect: impl Fn() -> Result<Session, ClientError>) {
-    change.types_set().iter().for_each(warn_of_compound_holders);
-
+/// Returns the review of the types that a change sets. Without a node, it has only what follows from
+/// the change itself.
+pub async fn describe(
+    change: &Change,
+    connect: impl Fn() -> Result<Session, ClientError>,
+) -> Vec<String> {
     let needs_node = |set: &SetRecordType| {
         set.revision.is_some() || set.keyed.iter().any(|rules| rules.private.is_some())
     };
+
+    let mut lines = Vec::new();
     if change.types_set().iter().any(needs_node) {
-        let shown = async { show_with_node(change, &connect()?).await }.await;
-        let Err(error) = shown else { return };
-        say::warn(format_args!(
-            "the effect on open records and on other types is unknown: {error}"
-        ));
+        match async { describe_with_node(change, &connect()?).await }.await {
+            Ok(complete) => return complete,
+            Err(error) => lines
+                .push(format!("the effect on open records and on other types is unknown: {error}")),
+        }
     }
 
-    CurrentDefinitions::default()
-        .review(change)
-        .iter()
-        .for_each(|(name, review)| print_review(name, review));
+    for (name, review) in &CurrentDefinitions::default().review(change) {
+        lines.extend(review_lines(name, review));
+    }
+    lines
 }
 
-/// Reviews the changed types against the ledger, and prints their effect on existing records.
-async fn show_with_node(change: &Change, session: &Session) -> Result<(), ClientError> {
+/// Reviews the changed types against the ledger, and finds their effect on existing records.
+async fn describe_with_node(
+    change: &Change,
+    session: &Session,
+) -> Result<Vec<String>, ClientError> {
     let (node, _) = session.first_alive().await?;
     let current = fetch_definitions(change, &node).await?;
     if current.have_overtaken(change) {
-        say::warn(
-            "another change has set one of these types first, so this one would change nothing",
-        );
-        return Ok(());
+        return Ok(vec!["none, because another change has set one of these types first".into()]);
     }
 
+    let mut lines = Vec::new();
     for (name, review) in &current.review(change) {
-        print_review(name, review);
+        lines.extend(review_lines(name, review));
 
         let Some(before) = current.types.get(name) else { continue };
         let after = change
@@ -73,13 +76,13 @@ async fn show_with_node(change: &Change, session: &Session) -> Result<(), Client
         meter.finish();
 
         match report {
-            Ok(report) => print_report(name, &report, review),
-            Err(error) => say::warn(format_args!(
-                "the effect on open records of type {name} is unknown: {error}"
-            )),
+            Ok(report) => lines.extend(report_lines(name, &report, review)),
+            Err(error) => {
+                lines.push(format!("the effect on open records of type {name} is unknown: {error}"))
+            }
         }
     }
-    Ok(())
+    Ok(lines)
 }
 
 async fn fetch_definitions(
@@ -142,50 +145,22 @@ async fn scan(
     }
 }
 
-fn print_review(name: &Name, review: &TypeReview) {
-    review
-        .warnings
-        .iter()
-        .for_each(|warning| say::warn(format_args!("record type {name}: {warning}")));
-    review.notes.iter().for_each(|note| say::note(format_args!("record type {name}: {note}")));
+fn review_lines(name: &Name, review: &TypeReview) -> Vec<String> {
+    let findings = review.warnings.iter().chain(&review.notes);
+    findings.map(|finding| format!("record type {name}: {finding}")).collect()
 }
 
-fn print_report(name: &Name, report: &Report, review: &TypeReview) {
-    say::note(format_args!("record type {name}: {}", report.summary));
-    report
-        .examples
-        .iter()
-        .for_each(|example| say::note(format_args!("  {}: {}", example.name, example.reason)));
-    report.notes.iter().for_each(|note| say::note(format_args!("  ({note})")));
+fn report_lines(name: &Name, report: &Report, review: &TypeReview) -> Vec<String> {
+    let mut lines = vec![format!("record type {name}: {}", report.summary)];
+    for example in &report.examples {
+        lines.push(format!("  {}: {}", example.name, example.reason));
+    }
+    lines.extend(report.notes.iter().map(|note| format!("  ({note})")));
+
     if review.is_new_version && report.open > 0 {
-        say::note(format_args!(
+        lines.push(format!(
             "  (their parties can agree on that afterwards: minidlt record upgrade {name})"
         ));
     }
-}
-
-/// Warns of holder fields that are lists or objects, and so cannot name an organisation.
-fn warn_of_compound_holders(set: &SetRecordType) {
-    let Some(privacy) = set.keyed.as_ref().and_then(|rules| rules.private.as_ref()) else { return };
-    let fields = Fields::of(&set.schema.to_json().unwrap_or_default());
-    for pointer in privacy.pointers() {
-        let mut path: Vec<_> = pointer
-            .split('/')
-            .skip(1)
-            .map(|step| step.replace("~1", "/").replace("~0", "~"))
-            .collect();
-        let name = path.pop().unwrap_or_default();
-        let Some(field) = fields.within(&path).into_iter().find(|field| field.name == name) else {
-            continue;
-        };
-
-        let allows = |kind: Type| field.shape.types.contains(&kind);
-        if !allows(Type::Text) && (allows(Type::List) || allows(Type::Object)) {
-            say::warn(format_args!(
-                "record type {}: the holder field {pointer} is a list or object, which cannot name \
-                 an organisation; use one string field for each holder",
-                set.name
-            ));
-        }
-    }
+    lines
 }

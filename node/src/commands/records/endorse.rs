@@ -171,7 +171,7 @@ impl Endorse {
             comparison::show(&node, operation).await.map(drop)
         })?;
 
-        block_on(impact::show(&draft.body.operation, open));
+        block_on(impact::show(&draft.body.operation, open))?;
         block_on(amendments::describe(draft, connect))
             .iter()
             .try_for_each(|line| writeln!(say::out(), "{line}"))

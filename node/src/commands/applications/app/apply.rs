@@ -77,7 +77,7 @@ impl Diff {
             };
             let count =
                 counted(change.definitions().map_or(1, |set| set.keys().count()), "definition");
-            impact::show(&change.operation(), || Ok(session.clone())).await;
+            impact::show(&change.operation(), || Ok(session.clone())).await?;
             writeln!(
                 say::out(),
                 "{count} would change; to propose that: minidlt app apply {} --propose",

@@ -6,8 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use minidlt_application::{Application, Files, Mistakes, NETWORK_FILE, examples, export};
-use minidlt_client::{ClientError, block_on, counted, time::now};
+use minidlt_application::{Files, NETWORK_FILE, examples, export};
+use minidlt_client::{ClientError, block_on, counted};
 use minidlt_config::typed;
 use minidlt_protocol::registry::MemberStatus;
 
@@ -69,7 +69,6 @@ impl Export {
                 }
             }
         }
-        warn_of_mistakes(&self.folder);
 
         Ok(writeln!(
             say::out(),
@@ -77,22 +76,6 @@ impl Export {
             counted(files.0.len(), "file"),
             typed(&self.folder)
         )?)
-    }
-}
-
-/// A ledger keeps what a new network would refuse, such as a type that names a removed member.
-fn warn_of_mistakes(folder: &Path) {
-    let mut mistakes = Mistakes::default();
-    if let Some(application) = Application::read(folder, &mut mistakes) {
-        application.found(now(), &mut mistakes);
-    }
-
-    mistakes.warnings().chain(mistakes.iter()).for_each(say::warn);
-    if !mistakes.is_empty() {
-        say::warn(
-            "the folder can be compared and applied, but a new network cannot begin with it; \
-             correct it before you run `minidlt app test`",
-        );
     }
 }
 

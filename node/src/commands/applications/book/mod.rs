@@ -9,7 +9,7 @@ use minidlt_client::block_on;
 use minidlt_protocol::{
     day::Day,
     governance::{Change, CloseBook, SetBook},
-    registry::{EntryKey, Role},
+    registry::EntryKey,
     types::Name,
 };
 
@@ -104,11 +104,6 @@ impl BookCommand {
             Action::Entry(action) => return action.run(Kind::Book),
         };
         let book = minidlt_config::load_book(&from)?;
-        if let role @ Role::Own(_) = &book.spend {
-            say::warn(format_args!(
-                "'spend' is permanent: only users with the custom role '{role}' can pay in {name}"
-            ));
-        }
         author.make(async |node| {
             let revision = node.revision(&EntryKey::Book(name.clone())).await?;
             Ok(Change::SetBook(SetBook::new(name, revision, book)))

@@ -72,20 +72,13 @@ impl TypeCheck {
         let rules = self.rules.unwrap_or(RulesVersion::LATEST);
 
         of.validate_new_checks(&name, &targets, rules).map_err(|error| invalid(path, error))?;
-        for warning in months::warnings(&of, &targets) {
-            say::warn(format_args!("{}: {warning}", path.display()));
-        }
-        for warning in step_fields::warnings(&of) {
-            say::warn(format_args!("{}: {}", path.display(), warning.text));
-        }
         check_conditions(path, &of)?;
         check_moves(path, &of, &name, rules)?;
 
         move_options::describe(of.moves()).iter().for_each(say::note);
-        let vetoes = targets
-            .iter()
-            .filter_map(|(name, target)| veto_warning(&of, name, target.keyed.as_ref()?));
-        vetoes.for_each(|warning| say::warn(format_args!("{}: {warning}", path.display())));
+        for doubt in doubts(&of, &targets) {
+            say::warn(format_args!("{}: {doubt}", path.display()));
+        }
         writeln!(say::out(), "{} is a valid record type", path.display())
             .map_err(Failure::failed)?;
 
@@ -159,12 +152,28 @@ fn invalid(path: &Path, what: impl ToString) -> ClientError {
     ClientError::Content { path: path.into(), what: what.to_string() }
 }
 
+/// Returns what is valid in a type, but may not be what its author means.
+fn doubts(of: &RecordType, targets: &BTreeMap<Name, RecordType>) -> Vec<String> {
+    let mut doubts: Vec<_> =
+        months::warnings(of, targets).iter().map(ToString::to_string).collect();
+    doubts.extend(step_fields::warnings(of).into_iter().map(|warning| warning.text));
+
+    for (name, target) in targets {
+        doubts.extend(target.keyed.as_ref().and_then(|rules| veto_warning(of, name, rules)));
+    }
+    doubts
+}
+
+/// Reads a type file. One that is not strict may have mistakes, which are printed.
+pub fn load_file(path: &Path) -> Result<TypeFile, ClientError> {
+    let file = TypeFile::load(path)?;
+    file.mistakes(path).iter().for_each(say::warn);
+    Ok(file)
+}
+
 /// Reads a type, and checks all that needs no other type and no members.
 fn load(path: &Path) -> Result<RecordType, ClientError> {
-    let file = TypeFile::load(path)?;
-    // Only a file that is not strict is loaded with mistakes.
-    file.mistakes(path).iter().for_each(say::warn);
-
+    let file = load_file(path)?;
     let definition = file.under(RulesVersion::LATEST);
     let compiled = Schema::compile_by(&definition.schema, RulesVersion::LATEST)
         .and_then(|_| definition.compile());

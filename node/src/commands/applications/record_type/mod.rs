@@ -23,7 +23,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::json;
 
 use self::{
-    check::{TypeCheck, check_conditions},
+    check::{TypeCheck, check_conditions, load_file},
     template::Template,
 };
 use crate::{
@@ -169,12 +169,7 @@ impl Show {
 impl Set {
     fn run(self) -> Result<(), Failure> {
         let Self { author, name, from, schema: path, policy, tally, keep, accept } = self;
-        let file = from.as_deref().map(TypeFile::load).transpose()?;
-        if let Some((file, path)) = file.as_ref().zip(from.as_deref()) {
-            // Only a file that is not strict is loaded with mistakes.
-            file.mistakes(path).iter().for_each(say::warn);
-        }
-
+        let file = from.as_deref().map(load_file).transpose()?;
         let schema = match &file {
             Some(file) => Some(file.schema.clone()),
             None => path.as_deref().map(SchemaFile::load).transpose()?,

@@ -217,7 +217,7 @@ async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> R
         choice.check(&review, &user.identity.organisation, &keys)?;
         node.note_authorities(keys.catalog().books_of(&review.draft.body.operation), &authorities)
             .await?;
-        impact::show(&review.draft.body.operation, || Ok(session.clone())).await;
+        impact::note(&review.draft.body.operation, session).await;
 
         let proposal = patiently(async || review.sign(node, &user.identity, &key).await).await?;
         complete.borrow_mut().extend(proposal.complete.then(|| Choice::of(choice.id)));

@@ -206,7 +206,7 @@ pub async fn present(
             Ok(false) if is_brief => endorse::show_operation(draft),
             outcome => outcome.map(drop),
         };
-        impact::show(&draft.body.operation, || Ok(session.clone())).await;
+        printed = printed.and(impact::show(&draft.body.operation, || Ok(session.clone())).await);
     }
     Ok(printed.and_then(|()| lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"))))
 }

@@ -163,7 +163,6 @@ impl Submit {
                 found.standing
             ));
         }
-        crate::change::impact::warn_of_ambiguous_checks(name, &found);
         let Some(version) = self.type_version else { return Ok(Some(found)) };
         let RecordType { schema, .. } = type_version(&node, name, version).await?;
         // Only the columns depend on it. The type may have become private since.

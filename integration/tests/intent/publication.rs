@@ -138,6 +138,10 @@ fn proposed_record_keeps_its_key_until_it_is_withdrawn(office: &Office) {
     let said = office.run(OFFICER, &format!("{propose} --private-to Outsider"), 0, &[]);
     let proposal = said.split_whitespace().rfind(|word| word.len() == 64).expect("an id");
 
+    // The proposal is the only private tender so far, and it changes the default for other keys.
+    office.write("other.json", json!({"id": "T-9"}));
+    office.run(OFFICER, "submit other.json --type tender --propose", 2, &["--public-only"]);
+
     let private = "in a proposal, private to Outsider, Seller";
     office.run(OFFICER, &format!("record set tender T-1 price={SECRET} --propose"), 2, &[private]);
     office.run(OFFICER, &format!("record step tender quoted T-1 price={SECRET}"), 1, &[private]);

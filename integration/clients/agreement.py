@@ -17,6 +17,7 @@ from minidlt import (
     AsyncLedger,
     BadRows,
     IncompleteBatch,
+    IncompleteRun,
     Ledger,
     LedgerError,
     TokenKey,
@@ -172,15 +173,16 @@ class Agreement(unittest.TestCase):
         self.ledger.propose({"revise": [edits.create(HANDOVER, row | {"kg": 90})]}, public_only=True)
         self.assertEqual(outcomes(self.ledger, first, second), ["replaced"] * 2)
 
-    def test_rows_that_were_declined_are_skipped_with_a_warning_or_repeated(self) -> None:
+    def test_rows_that_were_declined_are_an_error_or_repeated(self) -> None:
         handovers = self.ledger.records(HANDOVER, public_only=True)
         rows = [{"number": "D-1", "to": "Org03"}]
         [first] = handovers.load(rows, propose=True).proposals
         found(self.third, "asks_you", first)
         self.third.decline_all([first], "not ordered")
         self.assertEqual(outcomes(self.ledger, first), ["declined"])
-        with self.assertLogs("minidlt", "WARNING"):
-            self.assertEqual(handovers.load(rows, propose=True).declined, 1)
+        with self.assertRaisesRegex(IncompleteRun, "declined: 1") as raised:
+            handovers.load([*rows, {"number": "D-2", "to": "Org03"}], propose=True)
+        self.assertEqual([raised.exception.report[count] for count in ("declined", "proposed")], [1, 1])
         self.assertEqual(handovers.load(rows, propose=True, repeat_declined=True).proposed, 1)
 
 

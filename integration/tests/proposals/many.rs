@@ -167,6 +167,7 @@ fn handovers_with_a_proposal_each_are_signed_at_once_but_for_one() {
     cluster.wait_agreed();
     run(&cluster, SENDER, "submit sheet.csv --type lot --check", 0, "1 new, 80 unchanged");
     run(&cluster, SENDER, "proposals list --ended", 0, "admin-Org02@Org02 declined: it is wet");
+    run(&cluster, SENDER, propose, 1, "1 record skipped, because the same was proposed before");
 
     for (note, is_changed) in [("dry", false), ("dry", false), ("damp", true)] {
         fs::write(

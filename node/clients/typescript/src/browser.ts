@@ -34,7 +34,7 @@ export type { BalancesOptions, Book } from "./keyed/book.js";
 export * as edits from "./keyed/edits.js";
 export type { AuthorityAct, Effects, Payment } from "./keyed/effects.js";
 export type { ConsentOptions, EditOptions } from "./keyed/intent.js";
-export type { CompareOptions, LoadOptions, LoadReport, Preview } from "./keyed/load.js";
+export { type CompareOptions, IncompleteLoad, type LoadOptions, type LoadReport, type Preview } from "./keyed/load.js";
 export {
   BadDocument,
   DocumentBatch,

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 
-import { BadRows, Ledger, changesOf, edits, refusals, verifyNote } from "minidlt";
+import { BadRows, IncompleteLoad, Ledger, changesOf, edits, refusals, verifyNote } from "minidlt";
 
 import { Float } from "../dist/encoding/values.js";
 
@@ -163,16 +163,18 @@ describe("proposals", () => {
     assert.deepEqual(await outcomes(ledger, ...earlier), ["replaced", "replaced"]);
   });
 
-  test("that were declined are skipped with a warning, or repeated", async (t) => {
+  test("that were declined are an error, or repeated", async () => {
     const handovers = ledger.records(HANDOVER, { publicOnly: true });
     const rows = [{ number: "D-1", to: "Org03" }];
     const { proposals } = await handovers.load(rows, { propose: true });
     await found(third, "asks_you", ...proposals);
     await third.declineAll(proposals, "not ordered");
     assert.deepEqual(await outcomes(ledger, ...proposals), ["declined"]);
-    const warn = t.mock.method(process, "emitWarning", () => undefined);
-    assert.equal((await handovers.load(rows, { propose: true })).declined, 1);
-    assert.match(warn.mock.calls[0].arguments[0], /declined: 1/);
+    await assert.rejects(handovers.load([...rows, { number: "D-2", to: "Org03" }], { propose: true }), (error) => {
+      assert.ok(error instanceof IncompleteLoad, error);
+      assert.deepEqual([error.report.declined, error.report.proposed], [1, 1]);
+      return true;
+    });
     assert.equal((await handovers.load(rows, { propose: true, repeatDeclined: true })).proposed, 1);
   });
 });

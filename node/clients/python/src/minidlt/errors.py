@@ -149,7 +149,7 @@ class BadRows(LedgerError):
 
 
 class IncompleteRun(LedgerError):
-    """A step or an upgrade skipped records. What it did with the others stands: see its `report`."""
+    """A step, an upgrade or a load skipped records. What it did with the others stands: see its `report`."""
 
     def __init__(self, message: str, report: dict[str, Any]) -> None:
         super().__init__(message)

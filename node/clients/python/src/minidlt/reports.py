@@ -8,6 +8,7 @@ from typing import Any
 
 from .errors import IncompleteBatch, IncompleteRun
 from .model import ProposalResult, RowsResult
+from .sheet import LoadReport
 from .values import with_decimals
 
 _LOG = logging.getLogger("minidlt")
@@ -18,6 +19,16 @@ def warn_of_outsiders(record_type: str, outsiders: Iterable[str]) -> None:
     """Log each party that a private record names, and does not reach."""
     for party in outsiders:
         _LOG.warning(_OUTSIDER, party, record_type)
+
+
+def finish_load(record_type: str, report: LoadReport) -> LoadReport:
+    """Return the report of a load, unless it has skipped rows that were declined."""
+    warn_of_outsiders(record_type, report.outsiders)
+    if not report.declined:
+        return report
+
+    message = f"rows of type {record_type} skipped because their proposals were declined: {report.declined}"
+    raise IncompleteRun(f"{message}; correct them, or give repeat_declined", vars(report))
 
 
 def finish_run(record_type: str, report: dict[str, Any], *, check: bool, strict: bool | None) -> dict[str, Any]:

@@ -5,7 +5,7 @@ import { platform } from "#platform";
 import type * as api from "../api.js";
 import type { Audience } from "../encoding/rows.js";
 import type { Member } from "../encoding/transaction.js";
-import type { RowFault } from "../errors.js";
+import { LedgerError, type RowFault } from "../errors.js";
 import type { Attachable } from "../platform.js";
 import { type CoreParties, type Parties, type Per, toParties } from "../proposals/parties.js";
 import { type ProposeOptions, checkReason } from "../proposals/proposals.js";
@@ -38,7 +38,7 @@ export interface LoadOptions extends CompareOptions, ProposeOptions {
   readonly amend?: boolean | "named";
   /** Propose the records that other people must sign. Default: they are errors, unless there are `endorsers`. */
   readonly propose?: boolean;
-  /** Propose rows again that were declined. Default: they are skipped, with a warning. */
+  /** Propose rows again that were declined. Default: the others are loaded, and `IncompleteLoad` is thrown. */
   readonly repeatDeclined?: boolean;
   /** What one proposal holds. Default: `parties`. */
   readonly per?: Per;
@@ -105,6 +105,19 @@ type WithCoreTerms<Result> = Result & { readonly accepted_terms?: readonly strin
 
 function renameTerms<Result>({ accepted_terms = [], ...rest }: WithCoreTerms<Result>) {
   return { ...rest, ...(accepted_terms.length > 0 && { acceptedTerms: accepted_terms }) };
+}
+
+/** A load has skipped rows whose proposals were declined. It has loaded the others, as its `report` shows. */
+export class IncompleteLoad extends LedgerError {
+  declare readonly report: LoadReport;
+
+  /** @internal */
+  constructor(type: string, report: LoadReport) {
+    const skipped = `rows of type ${type} skipped because their proposals were declined: ${report.declined}`;
+    super(`${skipped}; correct them, or give repeatDeclined`);
+    // Not a plain member, so that private terms are not printed with the error.
+    Object.defineProperty(this, "report", { value: report });
+  }
 }
 
 export function logOutsiders(outsiders: readonly string[] = []): void {
@@ -185,9 +198,7 @@ export async function load(table: Table, rows: Rows<unknown>, options: LoadOptio
   const report = renameTerms(await table.run<WithCoreTerms<LoadReport>, LoadReport>({ load }, rows, sheet, handlers));
 
   logOutsiders(report.outsiders);
-  if (report.declined > 0) {
-    const skipped = `rows of type ${table.type} skipped because their proposals were declined: ${report.declined}`;
-    platform.warn(`${skipped}; correct them, or give repeatDeclined`);
-  }
-  return { ...zeros, ...report };
+  const whole = { ...zeros, ...report };
+  if (whole.declined > 0) throw new IncompleteLoad(table.type, whole);
+  return whole;
 }

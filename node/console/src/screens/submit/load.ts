@@ -1,6 +1,6 @@
 /** Loads rows of a type with a key in the background. It needs no journal: loading the file again is safe. */
 
-import { BadRows, type Ledger, type LoadOptions, type LoadReport } from "minidlt/browser";
+import { BadRows, IncompleteLoad, type Ledger, type LoadOptions, type LoadReport } from "minidlt/browser";
 
 import { withComputed } from "../../formats/computed.js";
 import { asError } from "../../ui/load.js";
@@ -59,7 +59,11 @@ export class Load extends Observable {
     };
     await recordsOf(ledger, this.sheet)
       .load(rows, { ...options, ...(columns && !isMatched && { columns }), amend: "named", propose: true, onProgress })
-      .then(onProgress, (error) => (this.error = error instanceof BadRows ? errorOf(error) : asError(error)));
+      .then(onProgress, (error) => {
+        // The progress shows declined rows with a link to their proposal.
+        if (error instanceof IncompleteLoad) onProgress(error.report);
+        else this.error = error instanceof BadRows ? errorOf(error) : asError(error);
+      });
     guard.ask(false);
     this.isDone = true;
     this.tell();

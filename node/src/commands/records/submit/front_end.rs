@@ -36,7 +36,7 @@ use thiserror::Error;
 use super::{
     flags::{Purpose, Submit},
     outcome::{MAX_IDS_PRINTED, RECEIPT_PATIENCE},
-    proposal_report::{ProposalReport, signed_line},
+    proposal_report::{ProposalReport, check_declined, signed_line},
 };
 use crate::{failure::Failure, progress::Meter, say};
 
@@ -64,6 +64,8 @@ pub struct CommandLine<'a> {
     proposal_node: Option<NodeClient>,
     /// Whether all rows that needed a change went into proposals that the user asked for.
     has_only_proposed: bool,
+    /// The rows that were skipped because their proposals had been declined.
+    declined_rows: usize,
     receipts: ReceiptCounts,
 }
 
@@ -154,7 +156,7 @@ impl FrontEnd for CommandLine<'_> {
         let outcome = interrupts.until_interrupted(work).await;
 
         report.check(outcome)?;
-        report.finish();
+        self.declined_rows += report.finish();
         Ok(())
     }
 
@@ -187,6 +189,7 @@ impl<'a> CommandLine<'a> {
             load: Load::new(sheet, survey),
             proposal_node: None,
             has_only_proposed: false,
+            declined_rows: 0,
             receipts: ReceiptCounts::default(),
         }
     }
@@ -195,7 +198,7 @@ impl<'a> CommandLine<'a> {
     pub fn finish(self) -> Result<(), Failure> {
         if self.has_only_proposed {
             // Scripts take a proposal's id from the end of the output.
-            return Ok(());
+            return check_declined(self.declined_rows);
         }
 
         let counts = self.load.counts;
@@ -208,7 +211,9 @@ impl<'a> CommandLine<'a> {
                 writeln!(say::out(), "transaction {id}")?;
             }
         }
-        Ok(writeln!(say::out(), "{counts}")?)
+        let printed = writeln!(say::out(), "{counts}");
+        check_declined(self.declined_rows)?;
+        Ok(printed?)
     }
 
     /// Commits what the proposals refer to, and prints nothing.

@@ -3,7 +3,7 @@
 
 use minidlt_client::{ClientError, Progress as _, changes::Summary, counted, proposals::Group};
 use minidlt_networks::interrupt::Signal;
-use minidlt_protocol::transaction::Operation;
+use minidlt_protocol::{proposals::Outcome, transaction::Operation};
 use serde::Deserialize as _;
 use thiserror::Error;
 
@@ -24,6 +24,19 @@ struct NotProposed {
     total: usize,
 }
 
+#[derive(Debug, Error)]
+#[error(
+    "{} skipped, because the same was proposed before and declined; correct the file, or propose \
+     it again with --force",
+    counted(*.0, "record")
+)]
+struct DeclinedRows(usize);
+
+/// Fails if rows were skipped because their proposals had been declined.
+pub fn check_declined(rows: usize) -> Result<(), Failure> {
+    if rows > 0 { Err(Failure::failed(DeclinedRows(rows))) } else { Ok(()) }
+}
+
 /// Prints proposals as they are made or found, and counts their rows.
 pub struct ProposalReport {
     progress: Meter,
@@ -32,6 +45,7 @@ pub struct ProposalReport {
     reported_rows: usize,
     waiting_rows: usize,
     waiting_proposals: usize,
+    declined_rows: usize,
     /// Whether the user has signed somebody else's proposal.
     has_signed: bool,
 }
@@ -45,6 +59,7 @@ impl ProposalReport {
             reported_rows: 0,
             waiting_rows: 0,
             waiting_proposals: 0,
+            declined_rows: 0,
             has_signed: false,
         }
     }
@@ -63,6 +78,11 @@ impl ProposalReport {
             }
             self.waiting_rows += group.rows;
             self.waiting_proposals += 1;
+        }
+
+        let outcome = group.proposal.ended.as_ref().map(|ending| ending.outcome);
+        if outcome == Some(Outcome::Declined) {
+            self.declined_rows += group.rows;
         }
 
         self.has_signed |= group.is_signed;
@@ -85,23 +105,26 @@ impl ProposalReport {
         Err(failure)
     }
 
-    /// Ends the progress bar, and prints how many records wait.
-    pub fn finish(self) {
+    /// Ends the progress bar, and prints how many records wait. Returns how many were skipped as
+    /// declined, for [`check_declined`].
+    #[must_use]
+    pub fn finish(self) -> usize {
         self.progress.finish();
+        let Self { total_rows, waiting_rows, declined_rows, .. } = self;
         if self.has_signed {
-            return;
+            return declined_rows;
         }
 
-        let Self { total_rows, waiting_rows, .. } = self;
         let proposals = counted(self.waiting_proposals, "proposal");
-        if waiting_rows < total_rows {
+        if waiting_rows + declined_rows < total_rows {
             say::note(format_args!(
-                "{waiting_rows} of {total_rows} records wait in {proposals}; the others were \
-                 declined or committed, and --force proposes them again"
+                "{waiting_rows} of {total_rows} records wait in {proposals}; --force proposes \
+                 again those that were committed"
             ));
-        } else if total_rows > 1 {
-            say::note(format_args!("{total_rows} records wait in {proposals}"));
+        } else if waiting_rows > 1 {
+            say::note(format_args!("{waiting_rows} records wait in {proposals}"));
         }
+        declined_rows
     }
 
     fn not_proposed(&self, reason: String) -> NotProposed {

@@ -25,7 +25,7 @@ use serde_json::Value;
 use super::{
     check::check_holders,
     flags::{Per, Purpose, Submit},
-    proposal_report::ProposalReport,
+    proposal_report::{ProposalReport, check_declined},
 };
 use crate::{failure::Failure, flags::input::list_faults, progress::Meter};
 
@@ -211,8 +211,7 @@ impl UnkeyedProposer<'_> {
         let outcome = Interrupts::listen()?.until_interrupted(work).await;
 
         report.check(outcome)?;
-        report.finish();
-        Ok(())
+        check_declined(report.finish())
     }
 
     /// Signs the transaction of one proposal. A private record must come alone.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import builtins
-import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from datetime import datetime
@@ -20,7 +19,7 @@ from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
 from ..refusals import NotFound
-from ..reports import finish_run, warn_of_outsiders
+from ..reports import finish_load, finish_run
 from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content, version_of
 from ..statements import Statement
 from ..user import User
@@ -33,7 +32,6 @@ from .table import AsyncTable, Scope
 from .tasks import AsyncTask
 
 _PAGE = 1000
-_DECLINED = "rows of type %s skipped because their proposals were declined: %d; correct them, or give repeat_declined"
 _OmittedHandler = Callable[[list[str], int], object]
 
 
@@ -130,8 +128,8 @@ class AsyncKeyedRecords:
 
         What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is an error. `per`,
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
-        proposals are not proposed again, and declined ones only with `repeat_declined` or `force`. A row with other
-        values replaces its earlier proposal.
+        proposals are not proposed again, and a row with other values replaces its earlier proposal. Declined rows are
+        proposed again only with `repeat_declined` or `force`. Otherwise the rest is loaded, and `IncompleteRun` raised.
 
         New records get the current version of their type, and others keep theirs, unless `type_version` names one.
 
@@ -165,10 +163,7 @@ class AsyncKeyedRecords:
                 task.originals = rows.originals
                 task.directory = Path(cleanup.enter_context(TemporaryDirectory()))
             vars(report).update(vars(LoadReport()) | await task.run({"load": how}, encoded, update))
-        if report.declined:
-            logging.getLogger("minidlt").warning(_DECLINED, self.record_type, report.declined)
-        warn_of_outsiders(self.record_type, report.outsiders)
-        return report
+        return finish_load(self.record_type, report)
 
     async def compare(
         self,

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import builtins
-import logging
 from collections.abc import Iterator, Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from datetime import datetime
@@ -21,7 +20,7 @@ from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
 from ..refusals import NotFound
-from ..reports import finish_run, warn_of_outsiders
+from ..reports import finish_load, finish_run
 from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content, version_of
 from ..statements import Statement
 from ..user import User
@@ -34,7 +33,6 @@ from .table import Table, Scope
 from .tasks import Task
 
 _PAGE = 1000
-_DECLINED = "rows of type %s skipped because their proposals were declined: %d; correct them, or give repeat_declined"
 _OmittedHandler = Callable[[list[str], int], object]
 
 
@@ -131,8 +129,8 @@ class KeyedRecords:
 
         What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is an error. `per`,
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
-        proposals are not proposed again, and declined ones only with `repeat_declined` or `force`. A row with other
-        values replaces its earlier proposal.
+        proposals are not proposed again, and a row with other values replaces its earlier proposal. Declined rows are
+        proposed again only with `repeat_declined` or `force`. Otherwise the rest is loaded, and `IncompleteRun` raised.
 
         New records get the current version of their type, and others keep theirs, unless `type_version` names one.
 
@@ -166,10 +164,7 @@ class KeyedRecords:
                 task.originals = rows.originals
                 task.directory = Path(cleanup.enter_context(TemporaryDirectory()))
             vars(report).update(vars(LoadReport()) | task.run({"load": how}, encoded, update))
-        if report.declined:
-            logging.getLogger("minidlt").warning(_DECLINED, self.record_type, report.declined)
-        warn_of_outsiders(self.record_type, report.outsiders)
-        return report
+        return finish_load(self.record_type, report)
 
     def compare(
         self,

@@ -198,6 +198,9 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
         fs::write(&path, text).expect("written");
         expect(cluster, KEEPER, "book restate cash Org02 --from lost.json", code, words);
     };
+    let mut unfinished = sheet.clone();
+    unfinished["extracts"][0]["records"][0]["moves"] = json!([]);
+    restate(unfinished.to_string(), 2, &["gives no moves for 1 lost record"]);
     restate(
         sheet.to_string().replace(r#""to":"Org02""#, r#""to":"Org03""#),
         1,

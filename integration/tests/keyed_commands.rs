@@ -231,7 +231,8 @@ fn exports_cannot_undo_what_others_changed(chain: &Chain) {
         &["2 records in"],
     );
     let unknown = "the schema has no field \"Weight\"";
-    chain.run("farmer", "record list lot --where Weight:ge:300", 0, &[unknown]);
+    chain.run("farmer", "record list lot --where Weight:ge:300", 2, &[unknown]);
+    chain.run("farmer", "record step shipment received --where Weight:ge:300", 2, &[unknown]);
     chain.run("farmer", "record list lot --where made:ge:01.08.2026", 1, &["nor a date such as"]);
     let export = chain.run(
         "farmer",
@@ -477,15 +478,8 @@ fn times_and_amounts_count_by_value(chain: &Chain) {
             chain.run("farmer", &format!("{command} sale --where {condition}"), 1, &[reason]);
         }
     }
-    chain.run(
-        "farmer",
-        "record list sale --through 9999-01-01",
-        0,
-        &["is in the future", "100.00"],
-    );
-    assert!(
-        !chain.run("farmer", "record list sale --through 2001-01-01", 0, &[]).contains("future")
-    );
+    chain.run("farmer", "record list sale --through 9999-01-01", 0, &["100.00"]);
+    chain.run("farmer", "record list sale --through 2001-01-01", 0, &["no sale found"]);
 }
 
 fn types_are_replaced_with_care(chain: &Chain) {

@@ -288,11 +288,8 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     let right = path("signature");
     let key = path("trader");
     (0..NODES).for_each(|node| cluster.kill_node(node));
-    let said = done(&cluster, "trader", &["endorse", &later, "--signature", &right]);
-    assert!(
-        said.contains("warning: the signature may be wrong") && said.contains("use --key"),
-        "{said}"
-    );
+    let said = refused(&cluster, "trader", &["endorse", &later, "--signature", &right]);
+    assert!(said.contains("matches no key in your files") && said.contains("with --key"), "{said}");
     assert!(
         !done(&cluster, "trader", &["endorse", &later, "--signature", &right, "--key", &key])
             .contains("warning")

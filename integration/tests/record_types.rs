@@ -160,6 +160,12 @@ fn suspended_and_resumed(cluster: &Cluster) {
     cluster.wait_agreed();
     let (status, problem, detail) = submitted(cluster, 1, "note", 20, &trade(1.0));
     assert_eq!((status, problem.as_str()), (409, "record-type-suspended"), "{detail}");
+
+    let note = file(cluster, "suspended.json", &trade(1.0));
+    let check = ["submit", &note, "--type", "note", "--check"];
+    let (code, said) = minidlt(cluster, "trader", &check);
+    assert!(code == 2 && said.contains("record type note is suspended"), "{said}");
+
     let said = agree(cluster, &["record-type", "resume", "note"]);
     assert!(said.starts_with("record type note resumed in block "), "{said}");
     cluster.wait_agreed();

@@ -50,11 +50,13 @@ fn bank_joins_gets_the_attachments_acts_and_leaves() {
     market.write("terms.txt", "net 30");
     market.commit(SELLER, &format!("{LOAD} --attach terms.txt"), &["1 new"]);
     market.commit(BUYER, "record set invoice A note=agreed", &[]);
+    let save = "private show invoice A --save saved";
+    market.fails(BUYER, save, 1, &["nothing is saved", "another revision has terms.txt"]);
     let finance = "record set invoice A financier=Org03";
     market.fails(SELLER, finance, 1, &["submitter of Org03", "--propose"]);
     assert!(!market.has_stored(BANK));
     assert!(market.join(BANK, finance).contains("Org03 joins"));
-    market.run(BANK, "private show invoice A --save saved", &["agreed"]);
+    market.run(BANK, save, &["agreed"]);
     assert_eq!(
         fs::read_to_string(market.0.directory.path().join("saved/terms.txt")).unwrap(),
         "net 30"

@@ -128,3 +128,27 @@ async fn add_balances(
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn custom_role_of_a_new_book_is_named() {
+        let lines = |spend: &str, revision: Option<u64>| {
+            let mut set = json!({"name": "cash", "decimals": 2, "spend": spend});
+            if let Some(revision) = revision {
+                set["revision"] = revision.into();
+            }
+            spending_roles(&serde_json::from_value(json!({"set_book": set})).unwrap())
+        };
+
+        assert!(
+            lines("treasurer", None)[0].contains("only users with the custom role 'treasurer'")
+        );
+        assert_eq!(lines("treasurer", Some(1)), [""; 0]);
+        assert_eq!(lines("submitter", None), [""; 0]);
+    }
+}

@@ -197,15 +197,7 @@ impl Endorse {
             (None, Some(key)) if holds_for(key) => key,
             (None, _) => match (block_on(self.enrolled_key()), in_file) {
                 (Ok(key), _) | (Err(_), Some(key)) => key,
-                // The key may have been replaced since the genesis, and a machine with a token may
-                // reach no node.
-                (Err(error), None) => {
-                    say::warn(format_args!(
-                        "the signature may be wrong: it matches no key in your files, and no node \
-                         provided your public key ({error}); to check it, use --key"
-                    ));
-                    return Ok(());
-                }
+                (Err(error), None) => return Err(Failure::failed(UnknownKey(error))),
             },
         };
 
@@ -264,6 +256,13 @@ struct WrongSignature {
     signer: Identity,
     key: PublicKey,
 }
+
+#[derive(Debug, Error)]
+#[error(
+    "--signature matches no key in your files, and no node provided your public key ({0}); the \
+     file is unchanged. Specify that key with --key"
+)]
+struct UnknownKey(ClientError);
 
 #[derive(Debug, Error)]
 #[error("nothing is signed, because the transaction could not be shown: {0}")]

@@ -87,12 +87,12 @@ impl BookRestate {
         let records = sheet.extracts.iter().flat_map(|extract| &extract.records);
         let empty = records.filter(|record| record.lost && record.moves.is_empty()).count();
         if empty > 0 {
-            say::warn(format_args!(
-                "{} gives no moves for {}; that is right only if the accounts of {} did not change",
-                path.display(),
+            return Err(wrong(format!(
+                "it gives no moves for {}; complete them, or write \"lost\": false where the \
+                 accounts of {} did not change",
                 counted(empty, "lost record"),
                 sheet.organisation
-            ));
+            )));
         }
         Ok(sheet)
     }

@@ -210,7 +210,6 @@ impl Show {
             ));
         }
         if self.save.is_some() && content.attachments.is_empty() {
-            say::warn("nothing is saved: this revision has no attachments");
             let latest = latest(&node, &id, &private).await;
             for Document { name, transaction, .. } in
                 latest.iter().flat_map(|record| &record.documents)
@@ -219,6 +218,8 @@ impl Show {
                     "another revision has {name}: minidlt private show {transaction} --save DIR"
                 ));
             }
+            let what = "--save: nothing is saved, because this revision has no attachments";
+            return Err(Failure::failed(ClientError::Usage(what.into())));
         }
         if let Some(directory) = &self.save {
             let failed =

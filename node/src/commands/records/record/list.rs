@@ -103,6 +103,8 @@ struct Pages {
     /// superseded revisions.
     is_table: bool,
     superseded: usize,
+    /// The failure of a list that has no record.
+    if_empty: Option<ClientError>,
 }
 
 impl Pages {
@@ -125,10 +127,15 @@ impl Pages {
             self.left = self.left.saturating_sub(records.len());
             self.queries.extend(next.is_some().then_some(RecordsQuery { after: next, ..query }));
             if !records.is_empty() {
+                self.if_empty = None;
                 return Ok(records);
             }
         }
-        Ok(Vec::new())
+
+        match self.if_empty.take() {
+            Some(error) => Err(error.into()),
+            None => Ok(Vec::new()),
+        }
     }
 
     fn finish(&self) {
@@ -143,8 +150,16 @@ impl Pages {
     }
 }
 
-/// Returns a warning if a condition names none of the fields of the schema, which `known` lists.
-pub fn doubt(condition: &str, known: &[String]) -> Option<String> {
+/// Returns the error for conditions that have selected nothing, if one may be misspelt. They are not
+/// refused beforehand, because records may have fields that their schema does not list.
+pub fn unknown_field(conditions: &[String], fields: &Fields) -> Option<ClientError> {
+    let known = fields.names();
+    let mut of_content = conditions.iter().filter(|condition| !condition.starts_with(OWNER));
+    let doubt = of_content.find_map(|condition| doubt(condition, &known))?;
+    Some(ClientError::Usage(format!("--where selects nothing, and {doubt}")))
+}
+
+fn doubt(condition: &str, known: &[String]) -> Option<String> {
     let field = condition.split(':').next()?;
     let is_known = |name: &String| {
         condition.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '.']))
@@ -193,10 +208,6 @@ impl List {
             } else {
                 Fields::default()
             };
-            self.conditions
-                .iter()
-                .filter_map(|condition| doubt(condition, &fields.names()))
-                .for_each(say::warn);
 
             let wants_private = format.is_none()
                 || self.private
@@ -219,6 +230,7 @@ impl List {
                 report: self.completeness.report(self.view.json || format == Some(Format::Jsonl)),
                 is_table: format.is_some() || self.lines.is_some(),
                 superseded: 0,
+                if_empty: unknown_field(&self.conditions, &fields),
             };
             match format {
                 Some(format) => self.export(pages, fields, format).await?,

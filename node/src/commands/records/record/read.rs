@@ -6,7 +6,7 @@ use minidlt_client::{
     ClientError, block_on,
     keyed::{Audience, differences},
     proofs::records,
-    time::{now, rfc3339},
+    time::rfc3339,
 };
 use minidlt_protocol::{
     day::Day,
@@ -59,16 +59,9 @@ pub struct View {
 }
 
 impl View {
-    /// The moment to ask about. Warns if it has not come yet.
+    /// The moment to ask about.
     pub fn moment(&self) -> RecordQuery {
-        let at = self.at.unwrap_or(RecordQuery { height: None, time: self.through.map(end_of) });
-        if let Some(time) = at.time.filter(|time| *time > now()) {
-            say::warn(format_args!(
-                "{} is in the future; this is the current state, which may change until then",
-                rfc3339(time)
-            ));
-        }
-        at
+        self.at.unwrap_or(RecordQuery { height: None, time: self.through.map(end_of) })
     }
 }
 

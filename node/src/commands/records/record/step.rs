@@ -8,12 +8,11 @@ use minidlt_client::{
     counted,
     keyed::{StepOptions, StepOutcome, StepReport, StepRun, run_step},
 };
-use minidlt_import::OWNER;
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Name;
 
 use super::{
-    list::doubt,
+    list::unknown_field,
     run::{Argument, RunFlags, advice, whole_value},
 };
 use crate::{
@@ -56,10 +55,6 @@ impl Step {
         let fields = fields(&type_with_step(&node, &self.record_type, &self.state).await?);
 
         let conditions = self.flags.conditions.clone();
-        for condition in conditions.iter().filter(|condition| !condition.starts_with(OWNER)) {
-            doubt(condition, &fields.names()).iter().for_each(say::warn);
-        }
-
         let state = self.state.clone();
         let mut run = StepRun { state, conditions, check: self.flags.check, ..StepRun::default() };
         let mut keys = Vec::new();
@@ -85,6 +80,11 @@ impl Step {
         progress.finish();
         let outcome =
             ended.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
+
+        let is_empty = outcome.report.stepped == 0 && outcome.report.errors.is_empty();
+        if is_empty && let Some(error) = unknown_field(&self.flags.conditions, &fields) {
+            return Err(error.into());
+        }
 
         outcome.outsiders.iter().for_each(warn_of_outsider);
         if self.flags.check {

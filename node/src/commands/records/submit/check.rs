@@ -119,14 +119,8 @@ impl Submit {
 
     async fn print_check(&self, seen: &Survey, session: &Session) -> Result<(), Failure> {
         if !self.private_to.is_empty() {
-            match session.first_alive().await {
-                Ok((node, _)) => {
-                    check_holders(&node, &self.holders(&session.user.identity)).await?
-                }
-                Err(error) => {
-                    say::warn(format_args!("the organisations were not looked up: {error}"))
-                }
-            }
+            let (node, _) = session.first_alive().await?;
+            check_holders(&node, &self.holders(&session.user.identity)).await?;
         }
         let mut out = say::out();
         seen.first.iter().try_for_each(|record| writeln!(out, "{record}"))?;
@@ -155,14 +149,16 @@ impl Submit {
                 format!("a public definition of the private type {name}; try another with --node");
             return Err(ClientError::Unexpected { url: node.url().to_string(), what });
         }
-        if !found.standing.is_active() {
-            let which =
-                if node.type_catalog().await?.versions(name).is_some() { "new" } else { "its" };
-            say::warn(format_args!(
-                "record type {name} is {}: {which} records are refused",
+
+        // A node judges all records with a key, and the others only when they are sent.
+        let is_unjudged = found.keyed.is_none() && (self.check || self.out.is_some());
+        if is_unjudged && !found.standing.is_active() {
+            return Err(ClientError::Usage(format!(
+                "record type {name} is {}, so its records are refused; ask an admin",
                 found.standing
-            ));
+            )));
         }
+
         let Some(version) = self.type_version else { return Ok(Some(found)) };
         let RecordType { schema, .. } = type_version(&node, name, version).await?;
         // Only the columns depend on it. The type may have become private since.

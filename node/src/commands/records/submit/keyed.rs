@@ -84,9 +84,6 @@ impl KeyedSubmission<'_> {
             return Load::new(&sheet, survey).check_sent().map_err(Failure::failed);
         }
 
-        if survey.counts == Counts::default() && survey.plan.deferred.is_empty() {
-            say::warn(format_args!("{}: the file contains no records", file.name()));
-        }
         match &flags.out {
             Some(path) => self.write_draft(&sheet, survey, path).await,
             None => self.load(&sheet, survey).await,

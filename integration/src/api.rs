@@ -135,7 +135,7 @@ impl Cluster {
 }
 
 /// Makes a path accept an answer that is incomplete or out of date, unless it says what it accepts.
-pub fn with_partial(path: &str) -> String {
+fn with_partial(path: &str) -> String {
     if path.contains("partial=") || path.contains("complete=") {
         return path.to_owned();
     }

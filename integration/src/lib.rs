@@ -60,7 +60,7 @@ pub mod released;
 mod samples;
 mod token;
 
-pub use api::{heights_of, with_partial};
+pub use api::heights_of;
 pub use author::{Author, now, secret_key};
 pub use client::Client;
 pub use clock::Clock;

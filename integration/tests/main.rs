@@ -23,6 +23,7 @@ mod contract_commands;
 mod contracts;
 mod core_dumps;
 mod counterparties;
+mod currency;
 mod damaged_files;
 mod dates;
 mod default_user;

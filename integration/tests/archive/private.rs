@@ -5,10 +5,7 @@ use std::{fs, path::Path};
 use minidlt_integration::{Cluster, Mode, free_base_port, run, until};
 use serde_json::json;
 
-use super::{
-    commit_one, expect,
-    follower::{change_status, liar},
-};
+use super::{commit_one, expect};
 use crate::private::is_somewhere;
 
 pub const PRICE: &str = "39.81 for the buyer alone";
@@ -145,13 +142,8 @@ fn archive_leaves_out_only_what_all_own_nodes_have_lost() {
     };
     cluster.lose_private_records(0);
     (0..2).for_each(|node| start_apart(&mut cluster, node));
-    // The follower needs one node that does not say that it is cut off.
-    let sociable = liar(&cluster, |path, body| {
-        change_status(path, body, |status| status["peers"] = json!([]))
-    });
     let save = |cluster: &Cluster, words: &str, code, part: &str| {
-        let nodes =
-            format!("--node {} --node {} --node {sociable}", cluster.api(0), cluster.api(1));
+        let nodes = format!("--node {} --node {}", cluster.api(0), cluster.api(1));
         let command = format!("archive {words} --private archive.crt {nodes}");
         expect(cluster, Some("trader"), &command, code, part)
     };

@@ -164,7 +164,7 @@ fn documents_are_missed_and_fetched_again_if_their_folder_is_gone() {
 
 #[test]
 #[ignore = "full"]
-fn check_covers_each_organisation_of_the_key_and_needs_a_connected_node() {
+fn check_covers_each_organisation_of_the_key_and_needs_a_current_node() {
     let mut cluster = network(2);
     let as_second = |command: &str| {
         type_in(&cluster, &format!("minidlt {command} --as network/users/admin-Org02"))
@@ -181,8 +181,17 @@ fn check_covers_each_organisation_of_the_key_and_needs_a_connected_node() {
     let said = type_in(&cluster, CHECK);
     assert!(said.contains("for Org01, Org02") && !said.contains("exit"), "{said}");
 
+    // Of two validators, neither can decide a block alone.
     cluster.kill_node(1);
     until("the node is alone", || cluster.get(0, "/v1/status")["peers"][0]["state"] != "connected");
+    let said = type_in(&cluster, CHECK);
+    assert!(!said.contains("exit"), "{said}");
+
+    // Without its vote log, a node cannot know whether it has voted for later blocks.
+    cluster.kill_node(0);
+    type_in(&cluster, "rm network/node0/data/signer-?.log");
+    cluster.start_node(0);
+    cluster.wait_answers(0);
     assert_check_fails(&cluster, "no node confirms");
 }
 

@@ -16,9 +16,9 @@ use serde_json::json;
 
 const POLICY: &str = r#"{"any": [{"majority": "admin"}]}"#;
 
-/// The ids of the proposals at a node. `None` if the node does not answer yet.
+/// The ids of the proposals at a node, also if it is alone. `None` if the node does not answer yet.
 fn waiting(cluster: &Cluster, node: usize) -> Option<Vec<String>> {
-    let answer = cluster.ask(node, "admin", "/v1/proposals", &[]);
+    let answer = cluster.ask(node, "admin", "/v1/proposals?partial=true", &[]);
     let listed = (answer.status == 200).then(|| answer.json())?;
     let all = listed["proposals"].as_array().expect("a list").iter();
     Some(all.map(|one| one["id"].as_str().expect("an id").to_owned()).collect())

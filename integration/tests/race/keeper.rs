@@ -533,7 +533,8 @@ fn invoice_is_financed_once_and_its_keeper_comes_back_from_an_archive() {
     assert!(restored.status.success(), "{restored:?}");
     cluster.start_node(KEEPERS[0]);
     let mut keeper = Client::new(&cluster, KEEPERS[0], "keeper").patient();
-    until("it has rebuilt the book", || get(&mut keeper, "/v1/books/claims/balances").is_some());
+    let balances = "/v1/books/claims/balances?partial=true";
+    until("it has rebuilt the book", || get(&mut keeper, balances).is_some());
     let book = get(&mut keeper, "/v1/status").expect("an answer").1["books"][1].take();
     assert!(book["difference"].is_null() && book["from_extracts"] == 1, "{book}");
     (0..3).for_each(|party| cluster.start_node(party));

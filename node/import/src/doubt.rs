@@ -76,6 +76,11 @@ pub struct Doubt {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Subject {
+    /// The text is not UTF-8. `sample` is a part of the line, as the detector's guess reads it.
+    Encoding {
+        guess: &'static str,
+        sample: String,
+    },
     /// A row above the heading is filled like a record.
     Title {
         cell: String,
@@ -186,6 +191,12 @@ impl fmt::Display for Doubt {
 
         let line = self.line;
         match &self.about {
+            Subject::Encoding { guess, sample } => write!(
+                f,
+                "it is not UTF-8 text, and as {guess} it reads {sample:?}; use --encoding {guess} \
+                 if that is right for the whole file; otherwise name another encoding, or correct \
+                 the line and save the file as UTF-8"
+            ),
             Subject::Title { cell, heading } => write!(
                 f,
                 "{cell:?} is above the heading in line {heading}, but may be a record; move it \

@@ -149,11 +149,11 @@ mod tests {
                 (Audience::Unchecked, true),
             ] {
                 let mut file = Cursor::new(text.clone());
-                let options = Options { audience: audience.clone(), ..Options::default() };
+                let options = Options { audience, ..Options::default() };
                 let (layout, _) = look(&mut file, "f", format, &options).unwrap();
                 file.set_position(0);
                 let piped = (format == Format::JsonLines)
-                    .then(|| stream(file.clone(), "f", format, audience));
+                    .then(|| stream(file.clone(), "f", format, &options));
                 for records in piped.into_iter().chain([layout.records(file)]) {
                     assert_eq!(
                         records.map(|record| record.is_ok()).collect::<Vec<_>>(),
@@ -168,7 +168,7 @@ mod tests {
     #[test]
     fn export_of_a_cancelled_record_is_refused() {
         let is_read = |line: &Value| {
-            stream(Cursor::new(line.to_string()), "f", Format::JsonLines, Audience::Public)
+            stream(Cursor::new(line.to_string()), "f", Format::JsonLines, &Options::default())
                 .next()
                 .unwrap()
                 .is_ok()
@@ -198,7 +198,7 @@ mod tests {
             assert_eq!(notes, note.into_iter().collect::<Vec<_>>());
             for mut records in [
                 layout.records(file.clone()),
-                stream(file, "f", Format::JsonLines, Audience::Public),
+                stream(file, "f", Format::JsonLines, &Options::default()),
             ] {
                 assert_eq!(records.next().unwrap().unwrap().value, record);
             }

@@ -287,12 +287,11 @@ fn survey(
             Err(RecordError::Unclear { file: file.into(), what: what.into() })
         }
         Format::Json | Format::JsonLines => {
-            let unreadable = |reason| RecordError::io(file, reason);
-            let (encoding, guess) = text::detect(source, options.encoding).map_err(unreadable)?;
+            let encoding = text::decide(source, options.encoding, file)?;
             let first = json::first(Utf8Reader::new(&mut *source, encoding));
-            source.rewind().map_err(unreadable)?;
+            source.rewind().map_err(|reason| RecordError::io(file, reason))?;
 
-            let notes = guess.into_iter().chain(first.as_ref().and_then(envelope::note)).collect();
+            let notes = first.as_ref().and_then(envelope::note).into_iter().collect();
             Ok((Plan::Json { format, encoding }, Findings { notes, doubts: Vec::new() }))
         }
     }
@@ -390,7 +389,8 @@ pub fn stream(
     source: impl Read + Send + 'static,
     file: &str,
     format: Format,
-    audience: Audience,
+    options: &Options,
 ) -> Records {
-    json::records(Utf8Reader::new(source, UTF_8), file, format, audience)
+    let text = Utf8Reader::new(source, options.encoding.unwrap_or(UTF_8));
+    json::records(text, file, format, options.audience.clone())
 }

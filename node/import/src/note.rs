@@ -11,10 +11,6 @@ const KEPT_CHARS: usize = 600;
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
 #[serde(tag = "code", rename_all = "kebab-case")]
 pub enum Note {
-    /// The text is not UTF-8, and this encoding is the detector's guess.
-    Encoding {
-        encoding: &'static str,
-    },
     Title {
         line: u64,
         cell: String,
@@ -45,9 +41,6 @@ pub enum Note {
 impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self {
-            Self::Encoding { encoding } => format!(
-                "it is not UTF-8, and is read as {encoding}; use --encoding to override this"
-            ),
             Self::Title { line, cell } => format!("line {line} is skipped as a title: {cell:?}"),
             Self::Text { column, line, cell, why } => format!(
                 "column {column:?} is text, as line {line} has {cell:?}{why}; use --number {} to \

@@ -16,7 +16,6 @@ use minidlt_import::{
     RecordError, Records, Skip, text,
 };
 use minidlt_protocol::{limits::MAX_TRANSACTION_BYTES, record_type::RecordType};
-use serde_json::Value;
 
 use super::names::{Names, trimmed};
 use crate::say;
@@ -28,7 +27,7 @@ pub struct InputFlags {
     /// semicolons, tabs or pipes), xlsx, xls or ods [default: from the file extension]
     #[arg(long)]
     pub format: Option<Format>,
-    /// Text encoding, such as windows-1252, instead of the detected one
+    /// Text encoding, such as windows-1252 [default: UTF-8, or that of a byte order mark]
     #[arg(long, value_name = "NAME", value_parser = encoding)]
     encoding: Option<Encoding>,
     /// CSV delimiter: a single character, or tab [default: detected]
@@ -87,10 +86,10 @@ impl InputFlags {
         self.accept.contains(&doubt)
     }
 
-    /// The options, with the schema of the record type.
+    /// The options, with the fields of the record type.
     pub fn options(
         &self,
-        schema: Option<&Value>,
+        schema: Option<Fields>,
         audience: Audience,
     ) -> Result<Options, ClientError> {
         let text = self.text.concat();
@@ -116,7 +115,7 @@ impl InputFlags {
             map: self.map.clone(),
             dates: self.dates,
             offset: self.utc_offset.clone(),
-            schema: schema.map(Fields::of),
+            schema,
             audience,
         })
     }
@@ -145,7 +144,7 @@ pub fn check(
 pub fn checked(path: &Path) -> Result<Records, ClientError> {
     let file = match input::open(path, None)? {
         Input::File(file) => file,
-        Input::Stream(pipe) => return Ok(pipe.records(Audience::Public)),
+        Input::Stream(pipe) => return Ok(pipe.records(&Options::default())),
     };
     let looked = look(&file, &Options::default())?;
     check(

@@ -207,15 +207,13 @@ pub fn look(
     options: &Options,
     separator: Option<u8>,
 ) -> Result<(super::Plan, Findings), RecordError> {
-    let unreadable = |reason| RecordError::io(file, reason);
-    let (encoding, guess) = text::detect(source, options.encoding).map_err(unreadable)?;
+    let encoding = text::decide(source, options.encoding, file)?;
     let dialect = Dialect::find(source, encoding, separator, file)?;
 
     let rows = Rows::new(&mut *source, dialect, file.into()).without(&options.skipped);
-    let (layout, mut findings) = survey(rows, file, options, Some(dialect.separator))?;
-    findings.notes.splice(0..0, guess);
+    let (layout, findings) = survey(rows, file, options, Some(dialect.separator))?;
 
-    source.rewind().map_err(unreadable)?;
+    source.rewind().map_err(|reason| RecordError::io(file, reason))?;
     let rows = Rows::new(source, dialect, file.into()).without(&options.skipped);
     let layout = Arc::new(layout.indexed(rows, file, options)?);
     let rows = Source::Text(dialect, options.skipped.clone());

@@ -487,12 +487,14 @@ fn malformed_table_is_refused_with_the_line() {
 }
 
 #[test]
-fn table_encoding_guess_is_reported() {
-    let (records, notes) =
-        read_with_notes(b"day,name\n2026-03-01,Weber\n2026-03-02,M\xfcller\n", &Options::default())
-            .unwrap();
-    assert_eq!(records[1]["name"], json!("Müller"));
-    assert!(notes[0].contains("read as windows-1252; use --encoding"), "{notes:?}");
+fn table_that_is_not_utf8_needs_its_encoding() {
+    let text = b"day,name\n2026-03-01,Weber\n2026-03-02,M\xfcller\n";
+    let said = read_with_notes(text, &Options::default()).unwrap_err();
+    assert!(said.contains(r#"line 3: it is not UTF-8 text, and as windows-1252"#), "{said}");
+
+    let options = Options { encoding: Some(encoding_rs::WINDOWS_1252), ..Options::default() };
+    let (records, notes) = read_with_notes(text, &options).unwrap();
+    assert_eq!((&records[1]["name"], notes.len()), (&json!("Müller"), 0));
 }
 
 #[test]

@@ -10,9 +10,6 @@ import { type Reading, RefusedFile } from "./reader.js";
 
 const KINDS = ".csv,.tsv,.xlsx,.xls,.ods,.json,.jsonl,.ndjson,.xml,.yaml,.yml";
 
-/** The codes of the reader's notes that suggest one of the choices. */
-const OVERRIDABLE = new Set(["encoding", "text"]);
-
 interface DropZoneProps {
   readonly batch: Batch;
   /** What stands beside its button. */
@@ -65,8 +62,9 @@ export function ReadingNotes({ batch }: { readonly batch: Batch }) {
   const isExpected = (code?: string) => code === "lines" || code === "matched";
   const expected = batch.notes.flatMap(({ code, text }) => (isExpected(code) ? text : []));
   const notes = batch.notes.flatMap(({ code, text }) => (isExpected(code) ? [] : text));
-  const isInDoubt = refusal instanceof RefusedFile || batch.notes.some(({ code = "" }) => OVERRIDABLE.has(code));
+  const isInDoubt = refusal instanceof RefusedFile || batch.notes.some(({ code }) => code === "text");
   if (file === undefined) return null;
+  const isTable = !/\.(json|jsonl|ndjson)$/i.test(file.name);
   return (
     <>
       {refusal && <Refusal of={refusal} />}
@@ -85,7 +83,7 @@ export function ReadingNotes({ batch }: { readonly batch: Batch }) {
           ))}
         </div>
       )}
-      {!/\.(json|jsonl|ndjson)$/i.test(file.name) && (
+      {(isTable || isInDoubt || batch.reading.encoding !== undefined) && (
         <details open={isInDoubt}>
           <summary>How the file is read</summary>
           <div class="stack">
@@ -94,7 +92,7 @@ export function ReadingNotes({ batch }: { readonly batch: Batch }) {
                 {inWordsOfThePage(note)}
               </p>
             ))}
-            <Choices key={file.name} read={(reading) => void batch.take(file, reading)} />
+            <Choices key={file.name} isTable={isTable} read={(reading) => void batch.take(file, reading)} />
           </div>
         </details>
       )}
@@ -156,8 +154,9 @@ function inWordsOfThePage(text: string): string {
     );
 }
 
-function Choices({ read }: { readonly read: (reading: Reading) => void }) {
+function Choices({ isTable, read }: { readonly isTable: boolean; readonly read: (reading: Reading) => void }) {
   const [texts, setTexts] = useState<Partial<Record<Choice, string>>>({});
+  const offered = isTable ? CHOICES : { encoding: CHOICES.encoding };
   return (
     <form
       class="stack"
@@ -167,7 +166,7 @@ function Choices({ read }: { readonly read: (reading: Reading) => void }) {
       }}
     >
       <div class="columns">
-        {Object.entries(CHOICES).map(([name, { label, hint }]) => (
+        {Object.entries(offered).map(([name, { label, hint }]) => (
           <label key={name}>
             {label}
             <input

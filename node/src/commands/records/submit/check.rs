@@ -6,7 +6,7 @@ use minidlt_client::{
     ClientError, NodeClient, Session,
     api::{
         attachments::AttachmentFile,
-        record_types::{is_any_private, record_type, type_version},
+        record_types::{fields, is_any_private, record_type, type_version},
     },
     counted,
     lineage::networks,
@@ -47,6 +47,7 @@ impl Submit {
         let fill =
             |records| with_computed(records, calculator.clone(), self.file.display().to_string());
         let audience = self.audience(&session.user.identity);
+        let mut options = self.reading.options(of.map(fields), audience)?;
         let opened = match input {
             Input::File(opened) => opened,
             Input::Stream(_) if self.check => {
@@ -63,11 +64,9 @@ impl Submit {
                 .into());
             }
             Input::Stream(pipe) => {
-                return Ok(Some((fill(pipe.records(audience)), None)));
+                return Ok(Some((fill(pipe.records(&options)), None)));
             }
         };
-        let content = of.and_then(|of| of.schema.content().to_json().ok());
-        let mut options = self.reading.options(content.as_ref(), audience)?;
         options.schema.iter_mut().for_each(|fields| fields.hide(&self.hash.concat()));
         let layout = look(&opened, &options)?;
         let is_small = self.group() == 1 && self.private_to.is_empty();

@@ -11,9 +11,7 @@ use std::{
     time::SystemTime,
 };
 
-use minidlt_import::{
-    Audience, Format, Layout, Options, Place, RecordError, Records, look, stream,
-};
+use minidlt_import::{Format, Layout, Options, Place, RecordError, Records, look, stream};
 
 use crate::{api::attachments::AttachmentFile, error::ClientError, notices::Notices};
 
@@ -31,8 +29,8 @@ pub struct Pipe {
 
 impl Pipe {
     /// Each record is taken as it arrives.
-    pub fn records(self, audience: Audience) -> Records {
-        stream(self.source, &self.name, Format::JsonLines, audience)
+    pub fn records(self, options: &Options) -> Records {
+        stream(self.source, &self.name, Format::JsonLines, options)
     }
 }
 

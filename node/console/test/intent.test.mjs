@@ -31,8 +31,6 @@ describe("what a person means", { skip }, () => {
     await admin.book(CASH).define(BOOK, { endorsers: [await readUser(beside("admin-Org02")), theirs.user] });
     await admin.close();
     const types = { [BILL]: billIn(CASH), [TRADE]: tradeIn(CASH), [DEALS]: DEAL, [LOANS]: LOAN };
-    // Its sheets have a column that only its moves name.
-    types[TRADE].schema = { ...types[TRADE].schema, additionalProperties: true };
     for (const [name, type] of Object.entries(types)) await setRecordType({ name, ...type });
     await spread(ours, "admin-Org03");
   });

@@ -35,7 +35,6 @@ const TYPES = [
   {
     name: ODD,
     schema: {
-      additionalProperties: true,
       properties: {
         id: { type: "integer" },
         note: { type: ["string", "null"], title: "Same" },

@@ -1,7 +1,11 @@
 //! What a record type's schema says about the columns of a table.
 
-use std::ops::{Deref, DerefMut};
+use std::{
+    collections::BTreeSet,
+    ops::{Deref, DerefMut},
+};
 
+use minidlt_client_core::type_fields::TypeFields;
 use minidlt_parse::schema;
 pub use minidlt_parse::schema::{Field, Moment, Shape, Type, with_order};
 use serde_json::Value;
@@ -19,6 +23,22 @@ pub struct Fields {
     pub(crate) is_flat: bool,
     /// Whether the schema says that records may have fields that it does not name.
     invites_others: bool,
+    /// The top-level fields that the type names outside its schema.
+    named: BTreeSet<String>,
+}
+
+impl From<TypeFields> for Fields {
+    fn from(TypeFields { schema, key, holder_pointers, mut named }: TypeFields) -> Self {
+        let fields = Self::of(&schema);
+
+        // A move for each item of a list names the fields of the item, which are not the record's.
+        for name in fields.lists().flat_map(|(_, items)| items.names()) {
+            named.remove(&name);
+        }
+
+        let holders = holder_pointers.iter().map(String::as_str);
+        Self { named, ..fields }.with_key(key).with_holders(holders)
+    }
 }
 
 impl Fields {
@@ -29,9 +49,13 @@ impl Fields {
         Self { fields: schema::Fields::of(schema), invites_others, ..Self::default() }
     }
 
-    /// Whether the type expects a column for which its schema names no field.
-    pub(crate) fn expects(&self, name: &str) -> bool {
-        self.invites_others || self.key.iter().any(|field| field == name) || self.names().is_empty()
+    /// Whether the type expects a top-level field of this name.
+    pub fn expects(&self, name: &str) -> bool {
+        let listed = self.names();
+        if self.invites_others || listed.is_empty() {
+            return true;
+        }
+        listed.iter().chain(&self.key).chain(&self.named).any(|field| field == name)
     }
 
     pub(crate) fn without_lines(self) -> Self {

@@ -52,6 +52,7 @@ pub mod tasks;
 mod terms;
 #[cfg(test)]
 mod tests;
+pub mod type_fields;
 pub mod type_review;
 pub mod upgrades;
 mod verdict;

@@ -17,6 +17,8 @@ use crate::{
 pub const REVISION: &str = "_revision";
 /// The column with the organisation that owns the key.
 pub const OWNER: &str = "_owner";
+/// The columns with which the console's export of records without a key ends.
+const COMMIT: [&str; 2] = ["_committed", "_author"];
 /// The columns with which exports of the chain say where a record stands.
 pub const PLACE: [&str; 8] =
     ["height", "position", "index", "created", "id", "author", "type", "result"];
@@ -101,6 +103,10 @@ impl Matching {
                 *name = if *name == CONTENT && is_whole { "" } else { without_prefix(name) };
             }
         }
+        let commit = position_of(headings, COMMIT).filter(|_| fields.is_some());
+        if let Some(at) = commit {
+            names[at..at + COMMIT.len()].fill("");
+        }
         for (at, field) in mapped(headings, map)? {
             names[at] = field;
         }
@@ -120,6 +126,7 @@ impl Matching {
             headings.iter().position(|heading| heading == name).filter(|_| fields.is_some())
         };
         let mark = is_of_chain.then_some(0).or_else(|| column(REVISION)).or_else(|| column(OWNER));
+        let mark = mark.or(commit.map(|at| at + 1));
         Ok(Self { targets, mark, grouping })
     }
 
@@ -155,7 +162,8 @@ impl Matching {
         notes.into_iter().flatten().collect()
     }
 
-    /// Returns the headings that would add fields which neither the type nor the user names.
+    /// Returns the headings that would add fields which neither the type, the user nor an export
+    /// names.
     pub fn unknown(
         &self,
         headings: &[String],
@@ -164,12 +172,25 @@ impl Matching {
     ) -> Vec<String> {
         let is_unknown = |(heading, target): &(&String, &Target)| {
             let is_named = is_mapped(heading, map) || fields.expects(heading);
-            // A row with holders is refused as the export of a private record.
             target.field.is_none() && !target.path.is_empty() && !is_named && *heading != "_holders"
         };
-        let columns = headings.iter().zip(&self.targets);
+        let columns = headings.iter().zip(&self.targets).skip(exported_columns(headings));
         columns.filter(is_unknown).map(|(heading, _)| heading.clone()).collect()
     }
+}
+
+/// Returns how many of the first columns an export has filled from its records, which may have
+/// fields that their type does not name. A person adds columns after them.
+fn exported_columns(headings: &[String]) -> usize {
+    if has_exported_fields(headings) && !is_of_chain(headings) {
+        return headings.len();
+    }
+    let end = position_of(headings, [REVISION, OWNER]).or_else(|| position_of(headings, COMMIT));
+    end.unwrap_or_default()
+}
+
+fn position_of(headings: &[String], pair: [&str; 2]) -> Option<usize> {
+    headings.windows(2).position(|neighbours| neighbours == pair)
 }
 
 fn is_mapped(heading: &str, map: &[(String, String)]) -> bool {

@@ -2,6 +2,7 @@
 
 use std::io::Cursor;
 
+use minidlt_client_core::type_fields::TypeFields;
 use serde_json::{Value, json};
 
 use super::{
@@ -99,6 +100,38 @@ fn column_that_the_type_lacks_is_refused_until_it_is_mapped() {
         assert_eq!(read(text, &mapped(&lots(), &[("kgs", field)])), Ok(json!([record])));
     }
     assert!(read(text, &with_schema(json!({"type": "object"}))).is_ok());
+}
+
+#[test]
+fn column_is_known_if_the_type_names_it_outside_its_schema() {
+    let fields = TypeFields {
+        schema: json!({"properties": {"lot": {}}}),
+        named: ["price".into()].into(),
+        ..TypeFields::default()
+    };
+    let options = Options { schema: Some(fields.into()), ..Options::default() };
+
+    assert_eq!(read("lot,price\nA,5\n", &options), Ok(json!([{"lot": "A", "price": 5}])));
+    assert!(read("lot,prize\nA,5\n", &options).is_err());
+}
+
+#[test]
+fn export_loads_with_fields_that_its_type_lacks() {
+    let record = json!({"lot": "A", "kg": 5, "grade": "B"});
+    for text in [
+        "lot,kg,grade,_committed,_author\nA,5,B,2026-03-02 10:00:00,ann@Org01\n",
+        "height,position,index,created,id,author,type,result,lot,kg,grade\n1,0,0,5,a,b,c,ok,A,5,B\n",
+    ] {
+        assert_eq!(read(text, &lots()), Ok(json!([record])), "{text}");
+    }
+
+    let keyed = read("lot,kg,grade,_revision,_owner\nA,5,B,1,Org01\n", &lots()).unwrap();
+    assert_eq!(keyed[0]["grade"], "B");
+
+    // No export has these columns.
+    for text in ["lot,kg,_revision,_owner,grade\nA,5,1,Org01,B\n", "lot,kgs,_owner\nA,5,Org01\n"] {
+        assert!(read(text, &lots()).unwrap_err().contains("no field for column"), "{text}");
+    }
 }
 
 #[test]

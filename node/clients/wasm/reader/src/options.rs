@@ -2,7 +2,12 @@
 
 use std::path::Path;
 
+use minidlt_client_core::type_fields::TypeFields;
 use minidlt_import::{Audience, Fields, Format, Kind, Options, text};
+use minidlt_rules::{
+    record_type::{RecordType, Schema},
+    registry::{Check, KeyRules, Policy},
+};
 use serde::Deserialize;
 
 /// What the page says. The rest is found out.
@@ -31,18 +36,33 @@ pub struct ReadOptions {
     dates: Option<String>,
     /// The zone of times that have none, such as `Europe/Berlin` or `+01:00`.
     offset: Option<String>,
-    /// The type's key, by which rows form records with lines.
-    key: Vec<String>,
-    /// The JSON pointers to the fields that name the type's holders.
-    holder_fields: Vec<String>,
+    definition: TypeRules,
     /// The other holders, if the person has named them.
     holders: Option<Vec<String>>,
 }
 
+/// The parts of the record type that name fields, besides its schema.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct TypeRules {
+    keyed: Option<KeyRules>,
+    policy: Option<Policy>,
+    checks: Vec<Check>,
+    indexes: Vec<String>,
+}
+
+impl TypeRules {
+    fn fields(self, schema: &Schema) -> Fields {
+        let Self { keyed, policy, checks, indexes } = self;
+        let record_type =
+            RecordType { keyed, policy, checks, indexes, ..RecordType::new(schema.clone()) };
+        TypeFields::of(&record_type).into()
+    }
+}
+
 impl ReadOptions {
     /// The options, with the fields of the record type.
-    pub fn options(self, schema: Option<Fields>, is_private: bool) -> Result<Options, String> {
-        let holder_fields = self.holder_fields.iter().map(String::as_str);
+    pub fn options(self, schema: Option<&Schema>, is_private: bool) -> Result<Options, String> {
         let audience = match self.holders {
             Some(names) => Audience::Holders(names),
             None if is_private => Audience::Unchecked,
@@ -69,7 +89,7 @@ impl ReadOptions {
             map: self.map,
             dates: self.dates.map(|order| order.parse()).transpose()?,
             offset: self.offset.map(|offset| offset.parse()).transpose()?,
-            schema: schema.map(|fields| fields.with_key(self.key).with_holders(holder_fields)),
+            schema: schema.map(|schema| self.definition.fields(schema)),
             audience,
         })
     }

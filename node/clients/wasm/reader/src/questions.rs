@@ -10,8 +10,8 @@ use minidlt_core::{
     types::Timestamp,
 };
 use minidlt_import::{
-    Faults, Fields, Kind, OWNER, PartialRecord, Place, REVISION, ReadColumn, RecordError,
-    RefusedCell, SiftedRecords, exact, look,
+    Faults, Kind, OWNER, PartialRecord, Place, REVISION, ReadColumn, RecordError, RefusedCell,
+    SiftedRecords, exact, look,
 };
 use minidlt_rules::{
     advice::Calculator,
@@ -243,10 +243,8 @@ impl Reader {
 
     fn open(&mut self, name: &str, reading: ReadOptions) -> Result<Value, Refusal> {
         let file = self.file.clone().ok_or_else(|| "there is no file".to_owned())?;
-        let schema =
-            self.wanted.record_type.as_ref().and_then(|of| of.schema.content().to_json().ok());
-        let options =
-            reading.options(schema.as_ref().map(Fields::of), self.wanted.private.is_some())?;
+        let schema = self.wanted.record_type.as_ref().map(|of| &of.schema);
+        let options = reading.options(schema, self.wanted.private.is_some())?;
 
         let (looked, notes) =
             look(&mut Cursor::new(file.clone()), name, format_of(name)?, &options)?;

@@ -131,8 +131,9 @@ fn workbook_with_lines_is_read_back() {
     let file = ask(&mut reader, json!({"end_workbook": {}}));
     ask(&mut reader, json!({"want": {"schema": schema, "private": null}}));
     reader.keep(STANDARD.decode(file.as_str().unwrap()).unwrap());
-    let column = &ask(&mut reader, json!({"open": {"name": "a.xlsx", "reading": {"key": ["no"]}}}))
-        ["columns"][1];
+    let reading = json!({"definition": {"keyed": {"key": ["no"]}}});
+    let column =
+        &ask(&mut reader, json!({"open": {"name": "a.xlsx", "reading": reading}}))["columns"][1];
     assert_eq!((&column["heading"], &column["isLine"]), (&json!("Lines / Net wt."), &json!(true)));
     let read = &ask(&mut reader, json!({"next": {"count": 2}}))[0];
     assert_eq!((&read["value"], &read["lines"]), (&record, &json!([2, 3])));

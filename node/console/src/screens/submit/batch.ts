@@ -213,11 +213,10 @@ export class Batch extends Observable {
     const bytes = new Uint8Array(await file.arrayBuffer());
     await turn();
     if (!isLast()) return;
-    const { schema, keyed } = this.#rules;
+    const { schema, keyed, policy, checks, indexes } = this.#rules;
     const { columns, notes, noteCodes } = reader.open(bytes, file.name, {
       ...this.reading,
-      key: keyed?.key ?? [],
-      holder_fields: keyed?.private?.holders.filter((entry) => entry.startsWith("/")) ?? [],
+      definition: { keyed, policy, checks: checks ?? [], indexes: indexes ?? [] },
       ...(this.#holders && { holders: this.#holders }),
     });
     const fields = recordFields({ schema: (schema ?? true) as Schema });

@@ -27,10 +27,8 @@ export interface Reading {
   readonly dates?: string;
   /** That of times without one, such as `Europe/Berlin` or `+01:00`. */
   readonly offset?: string;
-  /** The type's key. Rows that share it can be the lines of one record. */
-  readonly key?: readonly string[];
-  /** The pointers to the fields that name the type's holders. No title finds these. */
-  readonly holder_fields?: readonly string[];
+  /** What names the type's fields, besides its schema. */
+  readonly definition?: Pick<Rules, "keyed" | "policy" | "checks" | "indexes">;
   /** The other holders that the person has named. An exported row must list them. */
   readonly holders?: readonly string[];
 }
@@ -76,6 +74,8 @@ export interface Rules {
   readonly schema: unknown;
   readonly checks?: readonly api.Check[] | undefined;
   readonly keyed?: api.RecordType["keyed"] | undefined;
+  readonly policy?: api.RecordType["policy"] | undefined;
+  readonly indexes?: readonly string[] | undefined;
   /** Of private records, the attachments. */
   readonly private: readonly object[] | null;
 }
@@ -147,8 +147,8 @@ export class Reader {
   }
 
   /** Says what all records must satisfy from now on. */
-  want(rules: Rules): void {
-    this.ask({ want: { ...rules, now: Date.now() } });
+  want({ schema, checks, keyed, private: files }: Rules): void {
+    this.ask({ want: { schema, checks, keyed, private: files, now: Date.now() } });
   }
 
   /** Looks through a whole file. Throws `RefusedFile` if it cannot be read. */

@@ -153,8 +153,8 @@ export function attachedInWords({ privateTo, attachments = [] }: Terms, isPrivat
 /** What records of a type must satisfy on these terms. */
 export function rulesOf(type: api.RecordType | undefined, { privateTo, attachments = [] }: Terms): Rules {
   const files = attachments.map(({ name, size }) => ({ name, bytes: size, sha256: "0".repeat(64) }));
-  const { schema = null, checks, keyed } = type ?? {};
-  return { schema, checks, keyed, private: (privateTo ?? keyed?.private) ? files : null };
+  const { schema = null, checks, keyed, policy, indexes } = type ?? {};
+  return { schema, checks, keyed, policy, indexes, private: (privateTo ?? keyed?.private) ? files : null };
 }
 
 /** The terms with what a person chose instead. */

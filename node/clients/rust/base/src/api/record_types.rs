@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_client_core::privacy::is_private;
+use minidlt_client_core::{privacy::is_private, type_fields::TypeFields};
 use minidlt_import::Fields;
 use minidlt_protocol::{
     genesis::Genesis,
@@ -184,10 +184,7 @@ async fn is_provably_private(
 
 /// The fields of a type, for the columns of tables.
 pub fn fields(of: &RecordType) -> Fields {
-    let key = of.keyed.as_ref().map(|rules| rules.key.clone()).unwrap_or_default();
-    let holders = of.privacy().into_iter().flat_map(|privacy| privacy.pointers());
-    let schema = of.schema.content().to_json().unwrap_or_default();
-    Fields::of(&schema).with_key(key).with_holders(holders)
+    TypeFields::of(of).into()
 }
 
 /// Returns the fields of a type for writing a table, with a row for each item of the list `lines`:

@@ -85,6 +85,16 @@ class Publishing(Network):
         calls["revise"](public_only=True, force=True)
         self.assertEqual(self.public.get("D-1")["content"], self.deal)
 
+    def test_exported_private_row_is_not_published(self) -> None:
+        row = {"id": "D-7", "price": 3, "_holders": "Org02, Org03"}
+        other = self.define({"amend": ORG01})
+        self.assertRaises(BadRows, self.theirs.records(other).load, [row])
+        self.assertRaises(BadRows, self.public.load, [row])
+        self.assertRaisesRegex(ValueError, "export of a private record", self.theirs.submit, row)
+
+        self.load(self.ours.records(self.type, private_to=["Org02"]), row)
+        self.assertEqual(self.deals.get("D-7")["content"], {"id": "D-7", "price": 3})
+
     def test_node_of_another_organisation_cannot_tell(self) -> None:
         ledger, create = self.without_own_node(), [edits.create(self.type, {"id": "D-2"})]
         self.assertRaises(refusals.MayBePrivate, ledger.revise, create)

@@ -7,6 +7,8 @@ pub enum Audience {
     Public,
     /// These organisations, and the user's own.
     Holders(Vec<String>),
-    /// Their type decides, or the user has said that any export may be published.
+    /// The type has a key, so the client core decides for each row. Rows keep their marks.
+    Keyed,
+    /// The user has said that any export may be published, or nothing is submitted.
     Unchecked,
 }

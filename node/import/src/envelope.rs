@@ -1,8 +1,9 @@
 //! The JSON that exports write around a record.
 
+use minidlt_client_core::exports::{marked_holders, names_in, objection_to_publishing};
 use serde_json::Value;
 
-use crate::{Audience, CONTENT, Note, OWNER, PLACE, REVISION, Record, RecordError};
+use crate::{Audience, CONTENT, HOLDERS, Note, OWNER, PLACE, REVISION, Record, RecordError};
 
 /// The members of what `record list --json` and `record show --json` print, besides the content.
 const OF_REVISION: [&str; 8] =
@@ -25,43 +26,65 @@ pub fn opened(mut line: Value) -> Value {
     record
 }
 
+/// Why the export of a cancelled record is refused.
+pub const CANCELLED: &str = "it is an export of a cancelled record, and would be loaded as an \
+                             active one; remove it from the file";
+
 /// Refuses the export of a cancelled record.
 pub fn check_live(Record { place, value }: &Record, file: &str) -> Result<(), RecordError> {
     if value["cancelled"] != true || !has_record(value) {
         return Ok(());
     }
-    let what = "it is an export of a cancelled record, and would be loaded as an active one; \
-                remove it from the file";
-    Err(RecordError::Invalid { file: file.into(), place: *place, what: what.into() })
+    Err(RecordError::Invalid { file: file.into(), place: *place, what: CANCELLED.into() })
 }
 
 impl Audience {
-    /// Refuses an exported row that lists its holders, if it would reach anybody else.
-    pub(crate) fn check(&self, record: &Record, file: &str) -> Result<(), RecordError> {
-        if *self == Self::Unchecked {
-            return Ok(());
+    /// Returns the record that `open` finds in a row. Refuses an exported row that lists its
+    /// holders, if it would reach anybody else.
+    pub(crate) fn admit(
+        &self,
+        Record { place, value }: Record,
+        open: fn(Value) -> Value,
+        file: &str,
+    ) -> Result<Record, RecordError> {
+        let holders = common_holders(&value);
+        if let Some(what) = holders.as_ref().and_then(|holders| self.objection(holders)) {
+            return Err(RecordError::Invalid { file: file.into(), place, what });
         }
 
-        let lists = listed_holders(&record.value);
-        let what = match self {
+        let mut value = open(value);
+        if let Some(members) = value.as_object_mut() {
+            members.remove(HOLDERS);
+            if let (Self::Keyed, Some(holders)) = (self, holders) {
+                members.insert(HOLDERS.into(), holders.into());
+            }
+        }
+        Ok(Record { place, value })
+    }
+
+    fn objection(&self, holders: &[String]) -> Option<String> {
+        match self {
+            Self::Public => Some(format!(
+                "{}; specify its holders with --private-to, or remove it from the file",
+                objection_to_publishing().detail
+            )),
             Self::Holders(names) => {
-                let is_new =
-                    |name: &&String| lists.iter().any(|list| !list.contains(&name.as_str()));
-                let Some(name) = names.iter().find(is_new) else { return Ok(()) };
-                format!(
+                let name = names.iter().find(|name| !holders.contains(name))?;
+                Some(format!(
                     "it is an export of a private record that {name} does not hold; load it \
                      separately, with --private-to for its own holders"
-                )
+                ))
             }
-            _ if lists.is_empty() => return Ok(()),
-            _ => {
-                "it is an export of a private record, and would become permanently visible to all \
-                  members; specify its holders with --private-to, or remove it from the file"
-                    .to_owned()
-            }
-        };
-        Err(RecordError::Invalid { file: file.into(), place: record.place, what })
+            Self::Keyed | Self::Unchecked => None,
+        }
     }
+}
+
+/// Returns those who hold all private contents of an exported row, or `None` if it has none.
+fn common_holders(line: &Value) -> Option<Vec<String>> {
+    let lists = listed_holders(line);
+    let common = lists.first()?.iter().filter(|name| lists.iter().all(|list| list.contains(name)));
+    Some(common.map(ToString::to_string).collect())
 }
 
 /// Returns the holders of each private content in an exported record, a row of a view or a
@@ -72,9 +95,7 @@ fn listed_holders(line: &Value) -> Vec<Vec<&str>> {
     if line["holders"].is_array() && has_record(line) {
         lists.push(names_in(&line["holders"]));
     }
-    if !line["_holders"].is_null() && line["_holders"] != "" {
-        lists.push(names_in(&line["_holders"]));
-    }
+    lists.extend(marked_holders(line));
     if operation["private"]["holders"].is_array() && !line[CONTENT].is_null() {
         lists.push(names_in(&operation["private"]["holders"]));
     }
@@ -88,15 +109,6 @@ fn listed_holders(line: &Value) -> Vec<Vec<&str>> {
     let parts = line[CONTENT].as_array().into_iter().flatten().chain(line.get("transaction"));
     lists.extend(parts.flat_map(listed_holders));
     lists
-}
-
-/// Returns the names in a list, or in a cell that has one as JSON or SQL writes it.
-fn names_in(list: &Value) -> Vec<&str> {
-    match list {
-        Value::Array(names) => names.iter().filter_map(Value::as_str).collect(),
-        Value::String(cell) => cell.split(['[', ']', '{', '}', '"', ',', ';', ' ']).collect(),
-        _ => Vec::new(),
-    }
 }
 
 /// What to say about a file that begins with this value.
@@ -146,6 +158,7 @@ mod tests {
                 (Audience::Public, false),
                 (Audience::Holders(vec!["O".into()]), true),
                 (Audience::Holders(vec!["O".into(), "Rival".into()]), false),
+                (Audience::Keyed, true),
                 (Audience::Unchecked, true),
             ] {
                 let mut file = Cursor::new(text.clone());
@@ -162,6 +175,23 @@ mod tests {
                     );
                 }
             }
+        }
+    }
+
+    #[test]
+    fn mark_is_kept_only_for_the_client_core() {
+        for (audience, private) in [
+            (Audience::Keyed, json!({"kg": 4, "_holders": ["A", "B"]})),
+            (Audience::Holders(vec!["B".into()]), json!({"kg": 4})),
+        ] {
+            let mut file = Cursor::new("kg,_holders\n3,\n4,\"A, B\"\n");
+            let options = Options { audience, ..Options::default() };
+            let (layout, _) = look(&mut file, "f", Format::Table, &options).unwrap();
+            file.set_position(0);
+
+            let values: Vec<_> = layout.records(file).map(|record| record.unwrap().value).collect();
+            assert_eq!(values, [json!({"kg": 3}), private]);
+            assert_eq!(layout.fields(), Some(vec!["kg".into()]));
         }
     }
 

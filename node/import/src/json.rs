@@ -21,8 +21,7 @@ pub fn records(
     let open = move |record: Result<Record, RecordError>| {
         let record = record?;
         envelope::check_live(&record, &name)?;
-        audience.check(&record, &name)?;
-        Ok(Record { place: record.place, value: envelope::opened(record.value) })
+        audience.admit(record, envelope::opened, &name)
     };
     match format {
         Format::JsonLines => Box::new(Lines::new(text, file.into()).map(open)),

@@ -18,13 +18,15 @@ pub mod text;
 pub mod workbook;
 
 use std::{
+    convert::identity,
     fmt,
     io::{self, Read, Seek},
     str::FromStr,
 };
 
 use encoding_rs::{Encoding, UTF_8};
-use minidlt_client_core::merge;
+pub use minidlt_client_core::exports::HOLDERS;
+use minidlt_client_core::merge::{self, EXPORT_CELLS};
 pub use minidlt_parse::{exact, names};
 use serde_json::Value;
 use thiserror::Error;
@@ -36,8 +38,8 @@ pub use self::{
     note::Note,
     schema::{Field, Fields, Moment, Type, with_order},
     table::{
-        Book, CONTENT, CellWriter, DateOrder, Day, Decimal, FLOAT_FORMAT, Kind, OWNER, Offset,
-        Options, PLACE, REVISION, ReadColumn, RowWriter,
+        Book, CANCELLED, CONTENT, CellWriter, DateOrder, Day, Decimal, FLOAT_FORMAT, Kind, OWNER,
+        Offset, Options, PLACE, REVISION, ReadColumn, RowWriter,
     },
 };
 use self::{doubt::Doubt, note::shortened, text::Utf8Reader};
@@ -328,7 +330,11 @@ impl Layout {
                 let file = self.file.clone();
                 let audience = self.audience.clone();
                 Box::new(rows.map(move |row| {
-                    row.and_then(|row| audience.check(&row.record, &file).map(|()| row))
+                    let row = row?;
+                    Ok(PartialRecord {
+                        record: audience.admit(row.record, identity, &file)?,
+                        ..row
+                    })
                 }))
             }
         }
@@ -352,12 +358,12 @@ impl Layout {
         }
     }
 
-    /// The fields that a table has columns for, without [`REVISION`] and [`OWNER`]. `None` for
+    /// The fields that a table has columns for, without those that an export adds. `None` for
     /// JSON, which has whole records.
     pub fn fields(&self) -> Option<Vec<String>> {
         let mut fields: Vec<String> = Vec::new();
         for name in self.columns().into_iter().filter_map(|column| column.path.into_iter().next()) {
-            if name != REVISION && name != OWNER && !fields.contains(&name) {
+            if !EXPORT_CELLS.contains(&name.as_str()) && !fields.contains(&name) {
                 fields.push(name);
             }
         }

@@ -18,6 +18,7 @@ pub mod differences;
 pub mod edits;
 mod effects;
 pub mod error;
+pub mod exports;
 mod funding;
 pub mod host;
 pub mod impact;

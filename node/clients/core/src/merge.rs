@@ -8,9 +8,12 @@ use minidlt_rules::{advice::merged, keyed::is_same};
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The columns of an export that are not fields.
+use crate::exports::HOLDERS;
+
 pub const REVISION: &str = "_revision";
 pub const OWNER: &str = "_owner";
+/// The columns of an export that are not fields.
+pub const EXPORT_CELLS: [&str; 3] = [REVISION, OWNER, HOLDERS];
 
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -25,8 +28,8 @@ pub struct Column {
 /// The top-level fields that have columns. `None` without columns: rows are then whole records.
 pub fn fields(columns: &[Column]) -> Option<BTreeSet<String>> {
     let names = columns.iter().filter_map(|column| column.path.first());
-    (!columns.is_empty())
-        .then(|| names.filter(|name| *name != REVISION && *name != OWNER).cloned().collect())
+    let names = names.filter(|name| !EXPORT_CELLS.contains(&name.as_str()));
+    (!columns.is_empty()).then(|| names.cloned().collect())
 }
 
 /// The content that a row gives a record.

@@ -15,12 +15,15 @@ use serde::Deserialize;
 use crate::{
     catalog::TypeCatalog,
     error::{Error, Result},
+    exports::objection_to_publishing,
     verdict::refused,
 };
 
 const IF_PUBLIC: &str = "if it is meant to be public, give the option public-only";
 const IF_PRIVATE: &str =
     "name these holders, or publish it permanently with the options force and public-only";
+const IF_EXPORTED: &str =
+    "name its holders, or publish it permanently with the options force and public-only";
 
 /// What the user has said about publishing.
 #[derive(Debug, Clone, Copy, Default)]
@@ -54,6 +57,13 @@ impl Permission {
         let changes = std::mem::take(&mut verdict.changes);
         *verdict = ComparedRow { changes, ..refused(verdict.name.take(), refusal) };
     }
+}
+
+/// Returns the verdict on an exported private row that would be public.
+pub(crate) fn refuse_export(name: Option<String>) -> ComparedRow {
+    let mut refusal = objection_to_publishing();
+    refusal.detail = format!("{}; {IF_EXPORTED}", refusal.detail);
+    refused(name, refusal)
 }
 
 fn advice(objection: &Objection) -> &'static str {

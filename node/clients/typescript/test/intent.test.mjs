@@ -78,6 +78,12 @@ describe("a type with private and public records", () => {
     assert.equal((await hidden.get("D-1")).content.price, "271828");
   });
 
+  test("an exported private row is not published", async () => {
+    const row = { ...deal("X-1"), _holders: ["Org02", "Org03"] };
+    await assert.rejects(theirs.records(type).load([row]), { name: "BadRows" });
+    await assert.rejects(theirs.submit(row), /export of a private record/);
+  });
+
   test("without a node of its organisation, a row must be stated to be public", async (context) => {
     const away = new Ledger({ ...ours.user, nodes: ours.user.nodes.slice(1) });
     context.after(() => away.close());

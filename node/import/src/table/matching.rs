@@ -7,8 +7,9 @@ use std::{collections::BTreeMap, slice};
 
 use minidlt_parse::schema::Fields as Members;
 
+use super::{TableRow, conversion::Column};
 use crate::{
-    Note,
+    HOLDERS, Note,
     names::typed,
     schema::{Field, Fields, Shape, Type},
 };
@@ -25,6 +26,9 @@ pub const PLACE: [&str; 8] =
 /// The column of these exports with the whole record. A field with the name of another column is
 /// `content.NAME`.
 pub const CONTENT: &str = "content";
+
+/// What these exports have as the `result` of a row that cancels its record.
+pub const CANCELLED: &str = "cancelled";
 
 /// Where the cells of a column go.
 #[derive(Debug, Clone, Default)]
@@ -172,7 +176,7 @@ impl Matching {
     ) -> Vec<String> {
         let is_unknown = |(heading, target): &(&String, &Target)| {
             let is_named = is_mapped(heading, map) || fields.expects(heading);
-            target.field.is_none() && !target.path.is_empty() && !is_named && *heading != "_holders"
+            target.field.is_none() && !target.path.is_empty() && !is_named
         };
         let columns = headings.iter().zip(&self.targets).skip(exported_columns(headings));
         columns.filter(is_unknown).map(|(heading, _)| heading.clone()).collect()
@@ -205,11 +209,19 @@ fn is_of_chain(headings: &[String]) -> bool {
 /// Whether the headings belong to any export of records that has columns for fields, such as the
 /// console's.
 fn has_exported_fields(headings: &[String]) -> bool {
-    has_place(headings) && headings[PLACE.len()..].iter().any(|heading| heading != CONTENT)
+    let is_field = |heading: &String| heading != CONTENT && heading != HOLDERS;
+    has_place(headings) && headings[PLACE.len()..].iter().any(is_field)
 }
 
 fn has_place(headings: &[String]) -> bool {
     headings.iter().take(PLACE.len()).eq(PLACE)
+}
+
+/// Whether a row of an export of the chain cancels its record.
+pub fn is_cancellation(columns: &[Column], row: &TableRow) -> bool {
+    let result = row.cell(PLACE.len() - 1);
+    columns.iter().map(|column| &column.heading).take(PLACE.len()).eq(PLACE)
+        && result.is_some_and(|cell| cell.text() == CANCELLED)
 }
 
 fn without_prefix(heading: &str) -> &str {
@@ -343,11 +355,11 @@ fn grouping(
     Ok(Some(Grouping { list, key, scope, may_be_flat }))
 }
 
-/// Returns the field for `_revision` or `_owner`, which the table of any type may have.
+/// Returns the field for `_revision`, `_owner` or `_holders`, which the table of any type may have.
 pub fn own_field(name: &str) -> Option<Field> {
     let of = match name {
         REVISION => Type::Number,
-        OWNER => Type::Text,
+        OWNER | HOLDERS => Type::Text,
         _ => return None,
     };
     let shape =

@@ -51,14 +51,14 @@ use self::{
 pub use self::{
     conversion::{CellWriter, Kind},
     date::{DateOrder, Day, Offset},
-    matching::{CONTENT, OWNER, PLACE, REVISION},
+    matching::{CANCELLED, CONTENT, OWNER, PLACE, REVISION},
     number::{Decimal, fits_spreadsheet},
     row_writer::RowWriter,
     workbook::{Book, FLOAT_FORMAT},
 };
 use crate::{
     Accept, Audience, Findings, PartialRecord, RecordError, SiftedRecords, Skip, doubt::Subject,
-    schema::Fields, text,
+    envelope, schema::Fields, text,
 };
 
 /// What the user says about a table. The rest is found out.
@@ -335,6 +335,9 @@ impl Layout {
                     row.line,
                     "it has lost cells since the file was first read",
                 ));
+            }
+            if matching::is_cancellation(&self.columns, &row) {
+                return Err(RecordError::at_line(file, row.line, envelope::CANCELLED));
             }
             if self.reads_percent {
                 label::scale_percentages(&mut row, |at| {

@@ -16,12 +16,13 @@ use super::{InputRow, Sheet, Target};
 use crate::{
     computed,
     error::{Reason, Result},
+    exports::objection_to_holder,
     host::{Host, compare_all_under},
     merge::complete,
     move_fields::locate,
-    publication::{Permission, PrivateMatches, require_public},
+    publication::{Permission, PrivateMatches, refuse_export, require_public},
     states::advise,
-    verdict::{refused, takes_step},
+    verdict::{refused, replaced, takes_step},
 };
 
 /// Which private records a node compares rows with.
@@ -39,6 +40,28 @@ impl Sheet {
     /// Returns the verdict on each row. In a public sheet, a row with the key of a private record is
     /// compared with that.
     pub async fn compare<H: Host>(
+        &self,
+        host: &H,
+        rows: &[InputRow],
+    ) -> Result<Vec<ComparedRow>, H::Error> {
+        // Another organisation's node may compare this sheet, and must not see a private row.
+        let is_public = !self.is_private() && !self.may_mean_private() && !self.publishes_exports();
+        let is_withheld = |row: &InputRow| is_public && row.marked_holders.is_some();
+        if !rows.iter().any(is_withheld) {
+            return self.compare_at_node(host, rows).await;
+        }
+
+        let others: Vec<_> = rows.iter().filter(|row| !is_withheld(row)).cloned().collect();
+        let mut verdicts = self.compare_at_node(host, &others).await?;
+        for (index, row) in rows.iter().enumerate() {
+            if is_withheld(row) {
+                verdicts.insert(index, refuse_export(None));
+            }
+        }
+        Ok(verdicts)
+    }
+
+    async fn compare_at_node<H: Host>(
         &self,
         host: &H,
         rows: &[InputRow],
@@ -69,8 +92,37 @@ impl Sheet {
             if permission.public_only && self.has_private_type() {
                 require_public(verdict);
             }
+            self.protect_export(row, verdict);
         }
         Ok(verdicts)
+    }
+
+    fn publishes_exports(&self) -> bool {
+        self.options.is_public_only() && self.options.force
+    }
+
+    /// Refuses an exported private row that would reach others than its holders.
+    fn protect_export(&self, row: &InputRow, verdict: &mut ComparedRow) {
+        let Some(marked) = &row.marked_holders else { return };
+        if replaced(verdict).is_none() || self.publishes_exports() {
+            return;
+        }
+
+        let holders = self.fields_of::<()>(verdict).unwrap_or_default().holders;
+        if holders.is_empty() {
+            *verdict = refuse_export(verdict.name.take());
+            return;
+        }
+        if self.has_private_type() {
+            return;
+        }
+
+        let own = self.options.organisation.as_ref();
+        let is_new =
+            |name: &&Name| Some(*name) != own && !marked.iter().any(|one| one == name.as_str());
+        if let Some(name) = holders.iter().find(is_new) {
+            *verdict = refused(verdict.name.take(), objection_to_holder(name));
+        }
     }
 
     /// Compares the new rows again without force, under which a node checks no key.

@@ -12,7 +12,10 @@ use minidlt_rules::{
 };
 use serde_json::Value;
 
-use crate::merge::{OWNER, REVISION};
+use crate::{
+    exports::{HOLDERS, marked_holders},
+    merge::{EXPORT_CELLS, OWNER, REVISION},
+};
 
 /// A row before its comparison with the ledger.
 #[derive(Debug, Clone)]
@@ -24,6 +27,8 @@ pub struct InputRow {
     pub(crate) is_tied: bool,
     /// The record that a run has made the row for.
     pub(crate) target: Option<Box<Target>>,
+    /// The holders of the private record that the row was exported from.
+    pub(crate) marked_holders: Option<Vec<String>>,
 }
 
 /// The one record that a row of a run stands for. Its key alone might also find a namesake.
@@ -44,7 +49,7 @@ pub(crate) struct Target {
 
 impl InputRow {
     pub(crate) fn new(number: usize, given: SheetRow) -> Self {
-        Self { number, given, is_tied: false, target: None }
+        Self { number, given, is_tied: false, target: None, marked_holders: None }
     }
 
     /// Makes a row of any record, without interpreting its fields.
@@ -52,8 +57,8 @@ impl InputRow {
         Self::new(number, SheetRow { content, revision: None, owner: None })
     }
 
-    /// Makes a row of a type with a key. The revision and the owner that an export adds are taken
-    /// out of the content.
+    /// Makes a row of a type with a key. The cells that an export adds are taken out of the
+    /// content.
     pub fn keyed(number: usize, content: Content) -> Result<Self, String> {
         if !has_export_cells(&content)? {
             return Ok(Self::whole(number, content));
@@ -62,9 +67,12 @@ impl InputRow {
         let mut record = content.to_json().unwrap_or_default();
         let revision = take_cell(&mut record, REVISION).map(parse_revision).transpose()?;
         let owner = take_cell(&mut record, OWNER).map(parse_owner).transpose()?;
+        let marked_holders =
+            marked_holders(&record).map(|names| names.into_iter().map(String::from).collect());
+        take_cell(&mut record, HOLDERS);
 
         let content = Content::from_json(&record);
-        Ok(Self::new(number, SheetRow { content, revision, owner }))
+        Ok(Self { marked_holders, ..Self::new(number, SheetRow { content, revision, owner }) })
     }
 
     /// Returns the row's content with the computed values of its verdict.
@@ -81,14 +89,14 @@ impl InputRow {
     }
 }
 
-/// Returns whether a row has a revision or an owner, without decoding its values.
+/// Returns whether a row has a cell that an export adds, without decoding its values.
 fn has_export_cells(content: &Content) -> Result<bool, String> {
     let json = content.in_place().map_err(|error| error.to_string())?;
     let Some(members) = json.members().map_err(|error| error.to_string())? else {
         return Err("a keyed record must be a JSON object".into());
     };
 
-    Ok(members.iter().any(|(name, _)| [REVISION, OWNER].contains(name)))
+    Ok(members.iter().any(|(name, _)| EXPORT_CELLS.contains(name)))
 }
 
 /// Removes a cell that an export has added, and returns it unless it is empty, as in a new row.

@@ -27,6 +27,7 @@ use crate::{
     corrections::Corrections,
     edits::{EditOptions, HeldEdit, prepare, type_that_needs_own_node},
     error::Error,
+    exports::{marked_holders, objection_to_publishing},
     host::Host as _,
     inbox::{breaks, equal, unmatched},
     merge::fields,
@@ -167,7 +168,7 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
             Ok(batches.iter().map(|batch| summary(batch)).collect())
         }
         Task::ProposeAll(delivery) => {
-            check_publication(&job.sheet, &types)?;
+            check_publication(&job.sheet, &types, &rows)?;
             propose_all(&job, rows, &delivery).await
         }
         Task::Edit { edit, check, propose } => {
@@ -201,14 +202,15 @@ async fn require_own_node(job: &mut Job, record_type: &Name) -> Result<(), Failu
 }
 
 /// Refuses records without a key whose user must say who gets them, and has not.
-fn check_publication(sheet: &Sheet, types: &TypeCatalog) -> Result<(), Failure> {
+fn check_publication(sheet: &Sheet, types: &TypeCatalog, rows: &[Content]) -> Result<(), Failure> {
     if sheet.is_private() || sheet.options.is_public_only() {
         return Ok(());
     }
 
-    let Some(mut refusal) = objection_without_key(types, Some(&sheet.record_type)) else {
-        return Ok(());
-    };
+    let is_marked = |row: &Content| row.to_json().is_ok_and(|row| marked_holders(&row).is_some());
+    let of_export = || rows.iter().any(is_marked).then(objection_to_publishing);
+    let objection = objection_without_key(types, Some(&sheet.record_type)).or_else(of_export);
+    let Some(mut refusal) = objection else { return Ok(()) };
     refusal.detail.push_str("; name their holders, or give the option public-only");
     Err(Failure::Refused(refusal))
 }

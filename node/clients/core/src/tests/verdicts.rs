@@ -12,6 +12,7 @@ use crate::{
     error::Result,
     host::Host,
     load::{Load, in_memory},
+    publication::PrivateMatches,
     sheet::{InputRow, Options, Sheet},
     survey::survey,
 };
@@ -59,5 +60,38 @@ fn new_row_is_compared_once_unless_it_has_changed_or_needs_more() {
     {
         let changes = load.changes(vec![row]).now_or_never().unwrap().unwrap();
         assert_eq!((changes[0].name.as_deref(), host.0.get()), (Some(name), compared));
+    }
+}
+
+#[test]
+fn exported_private_row_reaches_only_its_holders() {
+    let rows = [json!("Org01, Org02"), json!("")].map(|mark| {
+        let content = Content::from_json(&json!({"status": "new", "_holders": mark}));
+        InputRow::keyed(0, content).unwrap()
+    });
+    assert_eq!(rows[0].given.content.to_json().unwrap(), json!({"status": "new"}));
+
+    let to = |name: &str| Options {
+        holders: Some(read(&json!([name, "Own"]))),
+        organisation: "Own".parse().ok(),
+        ..Options::default()
+    };
+    let public_only = Options { private_matches: PrivateMatches::Ignore, ..Options::default() };
+    let forced = Options { force: true, accept_keys: true, ..public_only.clone() };
+
+    for (options, is_refused, compared) in [
+        (Options::default(), true, 1),
+        (Options { is_mixed: true, ..Options::default() }, true, 2),
+        (public_only, true, 1),
+        (forced, false, 2),
+        (to("Org02"), false, 2),
+        (to("Rival"), true, 2),
+    ] {
+        let host = Echo(0.into());
+        let sheet = Sheet { record_type: "lot".parse().unwrap(), options };
+        let verdicts = sheet.compare(&host, &rows).now_or_never().unwrap().unwrap();
+
+        let refused: Vec<_> = verdicts.iter().map(|verdict| verdict.refusal.is_some()).collect();
+        assert_eq!((refused, host.0.get()), (vec![is_refused, false], compared), "{sheet:?}");
     }
 }

@@ -5,7 +5,10 @@ use std::{
     time::Duration,
 };
 
-use minidlt_client_core::publication::objection_without_key;
+use minidlt_client_core::{
+    exports::{marked_holders, objection_to_publishing},
+    publication::objection_without_key,
+};
 use minidlt_protocol::{
     governance::{Change, SetBook},
     private::Attachment,
@@ -86,7 +89,8 @@ impl Client {
         record_type: Option<Name>,
     ) -> Result<Commit, ClientError> {
         let types = self.node.type_catalog().await?;
-        if let Some(objection) = objection_without_key(&types, record_type.as_ref()) {
+        let of_export = marked_holders(record).map(|_| objection_to_publishing());
+        if let Some(objection) = objection_without_key(&types, record_type.as_ref()).or(of_export) {
             let detail = objection.detail;
             return Err(ClientError::Usage(format!(
                 "{detail}; if you mean that, use Client::publish"

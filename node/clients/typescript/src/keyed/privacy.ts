@@ -20,6 +20,17 @@ const [PROOF_TIMEOUT_MS, PAUSE_MS] = [10_000, 100];
 /** Gives the record with its computed fields, if it lacked any. */
 export type RecordCheck = (record: unknown) => Promise<object | undefined>;
 
+/** Refuses to publish a row that an export has marked as private, unless its user says so. */
+function checkExport(record: unknown, publicOnly = false): void {
+  const { _holders } = (record ?? {}) as { readonly _holders?: unknown };
+  if (publicOnly || (_holders ?? "") === "") return;
+
+  throw new TypeError(
+    "this is an export of a private record, and would be public: " +
+      "give privateTo, or publicOnly to publish it permanently",
+  );
+}
+
 /** What the user has said about some records without holders. */
 interface Publication {
   readonly recordType?: string;
@@ -130,13 +141,19 @@ export class Privacy {
   /** Returns a check for each public record of a type in turn. Those of a `list` share requests. */
   recordCheck({ recordType: name, publicOnly }: Publication, list: readonly unknown[] = []): RecordCheck {
     let lookup: Promise<undefined> | undefined;
-    if (!name) return () => (lookup ??= this.#checkPublic(name, publicOnly));
+    if (!name) {
+      return async (record) => {
+        checkExport(record, publicOnly);
+        return (lookup ??= this.#checkPublic(name, publicOnly));
+      };
+    }
     let [taken, havePassed] = [0, false];
     const json = (contents: unknown[]) =>
       `{"record":{"type":${askedJson(name)},"contents":[${contents.map((one) => askedJson(one)).join()}]}}`;
     const checkFrom = async (at: number) => this.runChecks([name], json(list.slice(at, at + CHECKED_AT_ONCE)));
     return async (record) => {
       const at = taken++;
+      checkExport(record, publicOnly);
       // Read before anything is waited for: the caller may change it afterwards.
       const text = (!this.#isPrivate.has(name) || this.#withChecks.includes(name)) && json([record]);
       await (lookup ??= this.#checkPublic(name, publicOnly));

@@ -64,6 +64,7 @@ impl ReadOptions {
     /// The options, with the fields of the record type.
     pub fn options(self, schema: Option<&Schema>, is_private: bool) -> Result<Options, String> {
         let audience = match self.holders {
+            _ if self.definition.keyed.is_some() => Audience::Keyed,
             Some(names) => Audience::Holders(names),
             None if is_private => Audience::Unchecked,
             None => Audience::Public,

@@ -10,8 +10,8 @@ use minidlt_core::{
     types::Timestamp,
 };
 use minidlt_import::{
-    Faults, Kind, OWNER, PartialRecord, Place, REVISION, ReadColumn, RecordError, RefusedCell,
-    SiftedRecords, exact, look,
+    Faults, HOLDERS, Kind, OWNER, PartialRecord, Place, REVISION, ReadColumn, RecordError,
+    RefusedCell, SiftedRecords, exact, look,
 };
 use minidlt_rules::{
     advice::Calculator,
@@ -276,7 +276,8 @@ impl Reader {
         for sifted in records.take(count) {
             answer.push(match sifted {
                 Ok(PartialRecord { mut record, refused, item_lines }) => {
-                    // The revision and owner are not content, so they are moved beside the record.
+                    // What an export has added is not content, so it is moved beside the record.
+                    let mark = record.value.as_object_mut().and_then(|row| row.remove(HOLDERS));
                     let is_exported = self.wanted.record_type.is_some()
                         && record.value[REVISION].is_u64()
                         && record.value[OWNER].is_string();
@@ -287,6 +288,9 @@ impl Reader {
 
                     let mut checked = self.wanted.checked(record.value, None, refused);
                     own.into_iter().flatten().for_each(|(name, value)| checked[name] = value);
+                    if let Some(holders) = mark {
+                        checked[HOLDERS] = holders;
+                    }
                     checked["place"] = record.place.to_string().into();
                     if !item_lines.is_empty() {
                         checked["lines"] = item_lines.into();

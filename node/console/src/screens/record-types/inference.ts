@@ -47,11 +47,14 @@ export async function inferFields(file: File, reading: Reading, around: SampleCo
     throw new Error(`${file.name} is larger than 2 MiB. The first thousand rows are enough for a sample.`);
   const [reader, bytes] = [await Reader.load(), new Uint8Array(await file.arrayBuffer())];
   const read = (schema: Schema | null, reading: Reading): Sheet => {
-    reader.want({ schema, private: null });
+    // Nothing is published, so the rows of a private export may be read, too.
+    reader.want({ schema, private: [] });
     return { ...reader.open(bytes, file.name, reading), records: reader.next(MAX_BYTES) };
   };
-  // An export has these two for itself.
-  const columns = read(null, reading).columns.filter(({ name }) => !["", "_revision", "_owner"].includes(name));
+  // An export has these for itself.
+  const columns = read(null, reading).columns.filter(
+    ({ name }) => !["", "_revision", "_owner", "_holders"].includes(name),
+  );
   if (columns.length === 0) throw new Error(`${file.name} has no columns. Choose a CSV file or a workbook.`);
   const texts = read(
     { properties: Object.fromEntries(columns.map(({ name }) => [name, { type: "string" }])) },

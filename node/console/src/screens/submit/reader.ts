@@ -66,6 +66,8 @@ export interface ReadRecord extends CheckResult {
   /** Of a row that was exported from keyed records. */
   readonly _revision?: number;
   readonly _owner?: string;
+  /** Of such a row, if its record is private. */
+  readonly _holders?: readonly string[];
 }
 
 /** What records must satisfy. */

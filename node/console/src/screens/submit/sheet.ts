@@ -56,7 +56,12 @@ export function originalsOf(rows: readonly SheetRow[]): readonly (File | undefin
 }
 
 export async function compare(ledger: Ledger, sheet: Sheet, rows: readonly SheetRow[], signal?: AbortSignal) {
-  const asked = rows.map(({ value, _revision, _owner }) => ({ ...(value as Fields), _revision, _owner }));
+  const asked = rows.map(({ value, _revision, _owner, _holders }) => ({
+    ...(value as Fields),
+    _revision,
+    _owner,
+    _holders,
+  }));
   const {
     rows: compared,
     errors,

@@ -228,7 +228,7 @@ impl Submit {
         self.wait || !self.no_wait
     }
 
-    /// Who gets the records, unless their type is private.
+    /// Who gets the records, unless their type has a key.
     pub fn audience(&self, user: &Identity) -> Audience {
         if self.private_to.is_empty() {
             return if self.force && self.public_only {

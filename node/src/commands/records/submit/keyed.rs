@@ -15,7 +15,7 @@ use minidlt_client_core::load::{
     RowsToPropose,
     delivery::{DeliveryOptions, Prerequisites, deliver},
 };
-use minidlt_import::{Audience, Layout, Options};
+use minidlt_import::{Audience, Layout};
 use minidlt_protocol::{draft::Draft, keyed::Edit, record_type::RecordType, types::Name};
 use minidlt_wire::limits::COMPARED_ROWS;
 
@@ -130,13 +130,8 @@ impl KeyedSubmission<'_> {
 
     /// Finds out how to read the file as records of the type.
     fn layout(&self) -> Result<Layout, Failure> {
-        let audience = if self.has_private_type() && !self.flags.public_only {
-            Audience::Unchecked
-        } else {
-            self.flags.audience(&self.session.user.identity)
-        };
-        let options = self.flags.reading.options(None, audience)?;
-        Ok(look(self.file, &Options { schema: Some(fields(self.definition)), ..options })?)
+        let options = self.flags.reading.options(Some(fields(self.definition)), Audience::Keyed)?;
+        Ok(look(self.file, &options)?)
     }
 
     /// Returns the node that compares the rows. Those that may be private stay in the user's

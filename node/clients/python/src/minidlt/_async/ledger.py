@@ -45,7 +45,7 @@ from .bulk import NOTHING_SUBMITTED, AsyncBulk, AsyncResults, RefusalHandler
 from .connection import AsyncConnection, route
 from .io import Records, aside, begin
 from .node import AsyncNode
-from .privacy import AsyncPrivacy
+from .privacy import AsyncPrivacy, check_export
 from .proposals import AsyncProposals
 from .reader import AsyncReader, Outcome
 from .records import AsyncKeyedRecords
@@ -182,6 +182,7 @@ class AsyncLedger:
             )
         if keep_for is not None:
             raise ValueError("only private records have a term: give private_to")
+        check_export(record, public_only=public_only)
         files = [Path(path) for path in attachments]
         encoded = await self._schemas.record(record_type, record)
         operation = _record(encoded, record_type)
@@ -238,6 +239,7 @@ class AsyncLedger:
             return False
 
         async def signed(record: Json, place: str, has_passed: bool) -> Signed:
+            check_export(record, public_only=public_only)
             record = await self._schemas.record(record_type, record, place)
             record = await self._privacy.with_computed(record_type, record)
             operation = _record(record, record_type, place)

@@ -25,6 +25,15 @@ _BACKOFF = 10
 _PROOF_TIMEOUT, _PAUSE = 10, 0.1
 
 
+def check_export(record: object, *, public_only: bool) -> None:
+    """Refuse to publish a row that an export has marked as private, unless its user says so."""
+    if not public_only and isinstance(record, Mapping) and record.get("_holders") not in (None, ""):
+        raise ValueError(
+            "this is an export of a private record, and would be public: "
+            "give private_to, or public_only=True to publish it permanently"
+        )
+
+
 class AsyncPrivacy:
     """What one user knows about private types."""
 

@@ -46,7 +46,7 @@ from .bulk import NOTHING_SUBMITTED, Bulk, Results, RefusalHandler
 from .connection import Connection, route
 from .io import Records, aside, begin
 from .node import Node
-from .privacy import Privacy
+from .privacy import Privacy, check_export
 from .proposals import Proposals
 from .reader import Reader, Outcome
 from .records import KeyedRecords
@@ -183,6 +183,7 @@ class Ledger:
             )
         if keep_for is not None:
             raise ValueError("only private records have a term: give private_to")
+        check_export(record, public_only=public_only)
         files = [Path(path) for path in attachments]
         encoded = self._schemas.record(record_type, record)
         operation = _record(encoded, record_type)
@@ -239,6 +240,7 @@ class Ledger:
             return False
 
         def signed(record: Json, place: str, has_passed: bool) -> Signed:
+            check_export(record, public_only=public_only)
             record = self._schemas.record(record_type, record, place)
             record = self._privacy.with_computed(record_type, record)
             operation = _record(record, record_type, place)

@@ -3,7 +3,6 @@
 use std::fs;
 
 use minidlt_integration::{Author, CBOR, Cluster, Mode, commands::expect, until};
-use minidlt_wire::STALE_HEADER;
 use serde_json::json;
 
 const NETWORK: &str = "
@@ -97,7 +96,7 @@ fn peers_that_see_only_each_other_give_no_old_answer() {
 
     let partial = cluster.ask(1, SHOP, "/v1/books/cash/balances?partial=true", &[]);
     assert!(partial.body.contains("777"), "{partial:?}");
-    assert!(partial.header(STALE_HEADER).is_some_and(|reason| reason.contains(STALE)));
+    assert!(partial.header("minidlt-stale").is_some_and(|reason| reason.contains(STALE)));
     expect(&cluster, SHOP, "sql --copy shop.db --partial select(1)", 0, &[STALE]);
 
     // What cannot change is served, and so is what a repair needs.

@@ -43,7 +43,11 @@ impl Send {
             {
                 session.only_of(&private.holders).await?;
             }
-            let (mut node, _) = session.first_alive().await?;
+            let (node, status) = session.first_alive().await?;
+            // A change of the registry may be what repairs the network.
+            let is_change = matches!(draft.body.operation, Operation::Change(_));
+            let mut node = node.with_partial(is_change && status.stale.is_some());
+
             // A draft that was written offline may be public although its type is private.
             let types = match &draft.body.operation {
                 Operation::Record { record_type, .. } => record_type.iter().collect::<Vec<_>>(),

@@ -48,28 +48,23 @@ impl WriteOff {
 pub struct WithGaps<T> {
     #[serde(flatten)]
     pub answer: T,
-    /// Left out if there are none. Pages may repeat them.
+    /// Left out if there are none. Pages may repeat them. Without `partial=true`, all are written
+    /// off.
     #[serde(default, skip_serializing_if = "Gaps::is_empty")]
     pub gaps: Gaps,
+    /// Records that name your organisation as a reader, and that their holders have not delivered.
+    /// Anybody can name a reader, so these never make a request fail.
+    #[serde(default, skip_serializing_if = "Gaps::is_empty")]
+    pub undelivered: Gaps,
 }
 
 impl<T> WithGaps<T> {
     pub fn new(answer: T, gaps: Gaps) -> Self {
-        Self { answer, gaps }
+        Self { answer, gaps, undelivered: Gaps::default() }
     }
 
     /// The answer, unless it is incomplete.
     pub fn complete(self) -> Result<T, Gaps> {
         if self.gaps.is_complete() { Ok(self.answer) } else { Err(self.gaps) }
     }
-}
-
-/// What a request accepts: its query parameter `partial`.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Completeness {
-    /// Only an answer that is whole and current.
-    #[default]
-    Whole,
-    /// Also less. The answer then says what it lacks.
-    Partial,
 }

@@ -24,6 +24,7 @@ mod admin;
 mod archive;
 mod blocks;
 mod books;
+mod completeness;
 pub mod conditions;
 mod contracts;
 mod display_names;
@@ -51,10 +52,10 @@ mod transactions;
 pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transaction};
 
 pub use self::{
-    admin::*, archive::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*,
-    events::*, gaps::*, history::*, inbox::*, inventory::*, node::*, problem::*, problem_kind::*,
-    proposals::*, query::*, record_lists::*, records::*, registry::*, sign_in::*, statements::*,
-    submission::*, transactions::*,
+    admin::*, archive::*, blocks::*, books::*, completeness::*, contracts::*, display_names::*,
+    endpoint::*, events::*, gaps::*, history::*, inbox::*, inventory::*, node::*, problem::*,
+    problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, sign_in::*,
+    statements::*, submission::*, transactions::*,
 };
 
 /// The description of the API that a node serves, which is generated from this crate.

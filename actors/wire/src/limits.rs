@@ -145,8 +145,8 @@ pub const CONDITIONS: usize = 8;
 /// Longest value in a condition. Its field may be as long as one in the setting `indexes`. Beyond
 /// it: 400.
 pub const VALUE_BYTES: usize = 1_024;
-/// How long a query waits until the index has reached the last block. Then a search is partial, a
-/// list of records does without it, and links get 503.
+/// How long a query waits until the index has reached the last block. Then a list of records does
+/// without it, and a search and links get 503.
 pub const INDEX_WAIT: Duration = Duration::from_secs(1);
 /// How long a question for a private record waits for its block. A holder that was just told of the
 /// commit may ask a node that gets the block a moment later. Beyond it: 404.

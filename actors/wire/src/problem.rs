@@ -88,8 +88,12 @@ impl Problem {
         self.kind() == kind.name()
     }
 
-    /// Whether the same request may succeed later.
+    /// Whether the same request may succeed soon.
     pub fn is_transient(&self) -> bool {
+        // The node has already waited for the records that it lacks.
+        if self.gaps.is_some() {
+            return false;
+        }
         self.is(ProblemKind::FarFutureTransaction) || matches!(self.status, 429 | 502 | 503 | 504)
     }
 }

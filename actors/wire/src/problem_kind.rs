@@ -111,7 +111,8 @@ kinds! {
     /// The node failed.
     Internal("internal", 500, "The node failed; its log says more") =>
         "Ask its operator to check the log.",
-    /// The node is catching up, is stopping, is overloaded, or is still fetching a private record.
+    /// The node is catching up, is stopping, is overloaded, or lacks a private record. With
+    /// `gaps`, it has already waited for those records.
     NotReady("not-ready", 503, "The node cannot answer now")
         => "Try another node, or try again later. See `/readyz` and `minidlt status`.",
     /// The node has reached its limit of streams.

@@ -28,7 +28,12 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             200,
             "Transactions in the order of the chain. A page may end early.",
         )
-        .problems([ProblemKind::BadRequest, ProblemKind::NotIndexed, ProblemKind::NotReady]);
+        .problems([
+            ProblemKind::BadRequest,
+            ProblemKind::NotIndexed,
+            ProblemKind::NotReady,
+            ProblemKind::Forbidden,
+        ]);
     tagged("transactions", [search])
 }
 
@@ -109,11 +114,13 @@ pub struct FoundTransactions<F = FoundTransaction> {
     pub from: Height,
     /// The last one.
     pub to: Height,
-    /// Whether later blocks were asked about, which this node does not have or has not indexed yet.
+    /// With `partial=true`: whether later blocks were asked about, which this node does not have or
+    /// has not indexed yet.
     pub partial: bool,
     /// Transactions that were read for this page.
     pub looked_at: usize,
-    /// Private records that this node is still getting, so that it cannot tell whether they match.
+    /// With `partial=true`: private records that this node lacks, so that it cannot tell whether
+    /// they match.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lacking: Option<usize>,
 }

@@ -89,7 +89,7 @@ pub struct RecordsQuery {
     /// Only private records with these current or first holders, with commas between them. The
     /// caller's organisation may be left out.
     pub holders: Option<String>,
-    /// Whether private records count, too. By default only in a type that has always been private.
+    /// Whether private records count, too. By default, all that the caller may read do.
     pub private: Option<bool>,
 }
 
@@ -101,7 +101,8 @@ pub struct RecordPage {
     pub records: Vec<Record>,
     /// The `after` of the next page; null on the last one. An empty page may have one, too.
     pub next: Option<String>,
-    /// Private revisions that this node is still getting. The answer may lack their records.
+    /// With `partial=true`: private revisions that this node lacks. The answer may lack their
+    /// records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lacking: Option<usize>,
     /// With `private=false`: whether your organisation may have private records of this type.
@@ -131,7 +132,7 @@ pub struct LinksQuery {
     /// Start at the private record with these current or first holders, with commas between them.
     /// The caller's organisation may be left out.
     pub holders: Option<String>,
-    /// Whether private records count, too. By default only in a type that has always been private.
+    /// Whether private records count, too. By default, all that the caller may read do.
     pub private: Option<bool>,
 }
 
@@ -166,7 +167,8 @@ pub struct RecordLinks {
     pub links: Vec<RecordLink>,
     /// The `after` of the next page; null on the last one. An empty page may have one, too.
     pub next: Option<String>,
-    /// Private revisions that this node is still getting. The answer may lack their records.
+    /// With `partial=true`: private revisions that this node lacks. The answer may lack their
+    /// records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lacking: Option<usize>,
 }

@@ -24,6 +24,8 @@ pub async fn blocks_between(
         limit: Some(1),
         ..Default::default()
     };
+    // Only the heights matter here.
+    let node = node.accepting_gaps();
     let oldest = node.find(&query(Order::Asc)).await?;
     let newest = node.find(&query(Order::Desc)).await?;
     // Later blocks may also be within these times, or only they.

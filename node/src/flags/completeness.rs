@@ -1,7 +1,7 @@
 //! The flag with which a command accepts an answer that is not whole or not current.
 
-use minidlt_client::Session;
-use minidlt_wire::Gaps;
+use minidlt_client::{ClientError, Session, counted};
+use minidlt_wire::{Gaps, Problem, WithGaps};
 use serde_json::json;
 
 use crate::{failure::Failure, say};
@@ -20,6 +20,7 @@ pub struct GapReport {
     completeness: Completeness,
     is_json: bool,
     gaps: Gaps,
+    undelivered: Gaps,
 }
 
 impl Completeness {
@@ -29,34 +30,61 @@ impl Completeness {
     }
 
     pub fn report(self, is_json: bool) -> GapReport {
-        GapReport { completeness: self, is_json, gaps: Gaps::default() }
+        GapReport {
+            completeness: self,
+            is_json,
+            gaps: Gaps::default(),
+            undelivered: Gaps::default(),
+        }
     }
 }
 
 impl GapReport {
-    /// Call this before a page is written, so that a refusal leaves no file.
-    pub fn add(&mut self, page: Gaps) -> Result<(), Failure> {
-        self.gaps.merge(page);
+    /// Returns a page of a node's answer, and notes what it lacks.
+    pub fn take<T>(&mut self, page: Result<WithGaps<T>, ClientError>) -> Result<T, Failure> {
+        if let Err(ClientError::Refused { problem, .. }) = &page
+            && let Some(gaps) = &problem.gaps
+        {
+            self.print_json("gaps", gaps);
+        }
+
+        let WithGaps { answer, gaps, undelivered } = page?;
+        self.gaps.merge(gaps);
+        self.undelivered.merge(undelivered);
+        Ok(answer)
+    }
+
+    /// Notes the gaps of an answer that no node has judged, and refuses it as a node would. Call
+    /// this before anything is written, so that a refusal leaves no file.
+    pub fn add(&mut self, gaps: Gaps) -> Result<(), Failure> {
+        self.gaps.merge(gaps);
         if self.gaps.is_complete() || self.completeness.partial {
             return Ok(());
         }
-        self.print_json();
-        Err(Failure::failed(self.gaps.clone()))
+
+        self.print_json("gaps", &self.gaps);
+        Err(Failure::failed(ClientError::Usage(Problem::of_gaps(self.gaps.clone()).detail)))
     }
 
-    /// Call this last, where a long list does not hide the warning.
+    /// Says what the answer lacks. Call this last, where a long list does not hide it.
     pub fn finish(&self) {
-        if self.gaps.is_empty() {
-            return;
+        if !self.gaps.is_empty() {
+            self.print_json("gaps", &self.gaps);
+            say::note(&self.gaps);
         }
-        self.print_json();
-        if self.gaps.is_complete() { say::note(&self.gaps) } else { say::warn(&self.gaps) }
+        if !self.undelivered.is_empty() {
+            self.print_json("undelivered", &self.undelivered);
+            say::note(format_args!(
+                "not delivered to your organisation as a reader: {}; see minidlt private missing",
+                counted(self.undelivered.missing, "private record")
+            ));
+        }
     }
 
     /// On standard error, because programs take each line of the output for a row.
-    fn print_json(&self) {
+    fn print_json(&self, name: &str, gaps: &Gaps) {
         if self.is_json {
-            say::note(json!({ "gaps": self.gaps }));
+            say::note(json!({ name: gaps }));
         }
     }
 }

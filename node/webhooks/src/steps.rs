@@ -37,7 +37,7 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
     let mut was_full = false;
     loop {
         let ask = async || {
-            let node = session.clone().own_node().await?;
+            let node = session.clone().own_node().await?.accepting_gaps();
             let began = Instant::now();
             Ok((node.within(ANSWER_TIME, node.inbox()).await?, began.elapsed()))
         };

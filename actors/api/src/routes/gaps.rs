@@ -1,4 +1,4 @@
-//! Answers that lack private records, and the write-off of lost ones.
+//! The causes of missing private records, and the write-off of lost ones.
 //!
 //! A *gap* is a private record that could change an answer, but whose content this node lacks. An
 //! admin *writes off* a record to accept its loss, for one organisation and at this node only. A
@@ -18,34 +18,13 @@ use minidlt_storage::{
     ledger::reader::CommittedPrivate,
     vault::{ARRIVAL_MILLIS, Loss, Visibility},
 };
-use minidlt_wire::{Completeness, Gaps, WithGaps, WriteOff};
+use minidlt_wire::WriteOff;
 
 use super::catch_up::is_up_to_date;
 use crate::{
     State,
     server::{audit, auth::By, body, json::encode, problem::Problem, turns::in_turn},
 };
-
-/// Attaches the gaps to an answer, or refuses an answer that lacks more than its caller accepts.
-pub fn answer<T>(
-    completeness: Completeness,
-    answer: T,
-    gaps: Gaps,
-) -> Result<WithGaps<T>, Problem> {
-    if completeness == Completeness::Partial || gaps.is_complete() {
-        return Ok(WithGaps::new(answer, gaps));
-    }
-
-    if gaps.hidden {
-        return Err(Problem::forbidden(gaps.to_string()));
-    }
-
-    let errors = gaps
-        .awaited()
-        .map(|gap| detail(&gap.private_id, "this node lacks a private record"))
-        .collect();
-    Err(Problem::not_ready(gaps.to_string()).with(|problem| problem.errors = errors))
-}
 
 fn detail(id: &Hash, message: &str) -> ErrorDetail {
     ErrorDetail::new(PrivateRefused::NotHere.kind(), &message).with("private_id", id)

@@ -39,6 +39,7 @@ mod status;
 mod submit;
 mod transactions;
 mod wait;
+mod whole;
 
 use actix_web::{
     HttpRequest, HttpResponse, ResponseError, Route,

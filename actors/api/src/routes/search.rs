@@ -1,32 +1,39 @@
 //! Queries for transactions.
 
+use std::collections::BTreeSet;
+
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_protocol::{state::ExecutionResult, transaction::Operation, types::Hash};
+use minidlt_protocol::{
+    private::CustodyChange,
+    state::ExecutionResult,
+    transaction::Operation,
+    types::{Hash, Name},
+};
 use minidlt_services::{messages::sync::Progress, private_records::Access};
 use minidlt_storage::index::{
     Hit, SearchError,
     query::{Attribute, TransactionQuery},
 };
 use minidlt_wire::{
-    CommittedTag, Completeness, FoundTransaction, FoundTransactions, ProblemKind,
-    limits::INDEX_WAIT,
+    ACCEPT_PARTIAL, CommittedTag, Completeness, FoundTransaction, FoundTransactions, ProblemKind,
+    WithGaps,
+    limits::{INDEX_WAIT, PAGE_TRANSACTIONS},
 };
 
 use super::{
     contents::add_names,
-    gaps,
     query::{PagedQuery, apply_type},
     records::history::{made_by, made_by_edits},
+    whole::{self, Reading},
 };
 use crate::{
     State,
     server::{
         auth::By,
         completeness,
-        json::{PageItems, encode},
+        json::{PageItems, encode, json_text},
         parameters::query,
         problem::Problem,
-        turns::in_turn,
     },
 };
 
@@ -66,12 +73,26 @@ pub async fn list(
     // reported as committed. The answer is complete without later blocks.
     asked.question.to = Some(state.api.index.reach(asked.question.to, INDEX_WAIT).await);
 
-    let reading = state.clone();
     let access = state.private.access(&caller.identity).ok();
-    in_turn(&state.questions, &caller.identity, move || {
-        page(&reading, &asked, access.as_ref(), completeness, lacks_blocks)
-    })
-    .await
+    let own = caller.identity.organisation.clone();
+    let has_conditions = !asked.question.conditions.is_empty();
+    let read = move |state: &State| page(state, &asked, access.as_ref(), &own, lacks_blocks);
+
+    let turns = &state.questions;
+    let WithGaps { answer: (transactions, mut page), gaps, undelivered } =
+        whole::answer(&state, turns, &caller.identity, completeness, read).await?;
+    if page.partial && completeness == Completeness::Whole {
+        return Err(Problem::not_ready(format!(
+            "this node can search only up to block {}; try again later, or ask another node; \
+             {ACCEPT_PARTIAL}",
+            page.to
+        )));
+    }
+
+    if has_conditions {
+        page.lacking = gaps.lacking();
+    }
+    Ok(json_text(transactions.within(&WithGaps { answer: page, gaps, undelivered })?))
 }
 
 /// Searches the index and encodes one page. `lacks_blocks` means that this node is still fetching
@@ -80,9 +101,9 @@ fn page(
     state: &State,
     asked: &PagedQuery,
     access: Option<&Access>,
-    completeness: Completeness,
+    own: &Name,
     lacks_blocks: bool,
-) -> Result<String, Problem> {
+) -> Result<Reading<(PageItems, FoundTransactions<()>)>, Problem> {
     let private = access.map(Access::view);
     let page = state.api.index.search(&asked.question, asked.begin, asked.limit, private)?;
 
@@ -129,27 +150,58 @@ fn page(
         transactions.push(&encode(&found(state, hit, outcome.readable())?)?);
     }
 
-    let mut gaps = page.gaps;
-    gaps.hidden = access.is_none() && has_private(state, &asked.question)?;
-    let page = FoundTransactions::<()> {
+    let hidden = access.is_none() && may_have_private(state, &asked.question, own)?;
+    let found = FoundTransactions::<()> {
         transactions: Vec::new(),
         next: next.map(|place| asked.cursor(place)),
         from: page.from,
         to: page.to,
         partial: page.is_partial || lacks_blocks,
         looked_at: page.looked_at,
-        lacking: (page.lacking > 0).then_some(page.lacking),
+        lacking: None,
     };
-    transactions.within(&gaps::answer(completeness, page, gaps)?)
+    Ok(Reading { gaps: page.gaps, hidden, ..Reading::new((transactions, found), page.to, None) })
 }
 
-/// Whether some private records meet the public parts of a query. Any of them may have been shared
-/// with the caller.
-fn has_private(state: &State, question: &TransactionQuery) -> Result<bool, Problem> {
-    let mut question = TransactionQuery { conditions: vec![], ..question.clone() };
-    question.traits.push((Attribute::Operation, "private".into()));
-    let page = state.api.index.search(&question, None, 1, None)?;
-    Ok(!page.hits.is_empty() || page.next.is_some())
+/// Whether private records that meet the public parts of a query may be for the organisation `own`.
+/// It reads a page of them, and beyond that assumes so.
+fn may_have_private(
+    state: &State,
+    question: &TransactionQuery,
+    own: &Name,
+) -> Result<bool, Problem> {
+    let mut private = TransactionQuery { conditions: vec![], ..question.clone() };
+    private.traits.push((Attribute::Operation, "private".into()));
+    let page = state.api.index.search(&private, None, PAGE_TRANSACTIONS, None)?;
+    if page.next.is_some() {
+        return Ok(true);
+    }
+
+    let mut ids = BTreeSet::new();
+    for Hit { transaction, .. } in &page.hits {
+        for (id, record) in transaction.body.operation.private_ids(transaction.id) {
+            if record.holders.contains(own) || record.readers.contains(own) {
+                return Ok(true);
+            }
+            ids.insert(id);
+        }
+    }
+    if ids.is_empty() {
+        return Ok(false);
+    }
+
+    // A share may come in any later block.
+    let traits = vec![(Attribute::Operation, "custody.share".into())];
+    let shares = TransactionQuery { traits, to: None, until: None, ..private };
+    let page = state.api.index.search(&shares, None, PAGE_TRANSACTIONS, None)?;
+    let is_for_own = |hit: &Hit| match &hit.transaction.body.operation {
+        Operation::Custody(change) => matches!(
+            &**change,
+            CustodyChange::Share(share) if share.with == *own && ids.contains(&share.record)
+        ),
+        _ => false,
+    };
+    Ok(page.next.is_some() || page.hits.iter().any(is_for_own))
 }
 
 /// Converts a hit of the index into an item of the answer, with the status of its matching

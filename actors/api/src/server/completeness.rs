@@ -5,14 +5,16 @@ use minidlt_wire::Completeness;
 
 use super::{parameters::wrong, problem::Problem, query_string::take};
 
-/// Takes the parameter out of the query, and keeps it with the request. `complete` is its opposite.
+/// Takes the parameter out of the query, and keeps it with the request. `complete=false` accepts
+/// a part of what `partial=true` does.
 pub fn extract(request: &mut ServiceRequest) -> Result<(), Problem> {
     let partial = take_boolean(request, "partial")?;
     let complete = take_boolean(request, "complete")?;
 
     let completeness = match (partial, complete) {
         (None | Some(false), None | Some(true)) => Completeness::Whole,
-        (None | Some(true), None | Some(false)) => Completeness::Partial,
+        (None, Some(false)) => Completeness::WithGaps,
+        (Some(true), None | Some(false)) => Completeness::Partial,
         _ => return Err(Problem::bad_request("partial with complete: give one of them")),
     };
     request.extensions_mut().insert(completeness);

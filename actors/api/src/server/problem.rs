@@ -254,6 +254,13 @@ impl ResponseError for Problem {
     }
 }
 
+impl From<Box<wire::Problem>> for Problem {
+    fn from(body: Box<wire::Problem>) -> Self {
+        let kind = Kind::named(body.kind()).unwrap_or(Kind::Internal);
+        Self { kind, retry_after_s: kind.retry_after_s(), body }
+    }
+}
+
 impl From<Refusal> for Problem {
     fn from(refusal: Refusal) -> Self {
         Self::refused(&refusal)

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use minidlt_protocol::{
     advice::{RecordView, ViewedRecord},
     contract::SharedReader,
-    inventory::Gaps,
+    inventory::{Gap, Gaps},
     keyed::{EditRefusal, RecordId},
     private::PrivateRefused,
     private_keyed::HoldingsError,
@@ -42,6 +42,16 @@ impl<'a> PrivateSource<'a> {
         let mut gaps = self.contents.gaps();
         gaps.missing = gaps.missing.max(self.incomplete.get());
         gaps
+    }
+
+    /// Each missing revision of the types that were read.
+    pub fn named_gaps(&self) -> Vec<Gap> {
+        self.contents.all_gaps()
+    }
+
+    /// How many records could not be read, although no missing revision can be named.
+    pub fn unnamed_gaps(&self) -> usize {
+        self.incomplete.get()
     }
 
     /// The records with this id, of these holders or of any.

@@ -24,7 +24,7 @@
 use std::{collections::BTreeSet, fmt::Display};
 
 use minidlt_protocol::{
-    inventory::Gaps,
+    inventory::Gap,
     keyed::{Moment, RecordTable},
     transaction::{Body, Operation, id_of, open},
     types::{Hash, Height, Name, Timestamp},
@@ -79,12 +79,9 @@ pub struct Page {
     pub is_partial: bool,
     /// The number of transactions that were read.
     pub looked_at: usize,
-    /// The number of private records that this node is still fetching, in the transactions that
-    /// were read. It cannot tell whether these records match.
-    pub lacking: usize,
-    /// All private records that this node lacks in the transactions that were read, including the
-    /// hits.
-    pub gaps: Gaps,
+    /// The private records that this node lacks in the transactions that were read, including the
+    /// hits. It cannot tell whether these records match.
+    pub gaps: Vec<Gap>,
 }
 
 /// Everything that a search reads.
@@ -135,8 +132,7 @@ impl Search<'_> {
             to,
             is_partial,
             looked_at: 0,
-            lacking: 0,
-            gaps: Gaps::default(),
+            gaps: Vec::new(),
         };
 
         let first = match self.question.order {
@@ -421,10 +417,7 @@ impl PageBuilder<'_> {
         {
             let all = body.operation.private_ids(id()).zip(&private);
             for ((id, record), _) in all.filter(|(_, seen)| matches!(seen, Visibility::NotHere)) {
-                let gap = view.gap(id, record.record_type.as_ref())?;
-                self.page.lacking +=
-                    usize::from(!gap.written_off && !self.search.question.conditions.is_empty());
-                self.page.gaps.add(gap);
+                self.page.gaps.push(view.gap(id, record.record_type.as_ref())?);
             }
         }
         self.cost += private_bytes / LOOK_BYTES + private.len().saturating_sub(1);

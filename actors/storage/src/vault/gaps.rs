@@ -47,6 +47,11 @@ impl IndexedContents<'_> {
         self.gaps.borrow().values().cloned().collect()
     }
 
+    /// All of them, where [`Self::gaps`] names only some.
+    pub fn all_gaps(&self) -> Vec<Gap> {
+        self.gaps.borrow().values().cloned().collect()
+    }
+
     /// How many of them are not written off.
     pub fn lacking(&self) -> usize {
         self.gaps.borrow().values().filter(|gap| !gap.written_off).count()
@@ -60,11 +65,11 @@ impl IndexedContents<'_> {
 
     /// The missing revisions and secrets without which this organisation cannot check some edits of
     /// a type.
-    pub fn gaps_of_holder(&self, record_type: &Name) -> Result<Gaps, HoldingsError> {
-        let mut gaps = Gaps::default();
+    pub fn gaps_of_holder(&self, record_type: &Name) -> Result<Vec<Gap>, HoldingsError> {
+        let mut gaps = Vec::new();
         if self.has(record_type)? {
             for awaited in self.awaited_as_holder(record_type).take(MAX_COUNTED) {
-                gaps.add(awaited?.gap);
+                gaps.push(awaited?.gap);
             }
         }
         for scope in Scope::all(self.state, record_type, self.organisation)? {
@@ -72,7 +77,7 @@ impl IndexedContents<'_> {
             if let Some(id) = secret.map(|secret| secret.content())
                 && self.vault.is_lacking(&id).map_err(|error| StateError(error.to_string()))?
             {
-                gaps.add(self.gap(id.record, record_type)?);
+                gaps.push(self.gap(id.record, record_type)?);
             }
         }
         Ok(gaps)

@@ -26,7 +26,8 @@ pub const INTRODUCTION: &str = "HTTP/1.1 over TLS 1.3, with the client certifica
                                 `integers=text`, integers beyond 2^53 - 1 come as strings, because \
                                 JavaScript would round them. An answer is whole and current, or an \
                                 error. Every route takes `partial=true`, which accepts less; the \
-                                answer then says what it lacks.";
+                                answer then says what it lacks. `complete=false` accepts only \
+                                missing private records and an index that is behind.";
 
 pub fn document() -> Value {
     let mut generator = schemas::settings().for_serialize().into_generator();

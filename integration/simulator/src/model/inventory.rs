@@ -35,6 +35,8 @@ pub struct Item {
     pub holders: Vec<Org>,
     /// Each holder with the node that has endorsed it for that holder.
     pub endorsers: Vec<(Org, Org)>,
+    /// They have confirmed nothing, so the holders can withhold it from them.
+    pub readers: Vec<Org>,
     /// The holders, the readers, and the recipients of shares.
     pub recipients: Vec<Org>,
     /// Those for whom a purge has erased it.
@@ -77,6 +79,7 @@ impl Item {
             kind,
             recipients: [holders.clone(), organisations(&shown["readers"])].concat(),
             holders,
+            readers: organisations(&shown["readers"]),
             endorsers: vec![],
             erased: vec![],
             until_millis: shown["until"].as_u64(),

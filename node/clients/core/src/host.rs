@@ -123,15 +123,20 @@ pub struct ListPage {
     proposals: Option<Vec<Value>>,
     next: Option<String>,
     gaps: Gaps,
+    /// The missing records of which the user's organisation is only a reader.
+    pub(crate) undelivered: Gaps,
 }
 
-/// Reads all pages of a list. Returns what it lacks.
+/// Reads all pages of a list. Returns what it lacks, for the caller to judge: one lost record must not
+/// stop the edits of all others.
 pub(crate) async fn for_each_page<H: Host>(
     host: &H,
     path: &str,
     mut each: impl FnMut(ListPage) -> Result<(), H::Error>,
 ) -> Result<Gaps, H::Error> {
     let separator = if path.contains('?') { '&' } else { '?' };
+    let path = format!("{path}{separator}complete=false");
+
     let mut gaps = Gaps::default();
     let mut after = String::new();
     for _ in 0..MAX_PAGES {
@@ -140,7 +145,7 @@ pub(crate) async fn for_each_page<H: Host>(
         let next = page.next.take();
         each(page)?;
         let Some(next) = next else { return Ok(gaps) };
-        after = format!("{separator}after={}", escaped(&next));
+        after = format!("&after={}", escaped(&next));
     }
     Err(Error::Node("a list that does not end"))
 }

@@ -200,7 +200,7 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         selection.is_by_name = true;
 
         if !open.is_empty() {
-            let listing = Listing { with_private, with_cancelled: true };
+            let listing = Listing { with_private, with_cancelled: true, counts_undelivered: true };
             selection.errors = self.explain_changes(open.into_keys().collect(), listing).await?;
         }
         Ok(())
@@ -275,7 +275,7 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         filter: &Filter,
     ) -> Result<(Vec<Record>, Gaps), H::Error> {
         let with_private = self.sheet.is_private() || self.sheet.may_mean_private();
-        let listing = Listing { with_private, with_cancelled: true };
+        let listing = Listing { with_private, with_cancelled: true, counts_undelivered: true };
 
         let mut namesakes = BTreeMap::new();
         let mut gaps = Gaps::default();
@@ -425,7 +425,7 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
             Standing::Done | Standing::Unfit(_) => Ok(()),
         };
 
-        let listing = Listing { with_private, with_cancelled: false };
+        let listing = Listing { with_private, with_cancelled: false, counts_undelivered: false };
         let due_conditions = self.criteria.due_conditions();
         if due_conditions.is_empty() {
             return self.for_each(filter, &filter.key_conditions, listing, each_due).await;
@@ -453,15 +453,15 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
         for condition in filter.conditions.iter().chain(conditions) {
             path += &format!("&where={}", escaped(condition));
         }
-        if listing.with_private {
-            path += "&private=true";
-        }
+        path += &format!("&private={}", listing.with_private);
         if listing.with_cancelled {
             path += "&cancelled=true";
         }
 
         let holders = self.sheet.options.holders.as_ref();
-        for_each_page(self.host, &path, |page| {
+        let mut undelivered = Gaps::default();
+        let listed = for_each_page(self.host, &path, |page| {
+            undelivered.merge(page.undelivered);
             for record in page.records.ok_or(Error::Node("no list"))? {
                 let has_holders = holders.is_none_or(|holders| record.holders == *holders);
                 if has_holders && filter.admits(&record) {
@@ -469,8 +469,13 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
                 }
             }
             Ok(())
-        })
-        .await
+        });
+
+        let mut gaps = listed.await?;
+        if listing.counts_undelivered {
+            gaps.merge(undelivered);
+        }
+        Ok(gaps)
     }
 }
 
@@ -479,6 +484,9 @@ impl<H: Host, C: Criteria> Resolver<'_, H, C> {
 struct Listing {
     with_private: bool,
     with_cancelled: bool,
+    /// Whether a missing record counts if the user's organisation only reads it. Such a record is
+    /// never due, and anybody can withhold one. But a key may mean it.
+    counts_undelivered: bool,
 }
 
 /// How the user has chosen a record.

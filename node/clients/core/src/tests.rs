@@ -124,7 +124,7 @@ impl Node {
             let listed = self
                 .proposals
                 .iter()
-                .filter(|one| one["ended"].is_null() != path.ends_with("ended"));
+                .filter(|one| one["ended"].is_null() != path.contains("folder=ended"));
             return Ok(json!({"proposals": listed.into_iter().collect::<Vec<_>>()}));
         }
         let Some(transaction) = request.get("submit").or(request.get("propose")) else {

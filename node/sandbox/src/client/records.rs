@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use minidlt_protocol::{
-    inventory::Gaps,
+    advice::may_have_private,
+    custody::LedgerHistory as _,
+    inventory::Gap,
     keyed::{Edit, RecordId, keyed_type},
     private::{ContentId, PrivateRefused},
     private_keyed::{HoldingsError, Standing},
@@ -11,7 +13,10 @@ use minidlt_protocol::{
     transaction::Refusal,
     types::Name,
 };
-use minidlt_wire::conditions::{Condition, ConditionError, apply_type, meets};
+use minidlt_wire::{
+    Completeness, MissingRecords,
+    conditions::{Condition, ConditionError, apply_type, meets},
+};
 use serde_json::{Value, json};
 
 use crate::{
@@ -25,6 +30,7 @@ pub(super) struct Selection {
     pub conditions: Vec<String>,
     pub with_private: bool,
     pub with_cancelled: bool,
+    pub completeness: Completeness,
 }
 
 pub(super) fn list(
@@ -34,13 +40,14 @@ pub(super) fn list(
     name: &Name,
     selection: &Selection,
 ) -> Result<Value> {
-    let Selection { with_private, with_cancelled, .. } = *selection;
-    if with_private {
+    let Selection { with_private, with_cancelled, completeness, .. } = *selection;
+    let chain = &network.chain;
+    let node = network.node_at(gateway, member)?;
+    let (record_type, rules) = keyed_type(name, &chain.registry).map_err(Refusal::from)?;
+    if with_private && rules.is_all_private() {
         gateway.require_own()?;
     }
 
-    let node = network.node_at(gateway, member)?;
-    let (record_type, _) = keyed_type(name, &network.chain.registry).map_err(Refusal::from)?;
     let parsed = selection.conditions.iter().map(|text| text.parse().map_err(bad_condition));
     let mut conditions = parsed.collect::<Result<Vec<Condition>>>()?;
     apply_type(&mut conditions, record_type).map_err(bad_condition)?;
@@ -48,7 +55,7 @@ pub(super) fn list(
         standing == Standing::Active || (with_cancelled && standing == Standing::Cancelled)
     };
     let mut records = Vec::new();
-    let mut unreadable: usize = 0;
+    let mut damaged = Vec::new();
     network.read_records(gateway, member, |view| {
         for id in keys(network, node, member, name)? {
             records.extend(
@@ -63,7 +70,9 @@ pub(super) fn list(
                 .filter(|held| with_private && is_listed(held.last.standing))
             {
                 match view.latest(held) {
-                    Err(HoldingsError::Refused(PrivateRefused::NotHere)) => unreadable += 1,
+                    Err(HoldingsError::Refused(PrivateRefused::NotHere)) => {
+                        damaged.push(held.last.content().record)
+                    }
                     Err(HoldingsError::Refused(_)) => {}
                     found => records.extend(found?.map(Record::from)),
                 }
@@ -75,10 +84,22 @@ pub(super) fn list(
         (with_cancelled || !record.cancelled) && meets(&conditions, &record.content)
     });
 
-    // A damaged content shows only when it is read.
-    let mut gaps = if with_private { node.vault.view(member).gaps(name) } else { Gaps::default() };
-    gaps.missing = gaps.missing.max(unreadable.saturating_sub(gaps.written_off));
-    Ok(json!({"records": records, "gaps": gaps}))
+    let mut missing = MissingRecords::default();
+    if with_private && *gateway == Gateway::Own {
+        // A damaged content shows only when it is read.
+        for id in node.vault.view(member).awaited(name).into_iter().chain(damaged) {
+            let Some(record) = chain.private_record(&id)? else { continue };
+            let gap = Gap::new(id, Some(name.clone()), node.vault.is_written_off(&id, member));
+            missing.add(gap, &record, member);
+        }
+    } else if with_private {
+        missing.gaps.hidden = may_have_private(&*chain.state, &chain.registry, name, member)?;
+    }
+
+    match completeness.admit(json!({"records": records}), missing) {
+        Ok(answer) => Ok(json!(answer)),
+        Err(problem) => Err(Error::refusal(problem.kind(), &problem.detail)),
+    }
 }
 
 fn bad_condition(ConditionError { part, why }: ConditionError) -> Error {

@@ -12,7 +12,7 @@ use minidlt_protocol::{
     types::{Identity, Name},
     value_dates::DayEnd,
 };
-use minidlt_wire::AccountBalance;
+use minidlt_wire::{AccountBalance, Completeness};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
@@ -35,6 +35,30 @@ impl Query<'_> {
 
     fn get(&self, name: &str) -> Option<String> {
         self.all(name).pop()
+    }
+
+    fn selection(&self) -> records::Selection {
+        records::Selection {
+            conditions: self.all("where"),
+            with_private: self.get("private").as_deref() != Some("false"),
+            with_cancelled: self.get("cancelled").is_some(),
+            completeness: self.completeness(),
+        }
+    }
+
+    fn completeness(&self) -> Completeness {
+        match (self.get("partial").as_deref(), self.get("complete").as_deref()) {
+            (Some("true"), _) => Completeness::Partial,
+            (_, Some("false")) => Completeness::WithGaps,
+            _ => Completeness::Whole,
+        }
+    }
+}
+
+impl Network {
+    /// Answers `GET /v1/records/TYPE?QUERY` for a member, as its own node does.
+    pub fn list_records(&self, member: &Name, record_type: &Name, query: &str) -> Result<Value> {
+        records::list(self, &Gateway::Own, member, record_type, &Query(query).selection())
     }
 }
 
@@ -92,12 +116,7 @@ pub(super) fn answer(
             json!(network.compare(gateway, user, &named(name)?, rows, version, Cover::Previewed)?)
         }
         ["records", name] => {
-            let selection = records::Selection {
-                conditions: query.all("where"),
-                with_private: query.get("private").is_some(),
-                with_cancelled: query.get("cancelled").is_some(),
-            };
-            records::list(network, gateway, member, &named(name)?, &selection)?
+            records::list(network, gateway, member, &named(name)?, &query.selection())?
         }
         ["organisations"] => {
             let organisations = registry.organisations.keys().map(|name| json!({"name": name}));

@@ -4,11 +4,10 @@ use std::{collections::BTreeSet, rc::Rc, sync::Arc};
 
 use minidlt_protocol::{
     custody::VaultNotes as _,
-    inventory::{Gap, Gaps},
     private::{ContentId, PrivateContent},
     private_keyed::{Contents, HoldingsError, Location, Scope},
     state::StateError,
-    types::Name,
+    types::{Hash, Name},
 };
 
 use super::{index::IndexedRevision, vault::Vault};
@@ -26,18 +25,9 @@ impl Vault {
 
 impl VaultView<'_> {
     /// The revisions of a type that never arrived. A damaged one shows when it is read.
-    pub fn gaps(&self, record_type: &Name) -> Gaps {
-        let awaited =
-            self.select(&self.vault.index.awaited, record_type).map(|revision| revision.id.record);
-        awaited
-            .map(|id| {
-                Gap::new(
-                    id,
-                    Some(record_type.clone()),
-                    self.vault.is_written_off(&id, self.organisation),
-                )
-            })
-            .collect()
+    pub fn awaited(&self, record_type: &Name) -> Vec<Hash> {
+        let awaited = self.select(&self.vault.index.awaited, record_type);
+        awaited.map(|revision| revision.id.record).collect()
     }
 
     fn select<'r>(

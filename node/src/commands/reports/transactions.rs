@@ -36,8 +36,9 @@ use crate::{
     say::{self, one_line},
 };
 
-/// How many transactions are shown, if the user does not say it.
-const DEFAULT_LIMIT: usize = 20;
+/// How many transactions a terminal shows by default. A program would not notice a limit, so it gets
+/// all.
+const TERMINAL_LIMIT: usize = 20;
 
 /// Find transactions by content, author or time
 #[derive(Debug, clap::Args)]
@@ -84,7 +85,7 @@ pub struct Transactions {
     /// Show the newest first
     #[arg(long, help_heading = "Output")]
     newest: bool,
-    /// Show at most this many transactions [default: 20]
+    /// Show at most this many transactions [default: all, or 20 as text on a terminal]
     #[arg(long, value_name = "N", value_parser = count, help_heading = "Output")]
     limit: Option<usize>,
     /// Print each transaction as one line of JSON
@@ -156,17 +157,7 @@ impl Transactions {
     async fn find(self) -> Result<(), Failure> {
         let format = self.format()?;
         let session = self.completeness.apply(self.connect.session()?);
-        let own = session.user.identity.organisation.clone();
-        let home = session.user.home().clone();
-        let node = session.into_node().await?;
-        if let Some(other) =
-            node.identity().map(|node| node.organisation).filter(|other| *other != home)
-        {
-            say::note(format_args!(
-                "{} is a node of {other}: it finds no private records of {own}",
-                node.url()
-            ));
-        }
+        let node = session.node_to_search(session.clone().into_node().await?).await;
 
         let schema = match self
             .record_type
@@ -183,25 +174,16 @@ impl Transactions {
             None => None,
         };
 
-        let limit = self.limit.unwrap_or(if file.is_some() { usize::MAX } else { DEFAULT_LIMIT });
+        let is_for_people = file.is_none() && !self.json && say::is_terminal();
+        let limit = self.limit.unwrap_or(if is_for_people { TERMINAL_LIMIT } else { usize::MAX });
         let mut query = self.query();
         let mut left = limit;
-        let mut warned = false;
+        let mut searched_to = None;
         let mut report = self.completeness.report(self.json);
         let mut reached = Height::GENESIS;
         loop {
             query.limit = Some(left.min(PAGE_TRANSACTIONS));
-            let found = node.find_with_gaps(&query).await?;
-            let page = found.answer;
-
-            report.add(found.gaps)?;
-            if page.partial && !self.completeness.partial {
-                let what = format!(
-                    "this node knows the chain only up to block {}; try again later",
-                    page.to
-                );
-                return Err(Failure::failed(ClientError::Usage(what)));
-            }
+            let page = report.take(node.find_with_gaps(&query).await)?;
 
             // If a node fails, another one answers, and may have fewer blocks.
             if page.to < reached && !self.newest {
@@ -220,12 +202,8 @@ impl Transactions {
                 }
                 None => self.print(&page.transactions, &node).await?,
             }
-            if page.partial && !warned {
-                warned = true;
-                say::warn(format_args!(
-                    "this node knows the chain only up to block {}; there are later ones",
-                    page.to
-                ));
+            if page.partial {
+                searched_to = Some(page.to);
             }
 
             match page.next {
@@ -245,6 +223,9 @@ impl Transactions {
         }
 
         report.finish();
+        if let Some(height) = searched_to {
+            say::note(format_args!("this node has searched only up to block {height}"));
+        }
         if let (Some(file), Some(out)) = (file, &self.out) {
             if file.has_private() {
                 format.hides_privacy(out).iter().for_each(say::warn);

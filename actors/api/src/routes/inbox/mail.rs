@@ -10,7 +10,7 @@ use std::{
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::types::Identity;
 use minidlt_services::{clock::now, metrics::count};
-use minidlt_wire::{Inbox, MailRequest, MailStatus};
+use minidlt_wire::{Completeness, Inbox, MailRequest, MailStatus};
 use tokio::time::sleep;
 
 use super::search::inbox_of;
@@ -100,7 +100,7 @@ async fn round(state: &web::Data<State>, mailer: &Arc<Mailer>) -> Duration {
             continue;
         }
         let began = Instant::now();
-        let found = inbox_of(state, &user).await;
+        let found = inbox_of(state, &user, Completeness::WithGaps).await;
         work += began.elapsed();
         // The next round tries again.
         let Ok(inbox) = found.map(|found| found.answer) else { continue };

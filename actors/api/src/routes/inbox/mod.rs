@@ -11,9 +11,8 @@ mod search;
 mod step_checks;
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_wire::{InboxQuery, WithGaps, limits::INBOX_RECORDS};
+use minidlt_wire::{InboxQuery, limits::INBOX_RECORDS};
 
-use super::gaps;
 use crate::{
     State,
     server::{
@@ -31,11 +30,9 @@ pub async fn get(
     if limit > INBOX_RECORDS {
         return Err(Problem::bad_request(format!("limit: at most {INBOX_RECORDS}, not {limit}")));
     }
-    let WithGaps { answer: mut inbox, gaps, .. } =
-        search::inbox_of(&state, &caller.identity).await?;
-    inbox.proposals.truncate(limit);
-    inbox.steps.truncate(limit);
-    let answer = gaps::answer(completeness, inbox, gaps)?;
+    let mut answer = search::inbox_of(&state, &caller.identity, completeness).await?;
+    answer.answer.proposals.truncate(limit);
+    answer.answer.steps.truncate(limit);
     if let Ok(access) = state.private.access(&caller.identity) {
         answer
             .answer

@@ -12,7 +12,7 @@ use minidlt_storage::index::{
     records::{AsOf, RecordQuery},
 };
 use minidlt_wire::{
-    Inbox, Record, WaitingStep, WithGaps,
+    Completeness, Inbox, Record, WaitingStep, WithGaps,
     limits::{INBOX_BYTES, INBOX_PAGES, INBOX_RECORDS, INDEX_WAIT},
 };
 use openssl::sha::sha256;
@@ -23,8 +23,13 @@ use super::{
 };
 use crate::{
     State,
-    routes::{proposals::list::asking, query::apply_type, records::selection::Selection},
-    server::{problem::Problem, turns::made_in_turn},
+    routes::{
+        proposals::list::asking,
+        query::apply_type,
+        records::selection::Selection,
+        whole::{self, Reading},
+    },
+    server::problem::Problem,
 };
 
 /// The queries take turns with pages of this size, so that a backlog of one type does not hide
@@ -34,13 +39,14 @@ const PAGE_RECORDS: usize = 250;
 pub async fn inbox_of(
     state: &web::Data<State>,
     user: &Identity,
+    completeness: Completeness,
 ) -> Result<WithGaps<Inbox>, Problem> {
     let head = state.api.ledger.head();
     state.api.index.reach(Some(head.height), INDEX_WAIT).await;
     let as_of =
         AsOf { moment: Moment { created: head.created, height: head.height }, height: head.height };
     let search = Search { state: state.clone(), user: user.clone(), as_of };
-    made_in_turn(&state.questions, user, move || search.run()).await
+    whole::answer(state, &state.questions, user, completeness, move |_| search.run()).await
 }
 
 struct Search {
@@ -56,7 +62,7 @@ struct Cursor {
 }
 
 impl Search {
-    fn run(&self) -> Result<WithGaps<Inbox>, Problem> {
+    fn run(&self) -> Result<Reading<Inbox>, Problem> {
         let selection = Selection::readable(&self.state, &self.user);
         selection.read(&self.state, self.as_of.moment, |view, contents| {
             let duties = Duties { user: &self.user, registry: view.registry };
@@ -68,9 +74,8 @@ impl Search {
             inbox.proposals = asking(&self.state, &self.user);
             inbox.acceptances = duties.acceptances();
             inbox.count = inbox.proposals.len() + inbox.step_count;
-            let mut gaps = private.as_ref().map(PrivateSource::gaps).unwrap_or_default();
-            gaps.hidden = selection.hides(view, queries.iter().map(|query| &query.record_type))?;
-            Ok(WithGaps::new(inbox, gaps))
+            let hidden = selection.hides(view, queries.iter().map(|query| &query.record_type))?;
+            Ok(Reading { hidden, ..Reading::new(inbox, self.as_of.height, private.as_ref()) })
         })
     }
 

@@ -8,17 +8,23 @@ use minidlt_protocol::{
     types::{Hash, Identity},
 };
 use minidlt_wire::{
-    Folder, FolderCounts, ProposalsQuery, WaitingProposals, limits::LISTED_PROPOSALS,
+    Folder, FolderCounts, ProposalsQuery, WaitingProposals, WithGaps, limits::LISTED_PROPOSALS,
 };
 use tokio::time::timeout;
 
 use super::view::Viewer;
 use crate::{
     State,
-    routes::{gaps, submit::place_to_wait},
+    routes::{
+        submit::place_to_wait,
+        whole::{self, Reading},
+    },
     server::{
-        auth::By, completeness, json::PageItems, parameters::query, problem::Problem,
-        turns::in_turn,
+        auth::By,
+        completeness,
+        json::{PageItems, json_text},
+        parameters::query,
+        problem::Problem,
     },
 };
 
@@ -54,7 +60,8 @@ pub async fn get(
         }
     }
     let viewer = Viewer::new(&state, &caller.identity);
-    let listed = in_turn(&state.pages, &caller.identity, move || {
+    let height = state.api.ledger.head().height;
+    let read = move |_: &State| -> Result<Reading<_>, Problem> {
         let (changes, all) = {
             let proposals = store.now();
             (proposals.changes().seen(viewer.may_read_private()), proposals.all())
@@ -75,9 +82,12 @@ pub async fn get(
         let last = chosen[..count].last().filter(|_| count < chosen.len());
         let next = last.map(|((time, id), _)| format!("{time}-{id}"));
         let page = WaitingProposals::<()> { changes, proposals: Vec::new(), counts, next };
-        shown.within(&gaps::answer(completeness, page, viewer.gaps()?)?)
-    });
-    listed.await
+        viewer.with_gaps(Reading::new((shown, page), height, None))
+    };
+
+    let WithGaps { answer: (shown, page), gaps, undelivered } =
+        whole::answer(&state, &state.pages, &caller.identity, completeness, read).await?;
+    Ok(json_text(shown.within(&WithGaps { answer: page, gaps, undelivered })?))
 }
 
 /// The proposals that ask for a user's signature, the oldest first.

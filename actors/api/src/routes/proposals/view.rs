@@ -15,13 +15,11 @@ use minidlt_protocol::{
 };
 use minidlt_services::private_records::Access;
 use minidlt_storage::vault::Visibility;
-use minidlt_wire::{
-    Folder, Gaps, NeededPolicy, Objection, ProblemKind, WaitingProposal, WholeProposal,
-};
+use minidlt_wire::{Folder, NeededPolicy, Objection, ProblemKind, WaitingProposal, WholeProposal};
 
 use crate::{
     State,
-    routes::{explain::refusal, records::selection::may_have_private},
+    routes::{explain::refusal, records::selection::may_have_private, whole::Reading},
     server::{json::encode, problem::Problem},
 };
 
@@ -57,7 +55,7 @@ impl Viewer {
 
     /// A node keeps no proposal that it cannot check, so a list lacks those that need these
     /// contents.
-    pub fn gaps(&self) -> Result<Gaps, Problem> {
+    pub fn with_gaps<T>(&self, mut list: Reading<T>) -> Result<Reading<T>, Problem> {
         let api = &self.state.api;
         let reader = api.ledger.state();
         let types = self
@@ -66,21 +64,20 @@ impl Viewer {
             .iter()
             .filter(|(_, found)| found.keyed.is_some())
             .map(|(name, _)| name);
-        let mut gaps = Gaps::default();
         if self.access.is_none() {
-            gaps.hidden =
+            list.hidden =
                 may_have_private((&reader, &self.registry), types, &self.who.organisation)?;
         } else if api.vault.count_lacking(1)? > 0 {
             let contents = api.vault.contents(&self.who.organisation, &reader);
             for name in types {
                 match contents.gaps_of_holder(name) {
                     // Public proposals do not wait for the index of private records.
-                    Err(HoldingsError::Refused(_)) => gaps.merge(Gaps::unnamed(1)),
-                    found => gaps.merge(found?),
+                    Err(HoldingsError::Refused(_)) => list.unnamed = 1,
+                    found => list.gaps.extend(found?),
                 }
             }
         }
-        Ok(gaps)
+        Ok(list)
     }
 
     /// Who may not read private records still sees what became of his own.

@@ -13,14 +13,14 @@ use minidlt_protocol::{
 };
 use minidlt_storage::{ledger::reader::ReadError, vault::IndexedContents};
 use minidlt_wire::{
-    Gaps, HistoricRecord, Record, RecordHistory, RecordQuery, RevisionStatus, RevisionsQuery,
+    Gap, HistoricRecord, Record, RecordHistory, RecordQuery, RevisionStatus, RevisionsQuery,
     limits::{PAGE_BYTES, PAGE_REVISIONS},
 };
 
 use super::{Target, complete, moment, selection::View};
 use crate::{
     State,
-    routes::gaps,
+    routes::whole::{self, Reading},
     server::{
         auth::By,
         completeness,
@@ -43,22 +43,23 @@ pub async fn get(
     let completeness = completeness::of(&request);
     let query: RevisionsQuery = query(request.query_string())?;
     let target = Target::new(path.into_inner(), &caller.identity)?;
-    let reading = state.clone();
     let target =
         target.held_by(&state, &caller.identity, query.holders.as_deref(), query.private)?;
     let after = query.after.unwrap_or_default();
     let limit = page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?;
 
-    in_turn(&state.pages, &caller.identity, move || {
-        let (moment, height) = moment(&reading, RecordQuery::default())?;
-        target.selection.read(&reading, moment, |view, contents| {
-            let mut history = History { target: &target, view, contents, gaps: Gaps::default() };
+    let (moment, height) = moment(&state, RecordQuery::default())?;
+    let read = move |state: &State| {
+        target.selection.read(state, moment, |view, contents| {
+            let mut history = History { target: &target, view, contents, gaps: Vec::new() };
             let subject = history.subject(height)?;
-            let page = page(&reading, &mut history, &subject, after, limit)?;
-            encode(&gaps::answer(completeness, page, history.gaps)?)
+            let page = page(state, &mut history, &subject, after, limit)?;
+            Ok(Reading { gaps: history.gaps, ..Reading::new(page, height, None) })
         })
-    })
-    .await
+    };
+
+    let page = whole::answer(&state, &state.pages, &caller.identity, completeness, read).await?;
+    in_turn(&state.pages, &caller.identity, move || encode(&page)).await
 }
 
 /// Reads the revisions of a record, and notes those that are missing.
@@ -66,7 +67,7 @@ struct History<'a> {
     target: &'a Target,
     view: &'a View<'a>,
     contents: Option<&'a IndexedContents<'a>>,
-    gaps: Gaps,
+    gaps: Vec<Gap>,
 }
 
 enum Subject {
@@ -112,7 +113,7 @@ impl History<'_> {
             && let Some(access) = &self.target.selection.access
             && let Some(id) = self.contents.and_then(IndexedContents::take_missed)
         {
-            self.gaps.add(access.view().gap(id, Some(&self.target.record_type))?);
+            self.gaps.push(access.view().gap(id, Some(&self.target.record_type))?);
             return Ok(None);
         }
         Ok(Some(read?))

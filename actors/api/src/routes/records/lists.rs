@@ -1,5 +1,7 @@
 //! The records of a type, and those that the links of one lead to.
 
+use std::collections::BTreeSet;
+
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{advice::ViewedRecord, registry::Registry, types::Name};
 use minidlt_storage::index::{
@@ -26,8 +28,8 @@ use super::{
 use crate::{
     State,
     routes::{
-        gaps,
         query::{apply_type, with_conditions},
+        whole::{self, Reading},
     },
     server::{
         auth::By,
@@ -57,14 +59,13 @@ pub async fn of_type(
         &caller.identity,
         &record_type,
         named(holders.as_deref())?,
-        private,
+        private.or(Some(true)),
     )?;
     let pages: Pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
     let registry = state.api.members.registry();
     apply_type(&mut conditions, Some(&record_type), &registry)?;
     let names = Names::widen(&mut conditions, type_named(&record_type, &registry)?.1, &registry);
     let as_of = pages.as_of;
-    let reading = state.clone();
     if !conditions.is_empty() {
         state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
     }
@@ -76,14 +77,14 @@ pub async fn of_type(
         with_cancelled: cancelled == Some(true),
     };
     let own = caller.identity.organisation.clone();
-    in_turn(&state.questions, &caller.identity, move || {
-        selection.read(&reading, as_of.moment, |view, contents| {
+    let read = move |state: &State| {
+        selection.read(state, as_of.moment, |view, contents| {
             let private_omitted = (private == Some(false)).then(|| {
                 may_have_private((view.reader, view.registry), [&asked.record_type], &own)
             });
             let private_omitted = private_omitted.transpose()?;
             let private = contents.map(|contents| PrivateSource::new(view, contents));
-            let page = reading.api.index.records(
+            let page = state.api.index.records(
                 &asked,
                 pages.begin.as_ref().map(|(id, _)| id),
                 limit,
@@ -92,19 +93,17 @@ pub async fn of_type(
             let records = page.records.into_iter().filter(|found| names.are_in(&found.revision));
             let records = records.map(|found| selection.show(found)).collect();
             let next = page.next.map(|id| pages.cursor((id, false)));
-            let mut gaps = private.as_ref().map(PrivateSource::gaps).unwrap_or_default();
-            gaps.hidden = selection.hides(view, [&asked.record_type])?;
-            let page = RecordPage {
-                height: as_of.height,
-                records,
-                next,
-                lacking: gaps.lacking(),
-                private_omitted,
-            };
-            encode(&gaps::answer(completeness, page, gaps)?)
+            let page =
+                RecordPage { height: as_of.height, records, next, lacking: None, private_omitted };
+            let hidden = selection.hides(view, [&asked.record_type])?;
+            Ok(Reading { hidden, ..Reading::new(page, as_of.height, private.as_ref()) })
         })
-    })
-    .await
+    };
+
+    let turns = &state.questions;
+    let mut page = whole::answer(&state, turns, &caller.identity, completeness, read).await?;
+    page.answer.lacking = page.gaps.lacking();
+    in_turn(turns, &caller.identity, move || encode(&page)).await
 }
 
 pub async fn links(
@@ -117,8 +116,8 @@ pub async fn links(
     let LinksQuery { direction, depth, height, time, limit, after, holders, private } =
         query(request.query_string())?;
     let target = Target::new(path.into_inner(), &caller.identity)?;
-    let reading = state.clone();
-    let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
+    let target =
+        target.held_by(&state, &caller.identity, holders.as_deref(), private.or(Some(true)))?;
     let limit = page_limit(limit, DEFAULT_PAGE_LINKS, PAGE_LINKS)?;
     if depth == Some(0) {
         return Err(wrong("depth", "0", "from 1 on; leave it out for any depth"));
@@ -129,20 +128,20 @@ pub async fn links(
     if direction != Directions::Out {
         state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
     }
-    let directions = match direction {
+    let directions: BTreeSet<_> = match direction {
         Directions::Out => [links::Direction::Out].into(),
         Directions::In => [links::Direction::In].into(),
         Directions::Both => [links::Direction::Out, links::Direction::In].into(),
     };
-    in_turn(&state.questions, &caller.identity, move || {
-        target.selection.read(&reading, as_of.moment, |view, contents| {
+    let read = move |state: &State| {
+        target.selection.read(state, as_of.moment, |view, contents| {
             let found = target.find(view, contents, (as_of.height, time.is_some()))?;
             let private = contents.map(|contents| PrivateSource::new(view, contents));
             let depth = depth.unwrap_or(u32::MAX);
             let asked = LinkQuery {
                 record: found.id.clone(),
                 as_of,
-                directions,
+                directions: directions.clone(),
                 depth,
                 most_records: WALKED_RECORDS,
             };
@@ -150,22 +149,24 @@ pub async fn links(
             let begin = begin.map(|(id, is_in)| {
                 (if is_in { links::Direction::In } else { links::Direction::Out }, id)
             });
-            let page = reading.api.index.links(&asked, begin.as_ref(), limit, private.as_ref())?;
+            let page = state.api.index.links(&asked, begin.as_ref(), limit, private.as_ref())?;
             let next = page
                 .next
                 .map(|(direction, id)| pages.cursor((id, direction == links::Direction::In)));
             let links = page.links.into_iter().map(|link| shown(link, &target.selection)).collect();
             let record = target.show(view, found)?;
-            let mut gaps = private.as_ref().map(PrivateSource::gaps).unwrap_or_default();
+            let page = RecordLinks { height: as_of.height, record, links, next, lacking: None };
             // Public records name no private ones.
-            gaps.hidden = direction != Directions::Out
+            let hidden = direction != Directions::Out
                 && target.selection.hides(view, referring_types(view.registry))?;
-            let page =
-                RecordLinks { height: as_of.height, record, links, next, lacking: gaps.lacking() };
-            encode(&gaps::answer(completeness, page, gaps)?)
+            Ok(Reading { hidden, ..Reading::new(page, as_of.height, private.as_ref()) })
         })
-    })
-    .await
+    };
+
+    let turns = &state.questions;
+    let mut page = whole::answer(&state, turns, &caller.identity, completeness, read).await?;
+    page.answer.lacking = page.gaps.lacking();
+    in_turn(turns, &caller.identity, move || encode(&page)).await
 }
 
 fn referring_types(registry: &Registry) -> impl Iterator<Item = &Name> {

@@ -8,6 +8,7 @@ mod durability;
 mod entitlement;
 mod forgeries;
 mod isolation;
+mod lists;
 mod purges;
 
 use minidlt_protocol::private::ContentId;
@@ -108,6 +109,15 @@ impl CustodyCheckers {
             let sample = model.inventory.items[self.actions * 31 % self.ids.len()].record();
             violations
                 .extend(completeness::check(sample.map(|record| &model.records[record]), &census)?);
+
+            // A list reads the whole chain, so the members take turns.
+            let members: Vec<_> = census.members().collect();
+            if let Some(position) = sample
+                && let Some((member, _)) = members.get(self.actions % members.len().max(1))
+            {
+                let record_type = &model.records[position].name.record_type;
+                violations.extend(lists::check(record_type, *member, &census)?);
+            }
         }
         Ok(violations)
     }
@@ -126,6 +136,7 @@ impl CustodyCheckers {
             model.records.iter().filter(|record| record.tag.is_some()),
             &census,
         )?);
+        violations.extend(lists::check_all(&census)?);
         violations.extend(completeness::check_books(&census)?);
         Ok(violations)
     }

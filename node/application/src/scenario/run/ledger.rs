@@ -138,7 +138,7 @@ impl<'a> Ledger<'a> {
     /// Those that the user sees, also cancelled ones.
     pub fn records(&mut self, user: &Identity, name: &RecordName) -> Result<Vec<Record>> {
         self.record_type(&name.record_type)?;
-        let path = format!("/v1/records/{}?private=true&cancelled=true", name.record_type);
+        let path = format!("/v1/records/{}?cancelled=true&complete=false", name.record_type);
         let mut records: Vec<Record> = self.list(user, &path, "records")?;
         records.retain(|record| record.name == name.key || record.key == name.key);
         Ok(records)

@@ -281,7 +281,7 @@ impl Client {
         &self,
         query: &TransactionsQuery,
     ) -> Result<FoundTransactions<Value>, ClientError> {
-        Ok(self.node.warn_of_gaps(self.node.find_with_gaps(query).await?))
+        self.session.node_to_search(self.node.clone()).await.find(query).await
     }
 
     /// The receipt of a committed transaction, checked against the user's genesis.

@@ -266,6 +266,15 @@ impl Session {
         self.own_node().await
     }
 
+    /// Returns a node that can search private records, too: `node`, unless it is another
+    /// organisation's and one of the user's own answers.
+    pub async fn node_to_search(&self, node: NodeClient) -> NodeClient {
+        if node.is_own().await.unwrap_or(false) {
+            return node;
+        }
+        self.answering_own_node().await.unwrap_or(node)
+    }
+
     async fn answering_own_node(&self) -> Option<NodeClient> {
         for node in &self.nodes {
             if node.is_own().await.unwrap_or(false) {

@@ -6,6 +6,7 @@
 //! against a rule of its type.
 
 use std::{
+    collections::BTreeSet,
     fs,
     io::Write as _,
     path::{Path, PathBuf},
@@ -16,15 +17,21 @@ use minidlt_client::{
     ClientError, NodeClient, Progress as _, counted, files::write_private, time::parse_duration,
 };
 use minidlt_protocol::{
-    bookkeeping::{Finding, RestatedAccounts, SkippedChecks, SkippedRoots, UncheckedDecision},
+    bookkeeping::{
+        Finding, RestatedAccounts, SkipReason, SkippedChecks, SkippedRoots, UncheckedDecision,
+    },
     types::{Hash, Name},
 };
-use minidlt_wire::{BookFindings, BookGaps, PrivateBook, ProblemKind};
+use minidlt_wire::{BookFindings, BookGaps, InventoryItem, PrivateBook, ProblemKind};
 use serde_json::json;
 use tokio::time::sleep;
 
 use crate::{
-    failure::Failure, flags::connect::ConnectNode, output::to_device, progress::Meter, say,
+    failure::Failure,
+    flags::{completeness::Completeness, connect::ConnectNode},
+    output::to_device,
+    progress::Meter,
+    say,
 };
 
 const POLL_EVERY: Duration = Duration::from_millis(200);
@@ -35,8 +42,8 @@ const NAMED_TRANSACTIONS: usize = 3;
 ///
 /// After each of the keeper's decisions, your node checks the signatures and rules of its records,
 /// and recomputes the balances. This waits until it is up to date, and exits with 1 if it found a
-/// difference, or lacks a record or an extract to check. The keeper and a reader of all records
-/// check the whole book; a party checks its own accounts.
+/// difference, or lacks a record or an extract with which it could check more. The keeper and a
+/// reader of all records check the whole book; a party checks its own accounts.
 #[derive(Debug, clap::Args)]
 pub struct BookCheck {
     #[command(flatten)]
@@ -53,11 +60,13 @@ pub struct BookCheck {
     /// Print each book as one line of JSON
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    completeness: Completeness,
 }
 
 impl BookCheck {
     pub async fn run(self) -> Result<(), Failure> {
-        let mut session = self.connect.session()?;
+        let mut session = self.completeness.apply(self.connect.session()?);
         let node = session.own_node().await?;
         let mut meter = Meter::new("decisions");
         let books = self.wait(&node, &mut meter).await;
@@ -73,9 +82,14 @@ impl BookCheck {
         }
 
         let mut lines = Vec::new();
+        let mut first_omission = None;
         for book in &books {
             let gaps = node.book_gaps(&book.name).await?;
             let found = self.findings(&node, &book.name).await?;
+            if first_omission.is_none() && !self.completeness.partial {
+                first_omission = omission(&node, book, &gaps, &found).await?;
+            }
+
             if self.json {
                 let mut line = json!(book);
                 if gaps != BookGaps::default() {
@@ -105,11 +119,8 @@ impl BookCheck {
                 "book {name} differs from its records; stop using it, and ask {keeper} to explain"
             ));
         }
-        match books.iter().find(|book| book.behind > 0) {
-            Some(PrivateBook { name, .. }) => failed(format!(
-                "the check of book {name} makes no progress; the node may lack records: see \
-                 minidlt status"
-            )),
+        match first_omission {
+            Some(omission) => failed(format!("{omission}; to accept that, give --partial")),
             None => Ok(printed?),
         }
     }
@@ -160,6 +171,50 @@ impl BookCheck {
             sleep(POLL_EVERY).await;
         }
     }
+}
+
+/// Returns why a book is checked only in part, if more could be checked. What the organisation can
+/// never check is no omission, or the command would always fail.
+async fn omission(
+    node: &NodeClient,
+    PrivateBook { name, behind, .. }: &PrivateBook,
+    gaps: &BookGaps,
+    found: &BookFindings,
+) -> Result<Option<String>, ClientError> {
+    if *behind > 0 {
+        return Ok(Some(format!(
+            "the check of book {name} makes no progress; the node may lack records: see minidlt \
+             status"
+        )));
+    }
+    if gaps.partial && !gaps.missed.is_empty() {
+        return Ok(Some(format!(
+            "book {name} is checked only in part, until the holders share the records that this \
+             reader lacks"
+        )));
+    }
+
+    let skips_references = found.skipped.iter().any(|one| one.reason == SkipReason::References);
+    if skips_references && lacks_referenced_record(node).await? {
+        return Ok(Some(format!(
+            "book {name} is checked only in part, because this node lacks a record that a check \
+             may read; see minidlt private missing"
+        )));
+    }
+    Ok(None)
+}
+
+/// Whether the node awaits a record of a type that others refer to.
+async fn lacks_referenced_record(node: &NodeClient) -> Result<bool, ClientError> {
+    let types = node.keyed_types().await?;
+    let referenced: BTreeSet<_> =
+        types.values().flat_map(|rules| rules.references.values()).collect();
+
+    let is_awaited = |item: &InventoryItem| {
+        let is_referenced = item.record_type.as_ref().is_some_and(|name| referenced.contains(name));
+        is_referenced && !item.written_off && !item.attachment
+    };
+    Ok(!node.select_missing(is_awaited).await?.items.is_empty())
 }
 
 async fn write_proof(
@@ -256,12 +311,12 @@ pub fn gap_lines(
 }
 
 fn partial_line(missed: &[Hash]) -> String {
-    let warning = "warning: this reader checks only its own accounts";
+    let scope = "this reader checks only its own accounts";
     let Some(first) = missed.first() else {
-        return format!("{warning}, because it was not given all extracts");
+        return format!("{scope}, because it was not given all extracts");
     };
     format!(
-        "{warning}, because it lacks {} of other types, such as {first}; it gets the whole book \
+        "{scope}, because it lacks {} of other types, such as {first}; it gets the whole book \
          back once their holders share them (minidlt private share), and minidlt book check \
          --json lists them",
         counted(missed.len(), "record")

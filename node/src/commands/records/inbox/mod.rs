@@ -5,7 +5,7 @@ mod step_line;
 use std::io::Write as _;
 
 use minidlt_client::{NodeClient, block_on, counted};
-use minidlt_wire::{MailStatus, WithGaps};
+use minidlt_wire::MailStatus;
 use serde_json::json;
 
 use super::proposals::list::asking;
@@ -43,13 +43,7 @@ impl InboxCommand {
             if let Some(address) = &self.mail {
                 return self.subscribe(&session.own_node().await?, address).await;
             }
-            let node = match session.clone().own_node().await {
-                Ok(node) => node,
-                Err(error) => {
-                    say::warn(format_args!("private records and proposals are left out: {error}"));
-                    session.into_node().await?
-                }
-            };
+            let node = session.node_to_search(session.clone().into_node().await?).await;
             self.list(&node).await
         })
     }
@@ -67,9 +61,8 @@ impl InboxCommand {
     }
 
     async fn list(&self, node: &NodeClient) -> Result<(), Failure> {
-        let WithGaps { answer: inbox, gaps, .. } = node.inbox().await?;
         let mut report = self.completeness.report(self.json);
-        report.add(gaps)?;
+        let inbox = report.take(node.inbox().await)?;
         report.finish();
         if self.json {
             return Ok(writeln!(say::out(), "{}", json!(inbox))?);

@@ -87,7 +87,7 @@ impl List {
     /// proposal that arrives, changes or ends.
     pub async fn run(self) -> Result<(), Failure> {
         let session = self.completeness.apply(self.connect.session()?);
-        let node = session.clone().into_node().await?;
+        let node = session.node_to_search(session.clone().into_node().await?).await;
         let folder =
             if self.ended { Some(Folder::Ended) } else { self.mine.then_some(Folder::AsksYou) };
 
@@ -100,13 +100,13 @@ impl List {
                 found = node.proposals_with_gaps(folder, known) => found?,
                 () = nobody_reads() => return Ok(()),
             };
-            if reported.replace(found.gaps.clone()) != reported {
-                let mut report = self.completeness.report(false);
-                report.add(found.gaps)?;
+            let has_other_gaps = reported.replace(found.gaps.clone()) != reported;
+            let mut report = self.completeness.report(false);
+            let WaitingProposals { changes, proposals, .. } = report.take(Ok(found))?;
+            if has_other_gaps {
                 report.finish();
             }
 
-            let WaitingProposals { changes, proposals, .. } = found.answer;
             let keys = if self.breaks {
                 Keys::of_catalog(node.type_catalog().await?)
             } else {
@@ -207,7 +207,7 @@ impl List {
 
 /// The entry of each proposal that asks for the user's signature.
 pub async fn asking(node: &NodeClient) -> Result<Vec<String>, ClientError> {
-    let proposals = node.proposals_with_gaps(Some(Folder::AsksYou), None).await?.answer.proposals;
+    let proposals = node.proposals_in(Some(Folder::AsksYou), None).await?.proposals;
     let keys = Keys::of_node(node).await;
     let private = amendments(&proposals, BTreeMap::new(), &keys, node).await?;
     let names = node.display_names().await?;

@@ -77,9 +77,8 @@ impl Links {
             .await
         })?;
         // The warnings come last, where a long list does not hide them.
-        warn_of_other_owners(&walked.answer);
         let mut report = completeness.report(view.json);
-        report.add(walked.gaps)?;
+        warn_of_other_owners(&report.take(Ok(walked))?);
         report.finish();
         if !is_any {
             say::note(format_args!("no link of {record_type} {key} found"));

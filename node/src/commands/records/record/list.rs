@@ -112,10 +112,8 @@ impl Pages {
     async fn next(&mut self) -> Result<Vec<Record>, Failure> {
         while let Some(query) = self.queries.pop().filter(|_| self.left > 0) {
             let query = RecordsQuery { limit: Some(self.left.min(PAGE_RECORDS)), ..query };
-            let page = self.node.records_with_gaps(&self.record_type, &query).await?;
-            self.report.add(page.gaps)?;
-
-            let RecordPage { mut records, next, private_omitted, .. } = page.answer;
+            let page = self.node.records_with_gaps(&self.record_type, &query).await;
+            let RecordPage { mut records, next, private_omitted, .. } = self.report.take(page)?;
             self.superseded += records
                 .extract_if(.., |record| self.is_table && record.superseded_by.is_some())
                 .count();

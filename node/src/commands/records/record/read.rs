@@ -160,9 +160,8 @@ impl History {
             let mut report = self.completeness.report(self.json);
             let mut last_version = None;
             loop {
-                let page = node.record_history_with_gaps(&record_type, &key, &query).await?;
-                report.add(page.gaps)?;
-                let RecordHistory { revisions, next } = page.answer;
+                let page = node.record_history_with_gaps(&record_type, &key, &query).await;
+                let RecordHistory { revisions, next } = report.take(page)?;
                 revisions.iter().take(1).for_each(|first| warn_of_other_owners(&first.record));
                 revisions
                     .last()

@@ -14,6 +14,8 @@ use crate::{
 struct Omissions {
     #[serde(default)]
     gaps: Gaps,
+    #[serde(default)]
+    undelivered: Gaps,
 }
 
 impl NodeClient {
@@ -22,8 +24,8 @@ impl NodeClient {
         body: &[u8],
     ) -> Result<WithGaps<T>, ClientError> {
         let answer = self.json(body)?;
-        let Omissions { gaps } = self.json(body)?;
-        Ok(WithGaps::new(answer, gaps))
+        let Omissions { gaps, undelivered } = self.json(body)?;
+        Ok(WithGaps { answer, gaps, undelivered })
     }
 
     pub(super) async fn get_with_gaps<T: DeserializeOwned>(
@@ -34,14 +36,6 @@ impl NodeClient {
             node.with_gaps(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?)
         })
         .await
-    }
-
-    /// For callers that do not get the gaps.
-    pub(crate) fn warn_of_gaps<T>(&self, found: WithGaps<T>) -> T {
-        if !found.gaps.is_complete() {
-            self.notices.warn(found.gaps);
-        }
-        found.answer
     }
 
     /// All pages of [`Self::missing_contents`] as one, with only the wanted items.

@@ -48,13 +48,14 @@ impl NodeClient {
         self.proposals_in(None, changes).await
     }
 
-    /// Returns the [proposals](Self::proposals) in one folder.
+    /// Returns the [proposals](Self::proposals) in one folder. A lost private record does not stop
+    /// this, because a repair may need a proposal.
     pub async fn proposals_in(
         &self,
         folder: Option<Folder>,
         changes: Option<u64>,
     ) -> Result<WaitingProposals<Proposal>, ClientError> {
-        Ok(self.proposals_with_gaps(folder, changes).await?.answer)
+        Ok(self.accepting_gaps().proposals_with_gaps(folder, changes).await?.answer)
     }
 
     /// Returns the proposals in one folder, and names the missing private records. Proposals that
@@ -83,6 +84,7 @@ impl NodeClient {
     /// some time for another.
     pub async fn proposal_changes(&self, changes: Option<u64>) -> Result<u64, ClientError> {
         Ok(self
+            .accepting_gaps()
             .proposal_page(ProposalsQuery { changes, limit: Some(1), ..ProposalsQuery::default() })
             .await?
             .answer

@@ -48,7 +48,7 @@ impl NodeClient {
     }
 
     /// Returns a page of the records of a type, and names the private records that it lacks.
-    /// [`WithGaps::complete`] makes those an error.
+    /// Those are an error, unless the client is [partial](Self::with_partial).
     pub async fn records_with_gaps(
         &self,
         record_type: &Name,

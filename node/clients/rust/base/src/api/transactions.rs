@@ -11,6 +11,7 @@ use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
 use super::ownership::{ForeignNode, drop_contents};
+use super::retry::patiently;
 use crate::{
     error::ClientError,
     transport::{
@@ -99,9 +100,9 @@ impl NodeClient {
         &self,
         query: &TransactionsQuery,
     ) -> Result<WithGaps<FoundTransactions<Value>>, ClientError> {
-        let (mut page, stranger): (WithGaps<FoundTransactions<Value>>, _) = self
-            .told_as(&with_query("/v1/transactions", query), |node, body| node.with_gaps(&body))
-            .await?;
+        let path = with_query("/v1/transactions", query);
+        let ask = async || self.told_as(&path, |node, body| node.with_gaps(&body)).await;
+        let (mut page, stranger): (WithGaps<FoundTransactions<Value>>, _) = patiently(ask).await?;
         if stranger.is_some() {
             drop_contents(
                 page.answer.transactions.iter_mut().filter_map(|one| one.get_mut("transaction")),

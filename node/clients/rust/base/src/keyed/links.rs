@@ -4,7 +4,9 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use minidlt_protocol::types::Name;
-use minidlt_wire::{Directions, Gaps, LinksQuery, ProblemKind, Record, RecordLink, WithGaps};
+use minidlt_wire::{
+    Directions, LinksQuery, MissingRecords, ProblemKind, Record, RecordLink, WithGaps,
+};
 
 use crate::{error::ClientError, transport::node::NodeClient};
 
@@ -22,7 +24,7 @@ pub async fn walk_with_gaps<E: From<ClientError>>(
     query: &LinksQuery,
     mut each: impl FnMut(RecordLink) -> Result<(), E>,
 ) -> Result<WithGaps<Record>, E> {
-    let mut gaps = Gaps::default();
+    let mut missing = MissingRecords::default();
     let probe = LinksQuery {
         direction: Some(Directions::Out),
         depth: Some(1),
@@ -39,7 +41,7 @@ pub async fn walk_with_gaps<E: From<ClientError>>(
     {
         let query = LinksQuery { direction: Some(direction), height, ..query.clone() };
         let mut told = BTreeSet::new();
-        let whole = pages(node, &start, query.clone(), &mut gaps, |link| {
+        let whole = pages(node, &start, query.clone(), &mut missing, |link| {
             told.insert(id(&link));
             each(link)
         });
@@ -47,19 +49,19 @@ pub async fn walk_with_gaps<E: From<ClientError>>(
             Err(error) if error.is(ProblemKind::TooManyLinks) => {
                 let untold =
                     |link: RecordLink| if told.contains(&id(&link)) { Ok(()) } else { each(link) };
-                step_by_step(node, start.clone(), &query, &mut gaps, untold).await?;
+                step_by_step(node, start.clone(), &query, &mut missing, untold).await?;
             }
             ended => ended?,
         }
     }
-    Ok(WithGaps::new(first.record, gaps))
+    Ok(WithGaps { answer: first.record, gaps: missing.gaps, undelivered: missing.undelivered })
 }
 
 async fn step_by_step<E: From<ClientError>>(
     node: &NodeClient,
     start: Id,
     query: &LinksQuery,
-    gaps: &mut Gaps,
+    missing: &mut MissingRecords,
     mut each: impl FnMut(RecordLink) -> Result<(), E>,
 ) -> Result<(), E> {
     let mut seen = BTreeSet::from([start.clone()]);
@@ -70,7 +72,7 @@ async fn step_by_step<E: From<ClientError>>(
             node,
             &from,
             LinksQuery { depth: Some(1), holders, ..query.clone() },
-            gaps,
+            missing,
             |link| {
                 if !seen.insert(id(&link)) {
                     return Ok(());
@@ -98,7 +100,7 @@ async fn pages<E>(
     node: &NodeClient,
     (record_type, name): &Id,
     mut query: LinksQuery,
-    gaps: &mut Gaps,
+    missing: &mut MissingRecords,
     mut each: impl FnMut(RecordLink) -> Result<(), E>,
 ) -> Result<Result<(), ClientError>, E> {
     loop {
@@ -106,7 +108,8 @@ async fn pages<E>(
             Ok(page) => page,
             Err(error) => return Ok(Err(error)),
         };
-        gaps.merge(page.gaps);
+        missing.gaps.merge(page.gaps);
+        missing.undelivered.merge(page.undelivered);
         let page = page.answer;
         page.links.into_iter().try_for_each(&mut each)?;
         if page.next.is_none() {

@@ -25,7 +25,7 @@ use minidlt_proxy::{
     TlsConnector,
     http::{self, Timeouts},
 };
-use minidlt_wire::{Problem, STALE_HEADER, Status, limits::BLOCKS_ANSWER_BYTES};
+use minidlt_wire::{Completeness, Problem, STALE_HEADER, Status, limits::BLOCKS_ANSWER_BYTES};
 use openssl::error::ErrorStack;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
@@ -83,8 +83,8 @@ pub struct NodeClient {
     was_stale: Rc<Cell<bool>>,
     /// Finds the node that is asked if this one fails.
     another: Option<Rc<Failover>>,
-    /// Whether requests accept an answer that is incomplete or may be out of date.
-    is_partial: bool,
+    /// What its requests accept.
+    completeness: Completeness,
 }
 
 impl NodeClient {
@@ -105,7 +105,7 @@ impl NodeClient {
             clock: Rc::default(),
             was_stale: Rc::default(),
             another: None,
-            is_partial: false,
+            completeness: Completeness::Whole,
         }
     }
 
@@ -136,11 +136,21 @@ impl NodeClient {
     /// Sets whether requests accept an answer that is incomplete or may be out of date. By default,
     /// the node refuses to give one.
     pub fn with_partial(self, is_partial: bool) -> Self {
-        Self { is_partial, ..self }
+        let completeness = if is_partial { Completeness::Partial } else { Completeness::Whole };
+        Self { completeness, ..self }
     }
 
     pub fn is_partial(&self) -> bool {
-        self.is_partial
+        self.completeness == Completeness::Partial
+    }
+
+    /// Returns a client whose answers may lack private records, for a caller that judges these
+    /// gaps itself. The node must still be current.
+    pub fn accepting_gaps(&self) -> Self {
+        if self.is_partial() {
+            return self.clone();
+        }
+        Self { completeness: Completeness::WithGaps, ..self.clone() }
     }
 
     pub fn url(&self) -> &NodeUrl {
@@ -201,7 +211,7 @@ impl NodeClient {
     ) -> Result<T, ClientError> {
         match (ask(self).await, &self.another) {
             (Err(error), Some(another)) if error.may_be_this_nodes() => {
-                ask(&another().await?.with_partial(self.is_partial)).await
+                ask(&Self { completeness: self.completeness, ..another().await? }).await
             }
             (asked, _) => asked,
         }
@@ -219,11 +229,13 @@ impl NodeClient {
     }
 
     pub(crate) fn address(&self, path: &str) -> String {
-        if !self.is_partial {
-            return format!("{}{path}", self.url);
-        }
+        let parameter = match self.completeness {
+            Completeness::Whole => return format!("{}{path}", self.url),
+            Completeness::WithGaps => "complete=false",
+            Completeness::Partial => "partial=true",
+        };
         let separator = if path.contains('?') { '&' } else { '?' };
-        format!("{}{path}{separator}partial=true", self.url)
+        format!("{}{path}{separator}{parameter}", self.url)
     }
 
     pub(crate) async fn answer(

@@ -225,6 +225,8 @@ impl From<ExportError> for Failure {
             ExportError::Client(error) => error.into(),
             ExportError::NotYet { .. }
             | ExportError::Nothing { .. }
+            | ExportError::Private
+            | ExportError::UnknownColumn(_)
             | ExportError::File(FileError::Exists(_) | FileError::Other(_)) => Self::usage(error),
             ExportError::File(_)
             | ExportError::NotLinked(_)

@@ -29,10 +29,15 @@ test("a record without the fields of the table is exported whole", () => {
     return [writer.heading, ...writer.lines(found)];
   };
   const [heading, line] = lines(true);
-  assert.ok(heading.endsWith(",result,price,content\n"), heading);
-  assert.ok(line.endsWith(`,ok,,"{""Datum"":""2026-12-23"",""Menge"":5}"\n`), line);
-  assert.ok(lines(false)[0].endsWith(",result,price\n"), "who chose the columns gets these");
+  assert.ok(heading.endsWith(",result,price,content,_holders\n"), heading);
+  assert.ok(line.endsWith(`,ok,,"{""Datum"":""2026-12-23"",""Menge"":5}",\n`), line);
+  assert.ok(lines(false)[0].endsWith(",result,price,_holders\n"), "who chose the columns gets these");
   transaction.operation = { private: { holders: ["Org01"] } };
   const [held] = new Writer("records", "jsonl", [], true).lines(found);
   assert.deepEqual(JSON.parse(held).holders, ["Org01"], "so that it is not published by mistake");
+  assert.ok(lines(false)[1].endsWith(",ok,,Org01\n"));
+
+  transaction.operation = { revise: [{ type: "lot", before: { price: 4 } }] };
+  found.edits = [];
+  assert.ok(lines(false)[1].endsWith(",lot,cancelled,4,\n"));
 });

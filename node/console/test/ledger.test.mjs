@@ -217,7 +217,10 @@ describe("the console", { skip }, () => {
         await page.getByRole("button", { name: "Export" }).click();
         const button = page.getByRole("button", { name: "Download" });
         const [heading, line, end] = (await downloaded(page, button)).split("\n");
-        assert.equal(heading, "\ufeffheight,position,index,created,id,author,type,result,count,note,change,by.name");
+        assert.equal(
+          heading,
+          "\ufeffheight,position,index,created,id,author,type,result,count,note,change,by.name,_holders",
+        );
         assert.match(line, new RegExp(`^${height},\\d+,0,\\d{13},${id},.+,,ok,`));
         assert.ok(line.endsWith(`,ok,9007199254740993,"'=HYPERLINK(""x"")",-5,"a,b"`), line);
         assert.equal(end, "");

@@ -29,9 +29,10 @@ use serde_json::{Value, json};
 use super::{
     error::ExportError,
     file::{Part, Selection, Start, State},
+    privacy::PrivateRecords,
     records::{Place, Record, Transaction},
     rows::{Format, What, transactions, whole},
-    table::{Table, put_heading, put_rows},
+    table::{Table, check_columns, put_heading, put_rows},
 };
 
 /// Blocks requested at once. A page has at most about 8 MiB of JSON and one more block.
@@ -60,6 +61,7 @@ pub struct Export<'a> {
     pub to: Option<Height>,
     /// The time up to which blocks were asked for.
     pub until: Option<Timestamp>,
+    pub private: PrivateRecords,
     /// Whether to go on without private records that the node cannot show.
     pub without_lost: bool,
     pub out: &'a Path,
@@ -91,34 +93,40 @@ impl Export<'_> {
             until: self.until,
             record_type,
             lines: None,
+            private: Some(self.private),
         })
     }
 
-    /// Writes the file, or continues with it. Also returns the fields that no record has. The
-    /// future may be dropped at any time, and the export run again.
+    /// Writes or continues the file. If the type gives the columns, each item of the list `lines`
+    /// gets a row. The future may be dropped at any time, and the export run again.
     pub async fn run(
-        &self,
-        progress: &mut dyn Progress,
-    ) -> Result<(State, Vec<String>), ExportError> {
-        self.run_with_lines(None, progress).await
-    }
-
-    /// Writes or continues the file, and also returns the fields that no record has. If the type
-    /// gives the columns, each item of the list `lines` gets a row.
-    pub async fn run_with_lines(
         &self,
         lines: Option<&str>,
         progress: &mut dyn Progress,
-    ) -> Result<(State, Vec<String>), ExportError> {
+    ) -> Result<State, ExportError> {
         let table = self.table(lines)?;
         let asked = |begun| {
             self.asked(begun).map(|asked| Selection { lines: lines.map(Into::into), ..asked })
         };
         let mut part = match Part::open(self.out, asked)? {
             Start::Part(part) => part,
-            Start::Whole(state) => return Ok((state, Vec::new())),
+            Start::Whole(state) => return Ok(state),
         };
 
+        match self.fill(&mut part, &table, progress).await {
+            Ok(()) => part.finish(&table.sheet_columns()),
+            Err(error @ ExportError::Private) => part.discard().and(Err(error)),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Appends the rows of all remaining blocks.
+    async fn fill(
+        &self,
+        part: &mut Part,
+        table: &Table,
+        progress: &mut dyn Progress,
+    ) -> Result<(), ExportError> {
         let from = part.state.asked.from;
         let to = part.state.asked.to;
         let total = to.get() - from.get() + 1;
@@ -138,7 +146,7 @@ impl Export<'_> {
                 // Writing holds this thread, so the request must leave first.
                 tokio::task::yield_now().await;
                 let blocks = self.read(&page, &mut waited).await?;
-                self.write(&mut part, &table, &page, blocks)?;
+                self.write(part, table, &page, blocks)?;
                 progress.update(
                     part.state.next.get() - from.get(),
                     total,
@@ -148,17 +156,21 @@ impl Export<'_> {
             };
             (ahead, ()) = tokio::try_join!(asking, writing)?;
         }
-
-        part.finish(&table.sheet_columns())
+        Ok(())
     }
 
-    fn table(&self, lines: Option<&str>) -> Result<Table, ClientError> {
+    fn table(&self, lines: Option<&str>) -> Result<Table, ExportError> {
         let schema = self
             .record_type
             .as_ref()
             .map(|(_, found)| fields_with_lines(found, lines))
             .transpose()?;
-        Ok(Table::new(self.what, self.format, self.fields.clone(), schema.as_ref()))
+        if let Some(schema) = &schema {
+            check_columns(&self.fields, schema)?;
+        }
+
+        let table = Table::new(self.what, self.format, self.fields.clone(), schema.as_ref());
+        Ok(table.marking(self.private))
     }
 
     fn check_range(&self, to: Height) -> Result<(), ExportError> {
@@ -186,18 +198,13 @@ impl Export<'_> {
         let Blocks::<Block> { mut blocks, .. } = self.node.json(&page.text)?;
 
         // Another organisation's node is not trusted for the contents of private records.
-        if let Some(stranger) = page.stranger.clone() {
+        let is_public = self.private == PrivateRecords::LeftOut;
+        if is_public || page.stranger.is_some() {
+            let transactions = blocks.iter_mut().flat_map(|block| &mut block.content);
+            transactions.for_each(Transaction::hide_private);
+        }
+        if !is_public && let Some(stranger) = page.stranger.clone() {
             self.check_shown(&blocks, stranger)?;
-            for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
-                transaction.content = None;
-                transaction.attachments = None;
-                transaction.key = None;
-                transaction.owner = None;
-                transaction
-                    .private
-                    .iter_mut()
-                    .for_each(|row| *row = json!({ "private_id": row["private_id"] }));
-            }
         }
 
         let patience = if *waited { 1 } else { TRIES };
@@ -339,6 +346,9 @@ impl Export<'_> {
                 None => self.put_records(&mut text, table, &block)?,
                 Some(whole) => self.put_whole(&mut text, table, block, whole)?,
             };
+            if more_private > 0 {
+                self.private.admit()?;
+            }
             rows += more as u64;
             private += more_private as u64;
         }

@@ -19,7 +19,7 @@ pub enum FileError {
     Came(PathBuf),
     #[error("{}: another export is writing to this file", .0.display())]
     Busy(PathBuf),
-    #[error("{}: an unfinished export has different blocks, fields or format; repeat its options, \
+    #[error("{}: an unfinished export has different blocks, fields, format or privacy; repeat its options, \
              or remove {} and {}", .0.display(), part(.0).display(), state_path(.0).display())]
     Other(PathBuf),
     #[error("{}: {what}; remove it and {} to start again", path.display(), part(out).display())]
@@ -50,7 +50,7 @@ pub enum ExportError {
     Behind { url: String, next: Height, to: Height },
     #[error(
         "block {height} has a private record of {own}, which {url} does not show: it is a node of \
-         {other}; resume with a --node of {own}"
+         {other}; resume with a --node of {own}, or export with --public-only"
     )]
     Hidden { height: Height, own: Name, url: String, other: String },
     #[error(
@@ -59,6 +59,16 @@ pub enum ExportError {
          --to"
     )]
     NotIndexed { url: String, indexed: Height },
+    #[error(
+        "some of these records are private; add --private to export them too, or --public-only to \
+         leave them out; nothing was written"
+    )]
+    Private,
+    #[error(
+        "--columns: the type has no field {0:?}; names are case-sensitive, and a comma in a name is \
+         written as \\,"
+    )]
+    UnknownColumn(String),
     #[error("--to {to}: the chain ends with block {head}")]
     NotYet { to: Height, head: Height },
     #[error("--from {from} --to {to}: there is no block in between")]

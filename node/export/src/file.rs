@@ -27,11 +27,11 @@ use minidlt_config::sync_parent;
 use minidlt_import::workbook::{self, Column};
 use minidlt_protocol::types::{Hash, Height, Name, Timestamp};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::{
     error::{ExportError, FileError},
     paths::{beside, part, state_path},
+    privacy::PrivateRecords,
     rows::{Format, What},
 };
 
@@ -76,6 +76,9 @@ pub struct Selection {
     /// The list that has a row for each item.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lines: Option<String>,
+    /// `None` if an earlier release began the export, which then cannot be continued.
+    #[serde(default)]
+    pub private: Option<PrivateRecords>,
 }
 
 impl State {
@@ -202,12 +205,17 @@ impl Part {
         )?)
     }
 
-    /// Checks that the file is complete, and gives it its final name. Also returns the fields that
-    /// no record has.
-    pub fn finish(self, columns: &[Column]) -> Result<(State, Vec<String>), ExportError> {
+    /// Removes what was written, so that an export with other options can begin.
+    pub fn discard(self) -> Result<(), ExportError> {
+        remove(&state_path(&self.out))?;
+        remove(&part(&self.out))
+    }
+
+    /// Checks that the file is complete, and gives it its final name.
+    pub fn finish(self, columns: &[Column]) -> Result<State, ExportError> {
         let path = part(&self.out);
         self.keep()?;
-        let empty = check_whole(&path, &self.state)?;
+        check_whole(&path, &self.state)?;
         self.file.sync_all().map_err(failed(&path, "be written"))?;
 
         let complete = complete(&self.out, self.state.asked.format);
@@ -231,7 +239,7 @@ impl Part {
         remove(&path)?;
         remove(&complete)?;
         remove(&state_path(&self.out))?;
-        Ok((self.state, empty))
+        Ok(self.state)
     }
 }
 
@@ -275,9 +283,8 @@ fn read_state(out: &Path, path: &Path) -> Result<State, ExportError> {
     }
 }
 
-/// Checks that the file has as many bytes, and as many lines or rows, as were written. Returns the
-/// fields whose columns are empty in all rows.
-fn check_whole(path: &Path, state: &State) -> Result<Vec<String>, ExportError> {
+/// Checks that the file has as many bytes, and as many lines or rows, as were written.
+fn check_whole(path: &Path, state: &State) -> Result<(), ExportError> {
     let unreadable = failed(path, "be read");
     let file = File::open(path).map_err(&unreadable)?;
     let not_whole = |found, expected, unit| {
@@ -288,48 +295,29 @@ fn check_whole(path: &Path, state: &State) -> Result<Vec<String>, ExportError> {
     };
     not_whole(file.metadata().map_err(&unreadable)?.len(), state.bytes, "bytes")?;
 
-    let fields = &state.asked.fields;
-    let mut empty: Vec<usize> = (0..fields.len()).collect();
     let rows = match state.asked.format {
-        Format::Jsonl => {
-            let mut reader = BufReader::new(file);
-            let mut lines = 0;
-            loop {
-                let bytes = reader.fill_buf().map_err(&unreadable)?;
-                if bytes.is_empty() {
-                    break lines;
-                }
-                lines += bytes.iter().filter(|byte| **byte == b'\n').count() as u64;
-                let read = bytes.len();
-                reader.consume(read);
-            }
-        }
-        Format::Xlsx => {
-            let mut rows = 0;
-            for line in BufReader::new(file).lines().skip(1) {
-                rows += 1;
-                let row: Vec<Value> =
-                    serde_json::from_str(&line.map_err(&unreadable)?).unwrap_or_default();
-                let first = row.len().saturating_sub(fields.len());
-                empty.retain(|field| row.get(first + field).is_none_or(Value::is_null));
-            }
-            rows
-        }
+        Format::Jsonl => count_lines(file).map_err(&unreadable)?,
+        Format::Xlsx => count_lines(file).map_err(&unreadable)?.saturating_sub(1),
         Format::Csv | Format::Spreadsheet => {
             let mut reader = csv::Reader::from_reader(BufReader::new(file));
             let mut record = csv::ByteRecord::new();
             let mut rows = 0;
             while reader.read_byte_record(&mut record).map_err(|error| unreadable(error.into()))? {
                 rows += 1;
-                let first = record.len().saturating_sub(fields.len());
-                empty.retain(|field| record.get(first + field).is_none_or(<[u8]>::is_empty));
             }
             rows
         }
     };
+    not_whole(rows, state.rows, "rows")
+}
 
-    not_whole(rows, state.rows, "rows")?;
-    Ok(empty.into_iter().filter(|_| rows > 0).map(|field| fields[field].clone()).collect())
+fn count_lines(file: File) -> io::Result<u64> {
+    let mut reader = BufReader::new(file);
+    let mut lines = 0;
+    while reader.skip_until(b'\n')? > 0 {
+        lines += 1;
+    }
+    Ok(lines)
 }
 
 #[cfg(test)]
@@ -343,6 +331,7 @@ mod tests {
             format: Format::Jsonl,
             fields: vec![],
             lines: None,
+            private: None,
             from: Height::new(1),
             to: Height::new(to),
             until: None,
@@ -383,23 +372,12 @@ mod tests {
         assert!(!out.exists());
         drop(again);
         let other = open(&out, 4).err().unwrap().to_string();
-        assert!(other.contains("has different blocks, fields or format"), "{other}");
+        assert!(other.contains("has different blocks, fields, format"), "{other}");
         open(&out, 3).unwrap().finish(&[]).unwrap();
         assert_eq!(fs::read_to_string(&out).unwrap(), "{\"a\":1}\n{\"a\":2}\n{\"a\":3}\n");
         assert_eq!(out.metadata().unwrap().mode() & 0o777, 0o600);
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
         assert!(open(&out, 3).err().unwrap().to_string().contains("the file already exists"));
-    }
-
-    #[test]
-    fn fields_that_no_exported_record_has_are_named() {
-        let directory = tempfile::tempdir().unwrap();
-        let fields = ["price", "Price", "note"].map(str::to_owned).into();
-        let asked = Selection { format: Format::Csv, fields, ..asked(1) };
-        let begun = Part::open(&directory.path().join("records.csv"), |_| Ok(asked.clone()));
-        let Ok(Start::Part(mut part)) = begun else { panic!("it is new") };
-        part.add(b"id,price,Price,note\na,1,,\nb,,,x\n", 2, Height::new(2), Hash::ZERO).unwrap();
-        assert_eq!(part.finish(&[]).unwrap().1, ["Price"]);
     }
 
     #[test]

@@ -18,6 +18,7 @@ mod grid;
 mod mock_node;
 mod paths;
 mod period;
+mod privacy;
 mod records;
 mod rows;
 mod search;
@@ -30,7 +31,8 @@ pub use self::{
     file::State,
     grid::Grid,
     period::blocks_between,
-    rows::{Format, What, text_of},
+    privacy::PrivateRecords,
+    rows::{Format, What, holders_cell, text_of},
     search::SearchExport,
     table_file::TableFile,
 };

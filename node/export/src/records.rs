@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use minidlt_import::CANCELLED;
 use minidlt_protocol::types::{Hash, Height, Identity, Name, Timestamp};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// What an export must know of a transaction.
 #[derive(Default, Deserialize)]
@@ -53,6 +54,7 @@ struct Contents {
 #[serde(default)]
 struct Edit {
     r#type: Value,
+    before: Value,
     #[serde(deserialize_with = "present")]
     content: Option<Value>,
 }
@@ -74,6 +76,9 @@ pub struct Place {
 #[derive(Serialize)]
 pub struct Record<'a> {
     author: &'a Option<Identity>,
+    /// Whether it cancels the record that has this content.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    cancelled: bool,
     pub content: &'a Value,
     created: Timestamp,
     height: Height,
@@ -90,6 +95,37 @@ pub struct Record<'a> {
     pub r#type: &'a Value,
 }
 
+/// What one part of an operation does to a record.
+struct Revision<'a> {
+    r#type: &'a Value,
+    /// `None` if the node does not show it.
+    content: Option<&'a Value>,
+    cancelled: bool,
+    holders: Option<&'a Vec<Value>>,
+    private_id: Option<&'a Value>,
+}
+
+impl<'a> Revision<'a> {
+    fn public(r#type: &'a Value, content: &'a Value) -> Self {
+        Self { r#type, content: Some(content), cancelled: false, holders: None, private_id: None }
+    }
+
+    fn of_edit(Edit { r#type, before, content }: &'a Edit) -> Self {
+        let revision = Self::public(r#type, content.as_ref().unwrap_or(before));
+        Self { cancelled: content.is_none(), ..revision }
+    }
+
+    fn private(terms: &'a Value, content: &'a Value, private_id: Option<&'a Value>) -> Self {
+        Self {
+            r#type: &terms["type"],
+            content: if content.is_null() { None } else { Some(content) },
+            cancelled: terms["keyed"]["cancel"].is_object(),
+            holders: terms["holders"].as_array(),
+            private_id,
+        }
+    }
+}
+
 impl Record<'_> {
     /// Its cells in the columns [`minidlt_import::PLACE`].
     pub fn place(&self) -> [Value; 8] {
@@ -97,64 +133,67 @@ impl Record<'_> {
             self.height.get().into(),
             self.position.into(),
             self.index.into(),
-            serde_json::json!(self.created),
+            json!(self.created),
             self.id.into(),
             self.author.as_ref().map(Identity::to_string).into(),
             self.r#type.clone(),
-            self.result["status"].clone(),
+            if self.cancelled { CANCELLED.into() } else { self.result["status"].clone() },
         ]
     }
 }
 
 impl Transaction {
-    /// A private record is there if the node shows it to this user. Of records with a key, each new
-    /// content is one; a cancellation has none, and edits that failed have left none.
+    /// A private record is there if the node shows it to this user. Of records with a key, each
+    /// revision is one, also a cancellation. Edits that failed have left none.
     pub fn records(
         &self,
         Place { height, position, created }: Place,
     ) -> impl Iterator<Item = Record<'_>> {
-        let Self {
-            id,
-            author,
-            operation: Operation { record, revise, private, batch, .. },
-            content,
-            result,
-            ..
-        } = self;
-        let took_effect = result["status"] != "failed";
-        let plain =
-            record.contents.iter().map(|content| (&record.r#type, Some(content), None, None));
-        let edits = revise.iter().chain(&batch.edits).filter(move |_| took_effect);
-        let edits = edits.map(|edit| (&edit.r#type, edit.content.as_ref(), None, None));
-        let rows = batch.private.iter().zip(&self.private).filter(move |_| took_effect);
-        let rows = rows.map(|(private, row)| (private, &row["content"], row.get("private_id")));
-        let shown = content.iter().map(move |content| (private, content, None)).chain(rows).map(
-            |(private, content, id)| {
-                (
-                    &private["type"],
-                    Some(content).filter(|content| !content.is_null()),
-                    private["holders"].as_array(),
-                    id,
-                )
-            },
-        );
-        plain.chain(edits).chain(shown).enumerate().filter_map(
-            move |(index, (r#type, content, holders, private_id))| {
-                Some(Record {
-                    author,
-                    content: content?,
-                    created,
-                    height,
-                    holders,
-                    id,
-                    index,
-                    position,
-                    private_id,
-                    result,
-                    r#type,
-                })
-            },
-        )
+        self.revisions().into_iter().enumerate().filter_map(move |(index, revision)| {
+            let Revision { r#type, content, cancelled, holders, private_id } = revision;
+            Some(Record {
+                author: &self.author,
+                cancelled,
+                content: content?,
+                created,
+                height,
+                holders,
+                id: &self.id,
+                index,
+                position,
+                private_id,
+                result: &self.result,
+                r#type,
+            })
+        })
+    }
+
+    fn revisions(&self) -> Vec<Revision<'_>> {
+        let Operation { record, revise, private, batch, .. } = &self.operation;
+
+        let plain = record.contents.iter().map(|content| Revision::public(&record.r#type, content));
+        let mut revisions: Vec<_> = plain.collect();
+        revisions.extend(self.content.iter().map(|shown| Revision::private(private, shown, None)));
+        if self.result["status"] == "failed" {
+            return revisions;
+        }
+
+        revisions.extend(revise.iter().chain(&batch.edits).map(Revision::of_edit));
+        for (terms, row) in batch.private.iter().zip(&self.private) {
+            revisions.push(Revision::private(terms, &row["content"], row.get("private_id")));
+        }
+        revisions
+    }
+
+    /// Removes all that only the holders of its private records see.
+    pub fn hide_private(&mut self) {
+        self.content = None;
+        self.attachments = None;
+        self.key = None;
+        self.owner = None;
+        for row in &mut self.private {
+            *row = json!({ "private_id": row["private_id"] });
+        }
     }
 
     pub fn shows_private(&self) -> bool {
@@ -211,8 +250,6 @@ impl Transaction {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
     use crate::{
         rows::{Format, What},
@@ -310,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn exported_records_with_a_key_are_the_new_contents() {
+    fn exported_records_with_a_key_are_the_new_contents_and_the_cancellations() {
         let edits = json!([
             {"type": "lot", "before": {"kg": 1}},
             {"type": "box", "before": {}, "content": {"kg": 2}},
@@ -323,6 +360,7 @@ mod tests {
                 json!({"result": {"status": status}}),
             )
         };
-        assert_eq!([csv("ok"), csv("failed")], ["7,3,1,5,aa,x@O,box,ok,2\n", ""]);
+        let rows = "7,3,0,5,aa,x@O,lot,cancelled,1\n7,3,1,5,aa,x@O,box,ok,2\n";
+        assert_eq!([csv("ok"), csv("failed")], [rows, ""]);
     }
 }

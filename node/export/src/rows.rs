@@ -43,17 +43,6 @@ pub enum Format {
 }
 
 impl Format {
-    /// A warning for a file with private records, unless `submit` can recognise them in it.
-    pub fn hides_privacy(self, out: &Path) -> Option<String> {
-        (self != Self::Jsonl).then(|| {
-            format!(
-                "{} does not say which of its records are private, so loading it could publish \
-                 them; to load them, export with --format jsonl",
-                out.display()
-            )
-        })
-    }
-
     /// Returns the format for a file: the given one, or else the one that its extension names.
     /// Refuses a format that the extension contradicts.
     pub fn of_file(out: &Path, given: Option<Self>) -> Result<Self, ClientError> {
@@ -186,6 +175,12 @@ fn value_of<'a>(content: &'a Value, field: &str) -> Option<&'a Value> {
     content.get(field).or_else(|| {
         field.split('.').try_fold(content, |within, name| within.as_object()?.get(name))
     })
+}
+
+/// The cell that marks a private row. It is empty for a public one.
+pub fn holders_cell<'a>(holders: impl IntoIterator<Item = &'a str>) -> Value {
+    let names = Vec::from_iter(holders);
+    if names.is_empty() { Value::Null } else { names.join(", ").into() }
 }
 
 /// Like [`text_of`], for a cell of CSV.

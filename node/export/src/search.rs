@@ -9,9 +9,10 @@ use serde_json::Value;
 
 use super::{
     error::ExportError,
+    privacy::PrivateRecords,
     records::{Place, Transaction},
     rows::{Format, What},
-    table::Table,
+    table::{Table, check_columns},
     table_file::TableFile,
 };
 
@@ -32,7 +33,7 @@ struct Found {
 /// A file that gets its name when it is complete.
 pub struct SearchExport {
     file: TableFile,
-    has_private: bool,
+    private: PrivateRecords,
 }
 
 impl SearchExport {
@@ -42,9 +43,14 @@ impl SearchExport {
         format: Format,
         fields: Vec<String>,
         schema: Option<&Fields>,
+        private: PrivateRecords,
     ) -> Result<Self, ExportError> {
-        let file = TableFile::of(out, Table::new(What::Records, format, fields, schema))?;
-        Ok(Self { file, has_private: false })
+        if let Some(schema) = schema {
+            check_columns(&fields, schema)?;
+        }
+
+        let table = Table::new(What::Records, format, fields, schema).marking(private);
+        Ok(Self { file: TableFile::of(out, table)?, private })
     }
 
     /// Adds the records of a transaction, as `GET /v1/transactions` has it: those that were
@@ -54,18 +60,16 @@ impl SearchExport {
             serde_json::from_value(transaction).map_err(|_| ExportError::NoTransaction)?;
         transaction.id = id;
         transaction.result = result;
-        if transaction.shows_private() {
-            self.has_private = true;
-        }
+
         let records = transaction.records(Place { height, position, created });
-        let found: Vec<_> = records
+        let mut found: Vec<_> = records
             .filter(|record| matches.is_empty() || matches.contains(&record.index))
             .collect();
-        self.file.add_all(&found)
-    }
 
-    pub fn has_private(&self) -> bool {
-        self.has_private
+        if found.iter().any(|record| record.holders.is_some()) && !self.private.admit()? {
+            found.retain(|record| record.holders.is_none());
+        }
+        self.file.add_all(&found)
     }
 
     pub fn finish(self) -> Result<u64, ExportError> {
@@ -79,14 +83,44 @@ mod tests {
 
     use serde_json::json;
 
-    use super::*;
+    use super::{
+        PrivateRecords::{Included, LeftOut, Unstated},
+        *,
+    };
+
+    #[test]
+    fn private_record_is_exported_only_on_request_and_with_its_holders() {
+        let batch = json!({
+            "edits": [{"type": "lot", "content": {"kg": 1}}],
+            "private": [{"type": "lot", "holders": ["A", "B"]}],
+        });
+        let transaction =
+            json!({"operation": {"batch": batch}, "private": [{"content": {"kg": 2}}]});
+        let found = json!({"id": "aa", "height": 7, "position": 1, "created": 5, "transaction": transaction});
+
+        let rows = |private| -> Result<Vec<String>, ExportError> {
+            let directory = tempfile::tempdir().unwrap();
+            let out = directory.path().join("found.csv");
+            let mut file =
+                SearchExport::begin(&out, Format::Csv, vec!["kg".into()], None, private)?;
+            file.add(found.clone())?;
+            file.finish()?;
+
+            let text = fs::read_to_string(out).unwrap();
+            Ok(text.lines().map(|line| line.splitn(9, ',').last().unwrap().into()).collect())
+        };
+        assert!(matches!(rows(Unstated), Err(ExportError::Private)));
+        assert_eq!(rows(LeftOut).unwrap(), ["kg", "1"]);
+        assert_eq!(rows(Included).unwrap(), ["kg,_holders", "1,", "2,\"A, B\""]);
+    }
 
     #[test]
     fn found_records_are_written_without_the_others_of_their_transactions() {
         let directory = tempfile::tempdir().unwrap();
         let out = directory.path().join("found.csv");
         let fields = || vec!["price".to_owned()];
-        let mut records = SearchExport::begin(&out, Format::Csv, fields(), None).unwrap();
+        let begin = || SearchExport::begin(&out, Format::Csv, fields(), None, Unstated);
+        let mut records = begin().unwrap();
         let transaction = |matches: Value| {
             json!({
                 "id": "aa",
@@ -112,8 +146,7 @@ mod tests {
                         7,1,1,5,aa,x@O,trade,ok,2\n\
                         7,1,0,5,aa,x@O,trade,ok,1\n7,1,1,5,aa,x@O,trade,ok,2\n";
         assert_eq!(text, expected);
-        let said =
-            SearchExport::begin(&out, Format::Csv, fields(), None).err().unwrap().to_string();
+        let said = begin().err().unwrap().to_string();
         assert!(said.contains("the file already exists"), "{said}");
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }

@@ -2,7 +2,7 @@
 
 use minidlt_client_base::time::parse_time;
 use minidlt_import::{
-    CONTENT, CellWriter, Fields, RowWriter,
+    CONTENT, CellWriter, Fields, HOLDERS, RowWriter,
     formulas::defuse,
     workbook::{self, Column, Style, TooLarge},
 };
@@ -10,8 +10,10 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{
+    error::ExportError,
+    privacy::PrivateRecords,
     records::Record,
-    rows::{Format, What, cell_text, columns, named, record_values, values},
+    rows::{Format, What, cell_text, columns, holders_cell, named, record_values, values},
 };
 
 /// Without this before them, some spreadsheets misread all letters beyond ASCII.
@@ -30,6 +32,8 @@ pub struct Table {
     columns: Vec<String>,
     /// The fields that follow. They are written so that they can be loaded again.
     typed: RowWriter,
+    /// Whether a last column has the holders of each private row.
+    marks_private: bool,
 }
 
 impl Table {
@@ -45,23 +49,32 @@ impl Table {
             columns: columns(what, &fields),
             fields,
             typed: typed.unwrap_or_default(),
+            marks_private: false,
         }
+    }
+
+    /// If the table may get private records, it marks them, so that no load publishes them. A table
+    /// of blocks has only the number of their transactions.
+    pub fn marking(self, private: PrivateRecords) -> Self {
+        let has_contents = self.what != Some(What::Blocks);
+        Self { marks_private: has_contents && private == PrivateRecords::Included, ..self }
     }
 
     /// Objects, with a column for each of these members.
     pub fn of_members(format: Format, schema: &Fields, names: Vec<String>) -> Self {
-        Self {
-            what: None,
-            format,
-            fields: Vec::new(),
-            columns: Vec::new(),
-            typed: RowWriter::new(schema, &names),
-        }
+        Self { typed: RowWriter::new(schema, &names), ..Self::of_columns(format, Vec::new()) }
     }
 
     /// Any rows under these headings.
     pub fn of_columns(format: Format, columns: Vec<String>) -> Self {
-        Self { what: None, format, fields: Vec::new(), columns, typed: RowWriter::default() }
+        Self {
+            what: None,
+            format,
+            fields: Vec::new(),
+            columns,
+            typed: RowWriter::default(),
+            marks_private: false,
+        }
     }
 
     /// How a workbook shows the columns.
@@ -74,7 +87,9 @@ impl Table {
             choices: Vec::new(),
             find_time: self.what.is_none().then_some(sql_time),
         });
-        own.chain(self.typed.columns.iter().map(Column::of)).collect()
+        let mark = Column { style: Style::General, choices: Vec::new(), find_time: None };
+        let typed = self.typed.columns.iter().map(Column::of);
+        own.chain(typed).chain(self.marks_private.then_some(mark)).collect()
     }
 
     fn heading(&self) -> Vec<Value> {
@@ -84,7 +99,8 @@ impl Table {
                 Some(what) => named(what, name),
                 None => name.into(),
             });
-        self.columns.iter().cloned().chain(typed).map(Value::from).collect()
+        let mark = self.marks_private.then(|| HOLDERS.to_owned());
+        self.columns.iter().cloned().chain(typed).chain(mark).map(Value::from).collect()
     }
 
     /// How many rows it takes: one, or one for each line.
@@ -102,6 +118,11 @@ impl Table {
             later.splice(..0, place.unwrap_or_default());
         }
         rows[0].splice(..0, own);
+
+        if self.marks_private {
+            let mark = holders_cell(row.holders().iter().filter_map(Value::as_str));
+            rows.iter_mut().for_each(|cells| cells.push(mark.clone()));
+        }
         rows
     }
 }
@@ -115,6 +136,11 @@ pub trait ExportRow: Serialize {
     fn content(&self) -> &Value {
         &Value::Null
     }
+
+    /// Those who hold the private content that it shows.
+    fn holders(&self) -> &[Value] {
+        &[]
+    }
 }
 
 impl ExportRow for Record<'_> {
@@ -124,6 +150,10 @@ impl ExportRow for Record<'_> {
 
     fn content(&self) -> &Value {
         self.content
+    }
+
+    fn holders(&self) -> &[Value] {
+        self.holders.map_or(&[], Vec::as_slice)
     }
 }
 
@@ -136,6 +166,31 @@ impl ExportRow for Value {
     fn content(&self) -> &Value {
         self
     }
+
+    fn holders(&self) -> &[Value] {
+        let transaction = &self["transaction"];
+        let mut shown =
+            transaction["private"].as_array().into_iter().flatten().chain([transaction]);
+        if shown.all(|one| one[CONTENT].is_null()) {
+            return &[];
+        }
+
+        // All private records of a batch have the same holders.
+        let operation = &transaction["operation"];
+        let terms = operation.get("private").unwrap_or(&operation["batch"]["private"][0]);
+        terms["holders"].as_array().map_or(&[], Vec::as_slice)
+    }
+}
+
+/// Refuses a column for a field that the type lacks, which would stay empty.
+pub fn check_columns(columns: &[String], fields: &Fields) -> Result<(), ExportError> {
+    for column in columns {
+        let top = column.split('.').next().unwrap_or_default();
+        if !fields.expects(column) && !fields.expects(top) {
+            return Err(ExportError::UnknownColumn(column.clone()));
+        }
+    }
+    Ok(())
 }
 
 /// A time as SQL writes it, in milliseconds since 1970.
@@ -184,4 +239,36 @@ fn put(
         let _infallible = csv.write_record(cells);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn column_must_be_a_field_of_the_type() {
+        let fields = Fields::of(&json!({"properties": {"price": {}, "by": {}}}));
+        assert!(check_columns(&["price".into(), "by.name".into()], &fields).is_ok());
+
+        let said = check_columns(&["Price".into()], &fields).unwrap_err().to_string();
+        assert!(said.contains(r#"no field "Price""#), "{said}");
+    }
+
+    #[test]
+    fn transaction_is_marked_if_it_shows_a_private_content() {
+        let terms = json!({"holders": ["A", "B"]});
+        let single = json!({"private": terms});
+        let batch = json!({"batch": {"private": [terms]}});
+
+        for (transaction, count) in [
+            (json!({"operation": single, "content": {"kg": 1}}), 2),
+            (json!({"operation": batch, "private": [{"content": {"kg": 1}}]}), 2),
+            (json!({"operation": single}), 0),
+            (json!({"operation": batch, "private": [{}]}), 0),
+        ] {
+            assert_eq!(json!({"transaction": transaction}).holders().len(), count, "{transaction}");
+        }
+    }
 }

@@ -10,6 +10,7 @@ pub mod names;
 pub mod policy;
 pub mod printable;
 pub mod privacy;
+pub mod private_records;
 pub mod proof;
 pub mod settings;
 pub mod table;

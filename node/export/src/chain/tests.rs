@@ -74,7 +74,7 @@ fn export_as(
 ) -> Result<State, ExportError> {
     actix_rt::System::new().block_on(async {
         let export = Export { format, to: to.map(Height::new), ..of_blocks(chain, out) };
-        export.run(&mut ()).await.map(|(state, _)| state)
+        export.run(None, &mut ()).await
     })
 }
 
@@ -91,6 +91,7 @@ fn of_blocks(chain: Chain, out: &Path) -> Export<'_> {
         to: None,
         until: None,
         record_type: None,
+        private: PrivateRecords::Included,
         without_lost: false,
         out,
     }
@@ -122,7 +123,7 @@ fn private_records_that_a_stranger_shows_are_not_exported() {
                 blocks: 1,
                 stranger,
             };
-            let (state, _) = actix_rt::System::new().block_on(async {
+            let state = actix_rt::System::new().block_on(async {
                 let export =
                     Export { what, ..of_blocks(Chain { head: 1, page: 1, text: 0 }, &out) };
                 let Ok(Start::Part(mut part)) = Part::open(&out, |_| export.asked(None)) else {

@@ -5,7 +5,7 @@ use proptest::{collection::vec, option, prelude::*, sample::select};
 use serde_json::json;
 
 use super::*;
-use crate::{Grid, SearchExport};
+use crate::{Grid, PrivateRecords::Included, SearchExport};
 
 fn schema() -> Fields {
     let list = |item: Value| json!({"type": "array", "items": item});
@@ -116,7 +116,7 @@ proptest! {
         let directory = tempfile::tempdir().unwrap();
         for format in [Format::Csv, Format::Spreadsheet, Format::Xlsx] {
             let out = directory.path().join(format!("found-{format:?}"));
-            let mut file = SearchExport::begin(&out, format, Vec::new(), Some(&schema())).unwrap();
+            let mut file = SearchExport::begin(&out, format, Vec::new(), Some(&schema()), Included).unwrap();
             let transaction = json!({"operation": {"record": {"type": "t", "contents": records}}});
             file.add(json!({
                 "id": "aa",
@@ -205,7 +205,8 @@ fn exported_lines_load_as_the_same_json() {
     let directory = tempfile::tempdir().unwrap();
     for format in [Format::Csv, Format::Spreadsheet, Format::Xlsx] {
         let out = directory.path().join(format!("found-{format:?}"));
-        let mut file = SearchExport::begin(&out, format, Vec::new(), Some(&fields)).unwrap();
+        let mut file =
+            SearchExport::begin(&out, format, Vec::new(), Some(&fields), Included).unwrap();
         let transaction = json!({"operation": {"record": {"type": "t", "contents": records}}});
         file.add(json!({
             "id": "aa",

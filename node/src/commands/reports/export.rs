@@ -18,6 +18,7 @@ use crate::{
         connect::ConnectNode,
         export,
         names::{Names, trimmed},
+        private_records::PrivateFlags,
         time::{PeriodEnd, time},
     },
     progress::Meter,
@@ -87,6 +88,8 @@ pub struct ExportCommand {
         requires = "record_type"
     )]
     lines: Option<String>,
+    #[command(flatten)]
+    private: PrivateFlags,
     /// Skip and report private records that the node cannot provide; they may be permanently lost
     #[arg(long = "skip-missing")]
     without_lost: bool,
@@ -132,6 +135,7 @@ impl ExportCommand {
                 Some(name) => Some((name.clone(), existing_type(&node, name).await?)),
                 None => None,
             };
+            let private = self.private.choice().for_type(record_type.as_ref().map(|(_, of)| of));
             let export = Export {
                 node,
                 // The chain's first id, so that an export goes on across a recovery.
@@ -145,12 +149,13 @@ impl ExportCommand {
                 from: since.unwrap_or(Height::new(self.from)),
                 to: until.or(self.to.map(Height::new)),
                 until: end,
+                private,
                 without_lost: self.without_lost,
                 out: &self.out,
             };
-            export.run_with_lines(self.lines.as_deref(), &mut progress).await
+            export.run(self.lines.as_deref(), &mut progress).await
         };
-        let (State { asked, rows, private, .. }, empty) = tokio::select! {
+        let State { asked, rows, private, .. } = tokio::select! {
             exported = exporting => exported?,
             signal = interrupts.next() => {
                 return Err(Failure::interrupted(signal, NotExported::Interrupted(signal)));
@@ -161,23 +166,8 @@ impl ExportCommand {
         let to = asked.to;
         let out = self.out.display();
         let what = if self.lines.is_some() { "rows".into() } else { self.what.to_string() };
-        writeln!(say::out(), "{rows} {what} of blocks {from} to {to} in {out}")?;
-        if private > 0 {
-            let (count, are) =
-                if private == 1 { ("one".to_owned(), "is") } else { (private.to_string(), "are") };
-            say::note(format_args!(
-                "{count} of them {are} private: only the holders may have the file"
-            ));
-            format.hides_privacy(&self.out).iter().for_each(say::warn);
-        }
-        if !empty.is_empty() {
-            let fields = empty.join(", ");
-            say::warn(format_args!(
-                "--columns: no exported record has a value for {fields}; names are case-sensitive, \
-                 and a comma in a name is written as \\,"
-            ));
-        }
-        Ok(())
+        let private = if private > 0 { format!(", {private} of them private") } else { "".into() };
+        Ok(writeln!(say::out(), "{rows} {what} of blocks {from} to {to} in {out}{private}")?)
     }
 }
 

@@ -1,6 +1,11 @@
 //! `minidlt transactions`: finds transactions.
 
-use std::{collections::BTreeSet, io::Write as _, path::PathBuf, slice};
+use std::{
+    collections::BTreeSet,
+    io::Write as _,
+    path::{Path, PathBuf},
+    slice,
+};
 
 use clap::builder::PossibleValuesParser;
 use minidlt_client::{
@@ -29,6 +34,7 @@ use crate::{
         completeness::Completeness,
         connect::ConnectNode,
         export, names,
+        private_records::PrivateFlags,
         time::{PeriodEnd, time},
         values::count,
     },
@@ -108,6 +114,8 @@ pub struct Transactions {
     )]
     columns: Vec<names::Names>,
     #[command(flatten)]
+    private: PrivateFlags,
+    #[command(flatten)]
     completeness: Completeness,
 }
 
@@ -155,22 +163,11 @@ impl Transactions {
 
     /// Fetches the matching transactions page by page, and prints or exports them.
     async fn find(self) -> Result<(), Failure> {
-        let format = self.format()?;
         let session = self.completeness.apply(self.connect.session()?);
         let node = session.node_to_search(session.clone().into_node().await?).await;
 
-        let schema = match self
-            .record_type
-            .as_ref()
-            .filter(|_| format != Format::Jsonl && self.columns.is_empty())
-        {
-            Some(name) => record_type(&node, name).await?.map(|(found, _)| fields(&found)),
-            None => None,
-        };
         let mut file = match &self.out {
-            Some(out) => {
-                Some(SearchExport::begin(out, format, self.columns.concat(), schema.as_ref())?)
-            }
+            Some(out) => Some(self.begin_file(out, &node).await?),
             None => None,
         };
 
@@ -227,12 +224,21 @@ impl Transactions {
             say::note(format_args!("this node has searched only up to block {height}"));
         }
         if let (Some(file), Some(out)) = (file, &self.out) {
-            if file.has_private() {
-                format.hides_privacy(out).iter().for_each(say::warn);
-            }
             writeln!(say::out(), "{} in {}", counted(file.finish()?, "record"), out.display())?;
         }
         Ok(())
+    }
+
+    async fn begin_file(&self, out: &Path, node: &NodeClient) -> Result<SearchExport, Failure> {
+        let definition = match &self.record_type {
+            Some(name) => record_type(node, name).await?.map(|(found, _)| found),
+            None => None,
+        };
+
+        let schema = definition.as_ref().map(fields);
+        let private = self.private.choice().for_type(definition.as_ref());
+        let columns = self.columns.concat();
+        Ok(SearchExport::begin(out, self.format()?, columns, schema.as_ref(), private)?)
     }
 
     async fn print(&self, transactions: &[Value], node: &NodeClient) -> Result<(), Failure> {

@@ -2,6 +2,8 @@
 
 import { type Found, csv, writeJson } from "minidlt/browser";
 
+import { privateEditOf } from "../../formats/keys.js";
+import { privateRowsOf } from "../../formats/operation.js";
 import { nameOf } from "../../formats/words.js";
 import { rowsOf, valueAt } from "./rows.js";
 
@@ -10,6 +12,8 @@ export type Format = "csv" | "jsonl";
 
 const OF_RECORD = ["height", "position", "index", "created", "id", "author", "type", "result"];
 const OF_TRANSACTION = ["height", "position", "created", "id", "author", "operation", "result", "transaction"];
+/** The column that marks private rows, so that no load publishes them. */
+const HOLDERS = "_holders";
 
 export class Writer {
   constructor(
@@ -24,11 +28,11 @@ export class Writer {
   /** Returns what stands before everything else. */
   get heading(): string {
     if (this.format === "jsonl") return "";
-    if (this.what === "transactions") return csv.headingOf(OF_TRANSACTION);
+    if (this.what === "transactions") return csv.headingOf([...OF_TRANSACTION, HOLDERS]);
     const whole = this.isWhole ? ["content"] : [];
     const taken = [...OF_RECORD, ...whole];
     const fields = this.columns.map((name) => (taken.includes(name) ? `content.${name}` : name));
-    return csv.headingOf([...OF_RECORD, ...fields, ...whole]);
+    return csv.headingOf([...OF_RECORD, ...fields, ...whole, HOLDERS]);
   }
 
   /** Returns the lines of a transaction. Those of its records are none if it has none that this user sees. */
@@ -43,21 +47,50 @@ export class Writer {
       delete body.result;
       if (this.format === "jsonl") return [`${writeJson({ height, position, created, result, transaction: body })}\n`];
       const [kind = ""] = Object.keys(operation);
-      return [csv.lineOf([height, position, created, id, name, kind, result.status, writeJson(body)])];
+      const shown = privateRowsOf({ ...json, operation }).find(({ content }) => content);
+      const mark = shown?.terms.holders.join(", ");
+      return [csv.lineOf([height, position, created, id, name, kind, result.status, writeJson(body), mark])];
     }
-    return rowsOf(found)
-      .filter(({ record }) => record !== undefined)
-      .map(({ index, edit, secret, record: content }) => {
-        const type = (edit ?? operation.record ?? secret?.terms)?.type ?? null;
-        const held = secret && {
-          holders: secret.terms.holders,
-          ...(secret.private_id && { private_id: secret.private_id }),
-        };
-        const row = { height, position, index, created, id, author, type, ...held, result, content };
-        if (this.format === "jsonl") return `${writeJson(row)}\n`;
-        const fields = this.columns.map((column) => valueAt(content, column));
-        if (this.isWhole) fields.push(writeJson(content));
-        return csv.lineOf([height, position, index, created, id, name, type, result.status, ...fields]);
-      });
+    return rowsOf(found).flatMap(({ index, edit, secret, record }) => {
+      // A cancellation has the content that it cancels.
+      const cancelled = edit ? edit.content === undefined : privateEditOf(secret?.terms)?.is === "cancel";
+      const content = cancelled ? (edit?.before ?? secret?.content ?? undefined) : record;
+      if (content === undefined) return [];
+
+      const type = (edit ?? operation.record ?? secret?.terms)?.type ?? null;
+      const held = secret && {
+        holders: secret.terms.holders,
+        ...(secret.private_id && { private_id: secret.private_id }),
+      };
+      const row = {
+        height,
+        position,
+        index,
+        created,
+        id,
+        author,
+        type,
+        ...held,
+        ...(cancelled && { cancelled }),
+        result,
+        content,
+      };
+      if (this.format === "jsonl") return `${writeJson(row)}\n`;
+      const fields = this.columns.map((column) => valueAt(content, column));
+      if (this.isWhole) fields.push(writeJson(content));
+      const status = cancelled ? "cancelled" : result.status;
+      return csv.lineOf([
+        height,
+        position,
+        index,
+        created,
+        id,
+        name,
+        type,
+        status,
+        ...fields,
+        held?.holders.join(", "),
+      ]);
+    });
   }
 }

@@ -60,7 +60,7 @@ export function ExportDialog({ source, lines, close }: ExportProps) {
       <p class="quiet small">
         The file includes the private records that you can read, so share it with care.{" "}
         {type.keyed &&
-          "Cancelled records are left out. To amend many records, edit the workbook and load it again. Keep its last two columns. "}
+          "Cancelled records are left out. To amend many records, edit the workbook and load it again. Keep its last three columns. "}
         A sheet holds at most {MAX_ROWS.toLocaleString()} rows, and a cell {MAX_TEXT.toLocaleString()} characters.
         Numbers of more than 15 digits become text.
       </p>

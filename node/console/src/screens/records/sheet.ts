@@ -39,7 +39,8 @@ export async function template(type: RecordType): Promise<Blob> {
 export async function exportOf(source: Source, signal: AbortSignal, progress: (count: number) => void, lines?: string) {
   const { type } = source;
   // By `_revision`, Submit recognises an export, and does not undo what others have changed since.
-  const own = type.keyed ? ["_revision", "_owner"] : ["_committed", "_author"];
+  // By `_holders`, it knows the private rows, and does not publish them.
+  const own = [...(type.keyed ? ["_revision", "_owner"] : ["_committed", "_author"]), "_holders"];
   const omitted = new Set<string>();
   let count = 0;
   let superseded = 0;
@@ -54,11 +55,13 @@ export async function exportOf(source: Source, signal: AbortSignal, progress: (c
     const others = otherFields(type.fields, contents).map(({ name }) => name);
     workbook ??= await begin(type, [...others.slice(0, MAX_OTHERS), ...own], lines);
     for (const name of others) if (!workbook.names.has(name) && omitted.size < MAX_OTHERS) omitted.add(name);
-    const rows = page.rows.map(({ keyed, created, author }, at) =>
-      keyed
-        ? { ...contents[at], _revision: keyed.revision, _owner: keyed.owner }
-        : { ...contents[at], _committed: localTime(created).getTime(), _author: nameOf(author) },
-    );
+    const rows = page.rows.map(({ keyed, created, author, holders = keyed?.holders }, at) => ({
+      ...contents[at],
+      ...(keyed
+        ? { _revision: keyed.revision, _owner: keyed.owner }
+        : { _committed: localTime(created).getTime(), _author: nameOf(author) }),
+      _holders: holders?.join(", "),
+    }));
     workbook.writer.ask({ add_rows: { rows } });
   }
   return { file: (workbook ?? (await begin(type, own, lines))).end(), count, omitted: [...omitted], gaps, superseded };

@@ -23,6 +23,8 @@ export interface RecordRow extends Pick<api.KeyedRecord, "content" | "author" | 
   /** The address of the record's page. */
   readonly path: Path;
   readonly keyed?: api.KeyedRecord;
+  /** Of a private record without a key. */
+  readonly holders?: readonly string[] | undefined;
 }
 
 export interface Page {
@@ -114,8 +116,16 @@ async function* searched({ user, type, selection, height }: Source, signal: Abor
       const isListed = type.name !== "" || operation.record?.type === undefined;
       const rows = rowsOf(found)
         .filter(({ record }) => isListed && record !== undefined && keeps(record))
-        .map(({ index, record: content }) => {
-          return { id: `${id} ${index}`, path: ["transaction", id], content, author, created: found.created.getTime() };
+        .map(({ index, record: content, secret }) => {
+          const created = found.created.getTime();
+          return {
+            id: `${id} ${index}`,
+            path: ["transaction", id],
+            content,
+            author,
+            created,
+            holders: secret?.terms.holders,
+          };
         });
       hasBegun = true;
       height ??= found.height;

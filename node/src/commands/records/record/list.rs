@@ -11,10 +11,10 @@ use minidlt_client::{
     ClientError, NodeClient, Progress as _,
     api::record_types::{existing_type, fields_with_lines},
     block_on, counted,
-    export::{Format, TableFile},
+    export::{Format, PrivateRecords, TableFile, holders_cell},
     keyed::unmatched,
 };
-use minidlt_import::{Fields, Kind, OWNER, REVISION, RowWriter};
+use minidlt_import::{Fields, HOLDERS, Kind, OWNER, REVISION, RowWriter};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Name;
 use minidlt_wire::{Record, RecordPage, RecordQuery, RecordsQuery, limits::PAGE_RECORDS};
@@ -28,6 +28,7 @@ use crate::{
         completeness::{Completeness, GapReport},
         connect::ConnectNode,
         export,
+        private_records::choice,
         values::count,
     },
     progress::Meter,
@@ -59,6 +60,8 @@ pub struct List {
     #[arg(long, value_name = "ORGANISATION")]
     owner: Option<Name>,
     /// Include private records in an export [default: only if the type has always been private]
+    ///
+    /// Without this flag or --public-only, the first private record refuses the export.
     #[arg(long, conflicts_with = "public_only")]
     private: bool,
     #[command(flatten)]
@@ -98,6 +101,7 @@ struct Pages {
     /// The remaining queries, as a stack: the last one is sent next.
     queries: Vec<RecordsQuery>,
     left: usize,
+    private: PrivateRecords,
     report: GapReport,
     /// Whether the output is a table. A table cannot mark a revision as superseded, so it omits
     /// superseded revisions.
@@ -113,15 +117,15 @@ impl Pages {
         while let Some(query) = self.queries.pop().filter(|_| self.left > 0) {
             let query = RecordsQuery { limit: Some(self.left.min(PAGE_RECORDS)), ..query };
             let page = self.node.records_with_gaps(&self.record_type, &query).await;
-            let RecordPage { mut records, next, private_omitted, .. } = self.report.take(page)?;
+            let RecordPage { mut records, next, .. } = self.report.take(page)?;
             self.superseded += records
                 .extract_if(.., |record| self.is_table && record.superseded_by.is_some())
                 .count();
-            if private_omitted == Some(true) && query.after.is_none() {
-                say::note("private records left out, if any; to include them, add --private");
-            }
 
             records.truncate(self.left);
+            if records.iter().any(|record| !record.holders.is_empty()) {
+                self.private.admit()?;
+            }
             self.left = self.left.saturating_sub(records.len());
             self.queries.extend(next.is_some().then_some(RecordsQuery { after: next, ..query }));
             if !records.is_empty() {
@@ -197,26 +201,19 @@ impl List {
                 .into());
             }
 
-            let fields = if format.is_some() || self.lines.is_some() || !self.conditions.is_empty()
-            {
-                fields_with_lines(
-                    &existing_type(&node, &record_type).await?,
-                    self.lines.as_deref(),
-                )?
-            } else {
-                Fields::default()
+            let needs_type =
+                format.is_some() || self.lines.is_some() || !self.conditions.is_empty();
+            let definition =
+                if needs_type { Some(existing_type(&node, &record_type).await?) } else { None };
+            let fields = match &definition {
+                Some(definition) => fields_with_lines(definition, self.lines.as_deref())?,
+                None => Fields::default(),
             };
 
-            let wants_private = format.is_none()
-                || self.private
-                || query.holders.is_some()
-                || node
-                    .keyed_types()
-                    .await?
-                    .get(&record_type)
-                    .is_some_and(|rules| rules.is_all_private());
-            let query =
-                RecordsQuery { private: Some(wants_private && !self.privacy.public_only), ..query };
+            let is_asked = format.is_none() || self.private || query.holders.is_some();
+            let private = choice(is_asked && !self.privacy.public_only, self.privacy.public_only)
+                .for_type(definition.as_ref());
+            let query = RecordsQuery { private: Some(private != PrivateRecords::LeftOut), ..query };
             let queries =
                 if self.unmatched { self.only_unmatched(query, &node).await? } else { vec![query] };
 
@@ -225,6 +222,7 @@ impl List {
                 record_type,
                 queries,
                 left: self.limit.unwrap_or(usize::MAX),
+                private,
                 report: self.completeness.report(self.view.json || format == Some(Format::Jsonl)),
                 is_table: format.is_some() || self.lines.is_some(),
                 superseded: 0,
@@ -348,7 +346,7 @@ fn content(record: &Record) -> Option<Map<String, Value>> {
 }
 
 /// Writes the records to `out`, and returns their number. The columns are the type's fields, any
-/// other fields of the records on the first page, the revision and the owner.
+/// other fields of the records on the first page, the revision, the owner and perhaps the holders.
 async fn write(
     pages: &mut Pages,
     fields: Fields,
@@ -359,8 +357,11 @@ async fn write(
     let mut columns = fields.names();
     let seen = records.iter().filter_map(content).flatten().map(|(field, _)| field);
     columns.extend(seen.filter(|field| !columns.contains(field)).collect::<BTreeSet<_>>());
-    columns.retain(|field| field != REVISION && field != OWNER);
+    columns.retain(|field| ![REVISION, OWNER, HOLDERS].contains(&field.as_str()));
     columns.extend([REVISION, OWNER].map(String::from));
+    if pages.private == PrivateRecords::Included {
+        columns.push(HOLDERS.into());
+    }
     let lines = fields.lines().map(|list| (list.to_owned(), fields.items(list).names()));
     let mut file = TableFile::begin(out, format, fields, columns.clone())?;
 
@@ -395,6 +396,12 @@ async fn write(
                 (REVISION.into(), json!(record.revision)),
                 (OWNER.into(), json!(record.owner)),
             ]);
+            if !record.holders.is_empty() {
+                let names = record.holders.iter().map(Name::as_str);
+                let is_json = format == Format::Jsonl;
+                let mark = if is_json { json!(record.holders) } else { holders_cell(names) };
+                row.insert(HOLDERS.into(), mark);
+            }
             file.add(&row.into())?;
             count += 1;
         }

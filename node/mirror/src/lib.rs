@@ -17,7 +17,7 @@
 //! | `feed` | the task that reads blocks while rows are written |
 //! | `database` | PostgreSQL and SQLite behind one set of calls |
 //! | `views` | typed columns for each record type |
-//! | `private` | contents that are fetched and deleted |
+//! | `private` | contents that are fetched and deleted, and their repair |
 //! | `extracts` | the movements in private books |
 //! | `gaps` | the private contents that are missing |
 //! | `mirror`, `verify`, `query` | what commands do |

@@ -6,6 +6,9 @@
 //! the copy lacks. It is *written off* if the nodes have given it up as lost. A record's *term* is
 //! the time at which it expires.
 
+mod repair;
+mod search;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -20,6 +23,10 @@ use minidlt_protocol::{
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use self::{
+    repair::{Pass, check_no_strays},
+    search::Search,
+};
 use crate::{
     book_layout,
     database::{Database, literal},
@@ -29,8 +36,8 @@ use crate::{
     gaps,
     holding::{Holding, PAGE, PrivateStorage},
     layout::{
-        COMMITMENTS, EXTRACTS, GAPS, HOLDERS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS,
-        PRIVATE_KEYS_STEP, PRIVATE_LINKS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES,
+        EXTRACTS, GAPS, HOLDERS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP,
+        PRIVATE_LINKS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES,
     },
     private_keys::{KeyedType, RecordVersions, TYPE_COLUMNS, backfill},
     purges::{self, is_held},
@@ -39,12 +46,6 @@ use crate::{
     table::Table,
 };
 
-/// Limit: the pause after nodes have failed, and the longest before contents that none of them had
-/// are asked for again.
-const AFTER_FAILURE: Duration = Duration::from_secs(10);
-const AFTER_LACK: Duration = Duration::from_secs(60);
-/// A reader's node gets contents shortly after their block, so the pause starts short, and doubles.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
 /// A node computes its extracts just after their block. So a query that follows a move waits for
 /// them, so often and so long.
 const EXTRACT_WAITS: (usize, Duration) = (10, Duration::from_millis(200));
@@ -82,79 +83,6 @@ pub struct Contents {
     may_have_strays: bool,
 }
 
-/// The progress in requesting the missing contents of one kind: records or extracts.
-struct Search {
-    /// The holdings up to this place have been requested.
-    asked: Place,
-    /// When the next page may be requested. `None` if there are no later holdings.
-    due: Option<Instant>,
-    /// The number of contents that no node supplied, the time of the retry, and the place where the
-    /// retry starts.
-    lack: Option<(u64, Instant, Place)>,
-    pause: Duration,
-    /// The number of contents that were still missing after the last complete pass.
-    lacking: u64,
-    /// Whether this pass also requests the contents that the copy has.
-    replaces: bool,
-}
-
-impl Search {
-    fn new(fetches: bool) -> Self {
-        Self {
-            asked: Place::default(),
-            due: fetches.then(Instant::now),
-            lack: None,
-            pause: FIRST_PAUSE,
-            lacking: 0,
-            replaces: false,
-        }
-    }
-
-    fn is_due(&self) -> bool {
-        self.due.is_some_and(|due| due <= Instant::now())
-    }
-
-    /// Restarts the search at the contents that no node supplied, if the retry is due. Returns
-    /// whether it restarted.
-    fn retry(&mut self) -> bool {
-        let is_time = |(_, again, _): &mut (u64, Instant, Place)| {
-            self.due.is_none() && *again <= Instant::now()
-        };
-        let Some((.., from)) = self.lack.take_if(is_time) else { return false };
-        self.pause = (self.pause * 2).min(AFTER_LACK);
-        self.asked = from;
-        self.due = Some(Instant::now());
-        true
-    }
-
-    fn fail(&mut self, error: ClientError) -> MirrorError {
-        self.due = Some(Instant::now() + AFTER_FAILURE);
-        error.into()
-    }
-
-    /// Moves past a page, of which `lacks` contents are missing. After the last page, returns the
-    /// total number of missing contents, if it has grown.
-    fn advance(&mut self, page: &[Holding], lacks: usize) -> Option<u64> {
-        if lacks > 0 {
-            self.lack.get_or_insert((0, Instant::now() + self.pause, self.asked)).0 += lacks as u64;
-        }
-        self.asked = page.last().map_or(self.asked, |last| last.place);
-        if page.len() >= PAGE {
-            return None;
-        }
-
-        let before = self.lacking;
-        let lacking = self.lack.map_or(0, |(count, ..)| count);
-        if lacking == 0 {
-            self.pause = FIRST_PAUSE;
-        }
-        self.due = None;
-        self.replaces = false;
-        self.lacking = lacking;
-        (lacking > before).then_some(lacking)
-    }
-}
-
 /// Refuses a copy with another organisation's private records, because which of them are purged or
 /// missing depends on the organisation. A sample of the records shows it.
 pub async fn check_organisation(database: &Database, own: &Name) -> Result<(), MirrorError> {
@@ -171,32 +99,6 @@ pub async fn check_organisation(database: &Database, own: &Name) -> Result<(), M
     Err(database.fault(Fault::Unfit(format!(
         "it has private records that {own} does not hold; use a user of the organisation that \
          copied them, or name another database, schema or file"
-    ))))
-}
-
-/// Refuses a copy with contents that no block names. They may be the last copies of what the chain
-/// has lost, and their movements would falsify balances. The copy must have all blocks.
-async fn check_no_strays(database: &Database) -> Result<(), MirrorError> {
-    let mut deletions = Vec::new();
-    for (table, id, names) in [
-        (PRIVATE, "id", COMMITMENTS),
-        (PRIVATE_POSTINGS, "extract_id", EXTRACTS),
-        (PRIVATE_EXTRACTS, "id", EXTRACTS),
-    ] {
-        let table = table.name;
-        let strays = format!("select {id} from {table} except select id from {}", names.name);
-        if !database.query(&format!("{strays} limit 1")).await?.is_empty() {
-            deletions.push(format!("delete from {table} where {id} in ({strays});"));
-        }
-    }
-
-    if deletions.is_empty() {
-        return Ok(());
-    }
-    Err(database.fault(Fault::Unfit(format!(
-        "it has private contents that no block names, and perhaps their last copies; save what you \
-         need, run this SQL, and start the same command again: {}",
-        deletions.join(" ")
     ))))
 }
 
@@ -271,18 +173,6 @@ impl Contents {
             has_remains: true,
             may_have_strays: keeping == PrivateStorage::Database,
         }))
-    }
-
-    /// Asks for all contents again, and replaces each one that arrives. `last` is the block up to
-    /// which they were copied.
-    pub fn repair(&mut self, last: Height) {
-        self.records.replaces = self.fetches;
-        self.movements.replaces = self.fetches;
-        self.extracts.restated_up_to = last;
-    }
-
-    pub fn is_repairing(&self) -> bool {
-        self.records.replaces || self.movements.replaces
     }
 
     pub fn keeping(&self) -> PrivateStorage {
@@ -399,8 +289,9 @@ impl Contents {
     ) -> Result<(), MirrorError> {
         let mut from = rows.first().map_or(Ok(0), |first| database.cell(first, 0))?;
         if self.extracts.restate(database, rows).await? {
-            self.movements =
-                Search { replaces: self.movements.replaces, ..Search::new(self.fetches) };
+            let pass = self.movements.pass;
+            self.movements = Search::new(self.fetches);
+            self.movements.pass = pass;
             self.stalled.clear();
             self.is_backfilling = true;
             from = 0;
@@ -473,15 +364,14 @@ impl Contents {
         session: &Session,
     ) -> Result<(), MirrorError> {
         let missing = "not exists (select 1 from ledger_private p where p.id = c.id)";
-        let wanted = if self.records.replaces { "true" } else { missing };
-        let page = holdings(database, session, self.records.asked, wanted).await?;
+        let pass = self.records.pass;
+        let page = holdings(database, session, self.records.asked, pass.wanted(missing)).await?;
         let (rows, failure) = rows(session, &page).await;
         let fetched: Vec<_> = rows.keys().copied().collect();
 
         database.begin().await?;
-        let mut stored = BTreeSet::new();
-        if self.records.replaces {
-            stored = stored_of(database, PRIVATE, &page).await?;
+        let mut stored = pass.stored(database, PRIVATE, &page).await?;
+        if pass == Pass::Repair {
             self.delete(database, &gaps::is_among(&fetched)).await?;
         }
         database.insert(PRIVATE, &rows.values().cloned().collect::<Vec<_>>()).await?;
@@ -512,13 +402,11 @@ impl Contents {
         database: &Database,
         session: &Session,
     ) -> Result<(), MirrorError> {
-        let replaces = self.movements.replaces;
-        let wanted = if replaces { "true".into() } else { format!("not {IS_COPIED}") };
-        let (page, accounts) = self.extracts.page(database, self.movements.asked, &wanted).await?;
-        let mut stored = BTreeSet::new();
-        if replaces {
-            stored = stored_of(database, PRIVATE_EXTRACTS, &page).await?;
-        }
+        let pass = self.movements.pass;
+        let missing = format!("not {IS_COPIED}");
+        let (page, accounts) =
+            self.extracts.page(database, self.movements.asked, pass.wanted(&missing)).await?;
+        let stored = pass.stored(database, PRIVATE_EXTRACTS, &page).await?;
 
         let mut found = BTreeMap::new();
         let mut lacks = 0;
@@ -559,7 +447,7 @@ impl Contents {
                 None => None,
             };
             if let Some(rows) = rows {
-                if replaces {
+                if pass == Pass::Repair {
                     extracts::delete_one(database, &holding.id).await?;
                 }
                 database.insert(PRIVATE_POSTINGS, &rows).await?;
@@ -592,17 +480,6 @@ impl Contents {
         }
         Ok(())
     }
-}
-
-/// The holdings of a page that have a row in this table.
-async fn stored_of(
-    database: &Database,
-    table: Table,
-    page: &[Holding],
-) -> Result<BTreeSet<Hash>, MirrorError> {
-    let ids: Vec<_> = page.iter().map(|holding| holding.id).collect();
-    let select = format!("select id from {} where {}", table.name, gaps::is_among(&ids));
-    database.query(&select).await?.iter().map(|row| database.cell(row, 0)).collect()
 }
 
 /// Says that a reader's copy lacks the other accounts of a book.

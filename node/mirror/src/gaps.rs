@@ -11,10 +11,10 @@ use minidlt_protocol::{
 };
 
 use crate::{
-    database::{Database, Dialect},
+    database::{Database, Dialect, literal},
     error::MirrorError,
     holding::PAGE,
-    layout::{GAPS, IS_COPIED, insert_extract_gaps},
+    layout::{GAPS, IS_COPIED, PRIVATE, insert_extract_gaps},
     purges::is_held,
 };
 
@@ -66,14 +66,18 @@ pub async fn update(
     Ok(database.value("select max(height) from ledger_blocks").await?.unwrap_or_default())
 }
 
-/// The clauses `from` and `where` for the commitments `c` that the organisation holds by `h`, and
-/// whose contents the copy lacks.
-async fn missing_records(database: &Database, own: &Name) -> Result<String, MirrorError> {
+/// The clauses `from` and `where` for the commitments `c` that the organisation holds by `h`.
+async fn held_records(database: &Database, own: &Name) -> Result<String, MirrorError> {
+    let is_held = is_held(database, own, now()).await?;
     Ok(format!(
-        "from ledger_holders h cross join ledger_commitments c where c.id = h.record and {}
-         and not exists (select 1 from ledger_private v where v.id = c.id)",
-        is_held(database, own, now()).await?
+        "from ledger_holders h cross join ledger_commitments c where c.id = h.record and {is_held}"
     ))
+}
+
+/// The same, for those whose contents the copy lacks.
+async fn missing_records(database: &Database, own: &Name) -> Result<String, MirrorError> {
+    let held = held_records(database, own).await?;
+    Ok(format!("{held} and not exists (select 1 from ledger_private v where v.id = c.id)"))
 }
 
 fn insert_record_gaps(records: &str, from: u64) -> String {
@@ -215,4 +219,32 @@ pub async fn count(database: &Database) -> Result<u64, MirrorError> {
         .value(&format!("select count(*) from {GAPS} where not written_off"))
         .await?
         .unwrap_or_default())
+}
+
+/// The SQL condition that the commitment `c` names the organisation as a reader. A reader confirms
+/// nothing before the commit, so any member can withhold such a content, and its lack fails nothing.
+pub fn names_reader(own: &Name) -> String {
+    let readers = "',' || coalesce(c.readers, '') || ','";
+    format!("replace({readers}, {}, '') <> {readers}", literal(&format!(",{own},")))
+}
+
+/// How many of the [missing](count) contents were never delivered to the organisation as a reader.
+pub async fn count_undelivered(database: &Database, own: &Name) -> Result<u64, MirrorError> {
+    let select = format!(
+        "select count(*) from {GAPS} g join ledger_commitments c on c.id = g.id
+         where not g.written_off and {}",
+        names_reader(own)
+    );
+    Ok(database.value(&select).await?.unwrap_or_default())
+}
+
+/// Whether the blocks from this one on give the organisation a record that the copy lacks.
+pub async fn lacks_any(database: &Database, own: &Name, from: u64) -> Result<bool, MirrorError> {
+    let records = if database.has(PRIVATE.name).await? {
+        missing_records(database, own).await?
+    } else {
+        held_records(database, own).await?
+    };
+    let select = format!("select 1 {records} and h.height >= {from} limit 1");
+    Ok(!database.query(&select).await?.is_empty())
 }

@@ -18,6 +18,7 @@ use crate::{
     database::{Access, Database, Target},
     error::{Fault, MirrorError},
     feed::{Delivery, Feed, FeedEvent},
+    gaps,
     holding::PrivateStorage,
     layout::{self, CHAIN},
     private::{Contents, check_organisation},
@@ -43,6 +44,11 @@ pub struct Coverage {
     pub complete_at: Option<Timestamp>,
     /// Private records that it should have, that no node gave, and that are not written off.
     pub lacking: u64,
+    /// Those of them that name the organisation only as a reader.
+    pub undelivered: u64,
+    /// After [`Mirror::notice_private`]: whether the organisation has private records that the copy
+    /// does not get.
+    pub leaves_out_private: bool,
 }
 
 pub struct Mirror {
@@ -52,6 +58,8 @@ pub struct Mirror {
     redo_from: Option<Height>,
     /// The last block of the copy before a repair, until all private contents were asked for again.
     repair: Option<Height>,
+    /// The next block in which to look for private records that are left out, if that is wanted.
+    unsearched: Option<Height>,
     writer: Option<Writer>,
     next_try: Instant,
     coverage: Coverage,
@@ -82,6 +90,7 @@ impl Mirror {
             private,
             redo_from: None,
             repair: None,
+            unsearched: None,
             writer: None,
             next_try,
             coverage,
@@ -93,6 +102,11 @@ impl Mirror {
     pub fn redo_from(&mut self, height: Height) {
         self.redo_from = Some(height);
         self.writer = None;
+    }
+
+    /// Makes it find out [`Coverage::leaves_out_private`].
+    pub fn notice_private(&mut self) {
+        self.unsearched = Some(Height::GENESIS);
     }
 
     pub fn coverage(&self) -> Coverage {
@@ -112,7 +126,11 @@ impl Mirror {
             }
         };
 
-        let advanced = writer.advance(&self.session, &mut self.coverage, progress).await;
+        let mut advanced = writer.advance(&self.session, &mut self.coverage, progress).await;
+        if advanced.is_ok() {
+            advanced = self.search_private(&writer.database).await;
+        }
+
         if !writer.contents.as_ref().is_some_and(Contents::is_repairing) {
             self.repair = None;
         }
@@ -121,6 +139,19 @@ impl Mirror {
             _ => self.writer = Some(writer),
         }
         advanced
+    }
+
+    async fn search_private(&mut self, database: &Database) -> Result<(), MirrorError> {
+        let Some(from) = self.unsearched else { return Ok(()) };
+        // While it catches up, a later block may still purge a record.
+        if self.coverage.complete_at.is_none() || self.coverage.leaves_out_private {
+            return Ok(());
+        }
+
+        let own = &self.session.user.identity.organisation;
+        self.coverage.leaves_out_private = gaps::lacks_any(database, own, from.get()).await?;
+        self.unsearched = Some(self.coverage.height.next());
+        Ok(())
     }
 
     /// The private books that the user's organisation reads, but not whole.
@@ -262,6 +293,9 @@ impl Writer {
                 }
                 coverage.lacking = contents.lacking();
                 fetched?;
+
+                let own = &session.user.identity.organisation;
+                coverage.undelivered = gaps::count_undelivered(database, own).await?;
             }
         }
 

@@ -15,7 +15,7 @@ use crate::{
     extracts::{self, Extracts},
     feed::{Delivery, Feed, FeedEvent},
     gaps,
-    layout::{self, BLOCKS, CHAIN, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_POSTINGS},
+    layout::{self, BLOCKS, CHAIN, GAPS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_POSTINGS},
     private::{holdings, rows},
     purges::is_held,
     purges::{KEPT, kept},
@@ -191,10 +191,15 @@ impl Check<'_> {
         let is_expected = format!(
             "(exists (select 1 from ledger_private p where p.id = c.id) or not {is_excused})"
         );
-        self.verdict.unchecked = database
-            .value(&format!("select count(*) from ({held} and not {is_expected}) m"))
-            .await?
-            .unwrap_or(0);
+        let mut awaited = format!("{held} and not {is_expected}");
+        if is_excused != "true" {
+            awaited += &format!(
+                " and not {} and c.id not in (select id from {GAPS} where written_off)",
+                gaps::names_reader(own)
+            );
+        }
+        self.verdict.unchecked =
+            database.value(&format!("select count(*) from ({awaited}) m")).await?.unwrap_or(0);
 
         while self.verdict.differences.len() < MOST_NAMED {
             let page = holdings(database, session, after, &is_expected).await?;

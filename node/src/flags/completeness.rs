@@ -66,6 +66,10 @@ impl GapReport {
         Err(Failure::failed(ClientError::Usage(Problem::of_gaps(self.gaps.clone()).detail)))
     }
 
+    pub fn add_undelivered(&mut self, records: Gaps) {
+        self.undelivered.merge(records);
+    }
+
     /// Says what the answer lacks. Call this last, where a long list does not hide it.
     pub fn finish(&self) {
         if !self.gaps.is_empty() {

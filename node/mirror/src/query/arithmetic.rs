@@ -1,11 +1,6 @@
 //! Exact arithmetic on numbers and decimal texts. The protocol's `Decimal` is too narrow for what
 //! records may hold.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
-};
-
 use bigdecimal::{BigDecimal, RoundingMode, ToPrimitive as _};
 use rusqlite::{
     Connection, Error,
@@ -33,11 +28,9 @@ const FUNCTIONS: [(&str, usize, Operation); 6] = [
     }),
 ];
 
-/// A result is a number, so that it can be compared. If that would round it, it is text, and
-/// `has_text` is set.
-pub fn add_to(connection: &Connection, has_text: &Arc<AtomicBool>) -> Result<(), Error> {
+/// A result is a number, so that it can be compared. If that would round it, it is text.
+pub fn add_to(connection: &Connection) -> Result<(), Error> {
     for (name, count, operation) in FUNCTIONS {
-        let has_text = has_text.clone();
         connection.create_scalar_function(name, count as i32, FLAGS, move |context| {
             let (Some(a), Some(b)) =
                 (read(context.get_raw(0), name)?, read(context.get_raw(count - 1), name)?)
@@ -46,10 +39,7 @@ pub fn add_to(connection: &Connection, has_text: &Arc<AtomicBool>) -> Result<(),
             };
             let result = operation(a, b)
                 .ok_or_else(|| Error::UserFunctionError("round to at most 127 places".into()))?;
-            Ok(exact(&result).unwrap_or_else(|| {
-                has_text.store(true, Ordering::Relaxed);
-                result.normalized().to_plain_string().into()
-            }))
+            Ok(exact(&result).unwrap_or_else(|| result.normalized().to_plain_string().into()))
         })?;
     }
     connection.create_collation("decimal", |a, b| parse(a).ok_or(a).cmp(&parse(b).ok_or(b)))
@@ -101,8 +91,7 @@ mod tests {
     #[test]
     fn decimal_arithmetic_is_exact_or_fails() {
         let connection = Connection::open_in_memory().unwrap();
-        let has_text = Arc::new(AtomicBool::new(false));
-        add_to(&connection, &has_text).unwrap();
+        add_to(&connection).unwrap();
         let of = |select: &str| {
             connection.query_row(&format!("select {select}"), [], |row| row.get::<_, Value>(0))
         };
@@ -118,9 +107,7 @@ mod tests {
         ] {
             assert_eq!(of(truth), Ok(Value::Integer(1)), "{truth}");
         }
-        assert!(!has_text.load(Ordering::Relaxed));
         assert_eq!(of("decimal_add(1e20, 0.1)"), Ok(Value::Text("100000000000000000000.1".into())));
-        assert!(has_text.load(Ordering::Relaxed));
         for wrong in [
             "decimal('wheat')",
             "decimal(1e999)",

@@ -65,12 +65,8 @@ const NO_DATE: &str =
 pub type Mismatch = OnceLock<&'static str>;
 
 /// Creates the temporary views for a query. They change only the columns that `query` names,
-/// because there may be thousands. Returns whether a column of amounts became text.
-pub fn add_to(
-    connection: &Connection,
-    query: &str,
-    mismatch: Arc<Mismatch>,
-) -> Result<bool, Error> {
+/// because there may be thousands.
+pub fn add_to(connection: &Connection, query: &str, mismatch: Arc<Mismatch>) -> Result<(), Error> {
     let parser = Connection::open_in_memory()?;
     let of_times = mismatch.clone();
     connection.create_collation("instant", move |a, b| {
@@ -106,7 +102,7 @@ pub fn add_to(
     let selects_all = query.split('*').any(|part| {
         ["select", "distinct", ",", "."].iter().any(|end| part.trim_end().ends_with(end))
     });
-    let mut has_text = long_balances(connection, &words)?;
+    long_balances(connection, &words)?;
     let mut all_columns = Vec::new();
     for (name, sql) in
         pairs(connection, SOURCES, [])?.iter().filter(|(name, _)| words.contains(name.as_str()))
@@ -117,7 +113,6 @@ pub fn add_to(
         let wrap = |column: &(String, Option<String>)| {
             long.get(&column.0).cloned().or_else(|| wrap(column))
         };
-        has_text |= !long.is_empty();
 
         if columns.iter().any(|column| wrap(column).is_some()) {
             let list = columns
@@ -139,7 +134,7 @@ pub fn add_to(
     if let Some(reason) = find_mismatch(&query, &all_columns) {
         _ = mismatch.set(reason);
     }
-    Ok(has_text)
+    Ok(())
 }
 
 /// Returns why a quoted value does not fit the column that it is compared with. If several views
@@ -185,8 +180,8 @@ fn long_decimals(
 }
 
 /// Makes the views of books that `words` names return amounts as exact text, if a number might
-/// round any amount. Returns whether that was needed.
-fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<bool, Error> {
+/// round any amount.
+fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<(), Error> {
     let mut views = pairs(connection, BOOK_VIEWS, [])?;
     views.retain(|(name, _)| words.contains(name.as_str()));
 
@@ -213,7 +208,7 @@ fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<bool
             "drop view if exists temp.{name}; create temp view {name} as {select}"
         ))?;
     }
-    Ok(is_needed)
+    Ok(())
 }
 
 fn pairs(

@@ -6,15 +6,7 @@ mod comparison;
 mod omissions;
 mod sum;
 
-use std::{
-    collections::BTreeSet,
-    path::Path,
-    sync::{
-        Arc, OnceLock,
-        atomic::{AtomicBool, Ordering},
-    },
-    thread,
-};
+use std::{collections::BTreeSet, path::Path, sync::Arc, thread};
 
 use minidlt_protocol::types::Name;
 use rusqlite::{
@@ -47,17 +39,7 @@ pub struct Answer {
     pub columns: Vec<String>,
     pub omissions: Omissions,
     rows: mpsc::Receiver<Result<Vec<Value>, MirrorError>>,
-    findings: Findings,
-}
-
-/// What the query's thread finds out about its answer.
-#[derive(Clone, Default)]
-struct Findings {
-    is_rounded: Arc<AtomicBool>,
-    has_text: Arc<AtomicBool>,
     mismatch: Arc<comparison::Mismatch>,
-    private_view: Arc<OnceLock<(String, bool)>>,
-    mixed_views: Arc<OnceLock<Vec<String>>>,
 }
 
 impl LocalCopy {
@@ -80,22 +62,13 @@ impl LocalCopy {
         Ok(Extracts::of(&database, own).await?.partial_for_reader())
     }
 
-    /// Starts one query on its own thread. If the answer is dropped, the thread ends at the next
-    /// row.
-    pub async fn query(self, select: String) -> Result<Answer, MirrorError> {
-        self.start(select, None).await
-    }
-
-    /// The same, for a member of `own`. The answer also has [`Answer::mixed_views`].
-    pub async fn query_as(self, select: String, own: Name) -> Result<Answer, MirrorError> {
-        self.start(select, Some(own)).await
-    }
-
-    async fn start(self, select: String, own: Option<Name>) -> Result<Answer, MirrorError> {
+    /// Starts one query for a member of `own`, on its own thread. If the answer is dropped, the
+    /// thread ends at the next row.
+    pub async fn query(self, select: String, own: Name) -> Result<Answer, MirrorError> {
         let (to_begin, begun) = oneshot::channel();
         let (to_reader, rows) = mpsc::channel(WAITING_ROWS);
-        let findings = Findings::default();
-        let found = findings.clone();
+        let mismatch = Arc::new(comparison::Mismatch::new());
+        let found = mismatch.clone();
 
         thread::spawn(move || {
             let Self(mut connection) = self;
@@ -105,15 +78,14 @@ impl LocalCopy {
                     drop(sender.send((columns, omissions)));
                 }
             };
-            let ended =
-                prepare(&mut connection, &select, own.as_ref(), found).and_then(|omissions| {
-                    run(
-                        &connection,
-                        &select,
-                        |columns| begin(columns, omissions),
-                        |row| to_reader.blocking_send(Ok(row)).is_ok(),
-                    )
-                });
+            let ended = prepare(&mut connection, &select, &own, found).and_then(|omissions| {
+                run(
+                    &connection,
+                    &select,
+                    |columns| begin(columns, omissions),
+                    |row| to_reader.blocking_send(Ok(row)).is_ok(),
+                )
+            });
 
             let failure = ended.err().map(|error| explain(&connection, &error));
             // Close the connection first, so that SQLite cleans up its log before the program can
@@ -125,7 +97,7 @@ impl LocalCopy {
         });
 
         let (columns, omissions) = begun.await.unwrap_or_default();
-        let mut answer = Answer { columns, omissions, rows, findings };
+        let mut answer = Answer { columns, omissions, rows, mismatch };
         if answer.columns.is_empty() {
             // The query has not started, and the channel of rows has the error.
             answer.next().await?;
@@ -137,32 +109,10 @@ impl LocalCopy {
 impl Answer {
     pub async fn next(&mut self) -> Result<Option<Vec<Value>>, MirrorError> {
         let row = self.rows.recv().await.transpose()?;
-        match self.findings.mismatch.get() {
+        match self.mismatch.get() {
             Some(reason) => Err(MirrorError::Query((*reason).into())),
             None => Ok(row),
         }
-    }
-
-    /// If the query reads only the public records of a private type, returns the name of that view,
-    /// and whether the type can have any public records.
-    pub fn private_view(&self) -> Option<&(String, bool)> {
-        self.findings.private_view.get()
-    }
-
-    /// The views of other types of which the query reads only the public records, although the
-    /// organisation has private ones, too.
-    pub fn mixed_views(&self) -> &[String] {
-        self.findings.mixed_views.get().map_or(&[], Vec::as_slice)
-    }
-
-    /// Whether a `sum` had more digits than a number of SQLite holds.
-    pub fn is_rounded(&self) -> bool {
-        self.findings.is_rounded.load(Ordering::Relaxed)
-    }
-
-    /// Whether an amount was kept as text, because a number would round it.
-    pub fn has_text_amounts(&self) -> bool {
-        self.findings.has_text.load(Ordering::Relaxed)
     }
 }
 
@@ -171,14 +121,12 @@ impl Answer {
 fn prepare(
     connection: &mut Connection,
     select: &str,
-    own: Option<&Name>,
-    findings: Findings,
+    own: &Name,
+    mismatch: Arc<comparison::Mismatch>,
 ) -> Result<Omissions, Error> {
-    let Findings { is_rounded, has_text, mismatch, private_view, mixed_views } = findings;
-
-    sum::add_to(connection, is_rounded)?;
-    arithmetic::add_to(connection, &has_text)?;
-    has_text.store(comparison::add_to(connection, select, mismatch)?, Ordering::Relaxed);
+    sum::add_to(connection)?;
+    arithmetic::add_to(connection)?;
+    comparison::add_to(connection, select, mismatch)?;
 
     connection.execute_batch(&format!(
         "pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"
@@ -210,14 +158,7 @@ fn prepare(
     // reads.
     connection.prepare(select)?;
     let sources: BTreeSet<String> = sources.try_iter().collect();
-    if let Some(view) = omissions::private_view(connection, &sources)? {
-        private_view.get_or_init(|| view);
-    }
-    if let Some(own) = own {
-        let views = omissions::mixed_views(connection, &sources, own)?;
-        mixed_views.get_or_init(|| views);
-    }
-    Omissions::of(connection, select, &sources)
+    Omissions::of(connection, select, &sources, own)
 }
 
 /// Runs a query. `begin` receives the column names. `give` receives each row, and returns whether
@@ -258,6 +199,14 @@ fn value_of(value: ValueRef<'_>) -> Value {
     }
 }
 
+/// Returns the view with the private records of a type, if `missing` would have its public ones.
+fn private_counterpart(connection: &Connection, missing: &str) -> Option<String> {
+    let select = "select name || '_private' || substr(lower(?1), length(name) + 1) from ledger_views v
+                  where lower(?1) in (name, name || '_history') and exists (select 1 from ledger_entries e
+                      where e.kind = 'record-type' and e.name = v.type and e.entry -> '$.keyed.private' is not null)";
+    connection.query_row(select, [missing], |row| row.get(0)).ok()
+}
+
 /// Turns an error of SQLite into a message that says what to do.
 fn explain(connection: &Connection, error: &Error) -> MirrorError {
     let said =
@@ -272,6 +221,14 @@ fn explain(connection: &Connection, error: &Error) -> MirrorError {
         return MirrorError::Query(format!(
             "{}, or select another book",
             said[at..].trim_end_matches('\'')
+        ));
+    }
+
+    if let Some(view) = said.strip_prefix("no such table: ")
+        && let Some(private) = private_counterpart(connection, view)
+    {
+        return MirrorError::Query(format!(
+            "there is no view {view}, because its type is private; query {private} with --private"
         ));
     }
 

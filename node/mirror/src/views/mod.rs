@@ -94,6 +94,8 @@ struct Plan {
     /// Layout 1 did not have these three.
     migrated: usize,
     is_keyed: bool,
+    /// Whether the type has always been private, so that a view of its public records would be empty.
+    is_all_private: bool,
     /// Columns in which release 0.3.0 did not read decimals as numbers, each with the numeric
     /// column that was just added for the same field.
     superseded: Vec<(String, String)>,
@@ -176,6 +178,11 @@ impl Views {
                 continue;
             };
             let view = identifier(&format!("{}{}", plan.view, form.ending));
+            if plan.is_all_private && !form.is_private {
+                drop_unused(database, &view).await?;
+                continue;
+            }
+
             let create = match dialect {
                 Dialect::Postgres => "create or replace view".into(),
                 Dialect::Sqlite if keeping == PrivateStorage::Memory => {
@@ -201,6 +208,19 @@ impl Views {
         }
         Ok(plan)
     }
+}
+
+/// Drops an empty view that an earlier release made. PostgreSQL keeps it while a user's own view
+/// depends on it.
+async fn drop_unused(database: &Database, view: &str) -> Result<(), MirrorError> {
+    let drop = format!("drop view if exists {view}");
+    let script = match database.dialect() {
+        Dialect::Sqlite => drop,
+        Dialect::Postgres => format!(
+            "do $$ begin {drop}; exception when dependent_objects_still_exist then null; end $$"
+        ),
+    };
+    database.execute(&script).await
 }
 
 impl Plan {
@@ -255,6 +275,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
     let mut added = Vec::new();
     let mut initial = None;
     let mut is_keyed = false;
+    let mut is_all_private = false;
     let mut seen = BTreeSet::new();
     let mut superseded = Vec::new();
     let mut units = BTreeMap::new();
@@ -288,6 +309,8 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
         }
         initial.get_or_insert(columns.len());
         is_keyed = entry.get("keyed").is_some();
+        let privacy = &entry["keyed"]["private"];
+        is_all_private = privacy.is_object() && privacy["converted"] != true;
     }
     database.insert(COLUMNS, &added).await?;
 
@@ -315,6 +338,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
             initial: database.cell(row, 1)?,
             migrated: database.cell(row, 2)?,
             is_keyed,
+            is_all_private,
             superseded,
         });
     }
@@ -327,7 +351,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
             &[Cells::default().plain(name).plain(&view).plain(initial).optional(note).row()],
         )
         .await?;
-    Ok(Plan { view, columns, initial, migrated: 0, is_keyed, superseded })
+    Ok(Plan { view, columns, initial, migrated: 0, is_keyed, is_all_private, superseded })
 }
 
 /// Finds a base name that is free for all views of a type, including views that do not exist yet.

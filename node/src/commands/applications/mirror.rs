@@ -6,12 +6,13 @@ use minidlt_client::{Progress as _, Session, block_on, counted};
 use minidlt_mirror::{Coverage, Mirror, PrivateStorage, Target, Verdict, verify};
 use minidlt_networks::interrupt::{Interrupts, Signal};
 use minidlt_protocol::types::Height;
+use minidlt_wire::ACCEPT_PARTIAL;
 use thiserror::Error;
 use tokio::sync::watch;
 
 use crate::{
     failure::Failure,
-    flags::connect::Connect,
+    flags::{completeness::Completeness, connect::Connect},
     health::{self, Report, gauge},
     progress::PacedMeter,
     say,
@@ -44,10 +45,14 @@ pub struct MirrorCommand {
     /// Later runs delete purged and expired records from the copy, even without this flag.
     #[arg(long)]
     private: bool,
-    /// With --once and --private: exit with 1 if the copy lacks private records that are not
-    /// written off
-    #[arg(long, requires_all = ["once", "private"])]
-    complete: bool,
+    /// Leave out your organisation's private records
+    ///
+    /// If it has any and neither flag is given, the public ones are copied all the same. --once then
+    /// exits with 1, and a running mirror is not ready.
+    #[arg(long, conflicts_with = "private")]
+    public_only: bool,
+    #[command(flatten)]
+    completeness: Completeness,
     /// Compare every row with the ledger instead of writing; exit with 1 if any differs
     #[arg(long, conflicts_with_all = ["once", "redo_from"])]
     verify: bool,
@@ -68,15 +73,33 @@ enum MirrorFailure {
     Interruption(Signal, Height),
     #[error("{0} does not match the ledger; stop its mirror, and start it with {1}")]
     Difference(String, String),
-    #[error("the copy lacks {}; see its table ledger_private_gaps", counted(*.0, "private record"))]
+    #[error(
+        "the copy lacks {}, which its table ledger_private_gaps lists; {ACCEPT_PARTIAL}",
+        counted(*.0, "private record")
+    )]
     Incomplete(u64),
+    #[error(
+        "the copy leaves out private records of your organisation; add --private to copy them too, \
+         or --public-only"
+    )]
+    LeftOut,
+    #[error(
+        "not compared: {}; add --private, or --public-only",
+        counted(*.0, "private record")
+    )]
+    Unstated(u64),
+    #[error(
+        "not compared: {}, which the copy or your nodes lack; {ACCEPT_PARTIAL}",
+        counted(*.0, "private record")
+    )]
+    Unchecked(u64),
 }
 
 impl MirrorCommand {
     pub fn run(self) -> Result<(), Failure> {
         let target: Target = self.to.parse()?;
         block_on(async {
-            let session = self.connect.session(&self.node)?;
+            let session = self.completeness.apply(self.connect.session(&self.node)?);
             if self.verify {
                 return self.check(&session, &target).await;
             }
@@ -86,6 +109,9 @@ impl MirrorCommand {
                 target.clone(),
                 self.private.then_some(PrivateStorage::Database),
             );
+            if !self.private && !self.public_only {
+                mirror.notice_private();
+            }
             self.redo_from.into_iter().for_each(|height| mirror.redo_from(Height::new(height)));
 
             let ended =
@@ -123,11 +149,8 @@ impl MirrorCommand {
                         progress.finish();
                         writeln!(say::out(), "{target} has all blocks up to {}", coverage.height)?;
                     }
-                    if self.complete && coverage.lacking > 0 {
-                        return Err(Failure::failed(MirrorFailure::Incomplete(coverage.lacking)));
-                    }
                     if self.once {
-                        return Ok(());
+                        return self.judge(coverage).map_err(Failure::failed);
                     }
                     complete_at = coverage.complete_at;
                 }
@@ -135,6 +158,19 @@ impl MirrorCommand {
             }
             shown.send_replace((coverage, trouble.clone()));
         }
+    }
+
+    /// Fails if an up-to-date copy has less than its user has asked for.
+    fn judge(&self, coverage: Coverage) -> Result<(), MirrorFailure> {
+        if coverage.leaves_out_private {
+            return Err(MirrorFailure::LeftOut);
+        }
+
+        let lacking = coverage.lacking.saturating_sub(coverage.undelivered);
+        if self.private && lacking > 0 && !self.completeness.partial {
+            return Err(MirrorFailure::Incomplete(lacking));
+        }
+        Ok(())
     }
 
     async fn check(&self, session: &Session, target: &Target) -> Result<(), Failure> {
@@ -150,23 +186,24 @@ impl MirrorCommand {
             return Err(Failure::failed(MirrorFailure::Difference(target.to_string(), flags)));
         }
 
-        if unchecked > 0 {
-            let why =
-                if self.private { "the copy or your nodes lack them" } else { "add --private" };
-            say::warn(format_args!(
-                "not compared: {}; {why}",
-                counted(unchecked, "private record")
-            ));
+        if unchecked > 0 && !self.private && !self.public_only {
+            return Err(Failure::failed(MirrorFailure::Unstated(unchecked)));
         }
-        Ok(writeln!(
-            say::out(),
-            "ok: all {rows} rows up to block {height} are what the ledger says"
-        )?)
+        if unchecked > 0 && self.private && !self.completeness.partial {
+            return Err(Failure::failed(MirrorFailure::Unchecked(unchecked)));
+        }
+
+        let mut out = say::out();
+        writeln!(out, "ok: all {rows} rows up to block {height} are what the ledger says")?;
+        if unchecked > 0 {
+            writeln!(out, "not compared: {}", counted(unchecked, "private record"))?;
+        }
+        Ok(())
     }
 }
 
 fn report((coverage, trouble): (Coverage, Option<String>)) -> Report {
-    let Coverage { height, head, complete_at, lacking } = coverage;
+    let Coverage { height, head, complete_at, lacking, leaves_out_private, .. } = coverage;
     let seconds = complete_at.map_or(0, |time| time.millis() / 1_000);
     let metrics = [
         gauge("mirror_height", "The last block in the database.", height.get()),
@@ -189,5 +226,6 @@ fn report((coverage, trouble): (Coverage, Option<String>)) -> Report {
 
     let catches_up =
         || complete_at.is_none().then(|| format!("catching up, at block {height} of {head}"));
-    Report { metrics: metrics.concat(), trouble: trouble.or_else(catches_up) }
+    let left_out = leaves_out_private.then(|| MirrorFailure::LeftOut.to_string());
+    Report { metrics: metrics.concat(), trouble: trouble.or_else(catches_up).or(left_out) }
 }

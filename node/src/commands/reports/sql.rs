@@ -15,6 +15,7 @@ use minidlt_mirror::{
     Fault, LocalCopy, Mirror, MirrorError, Omissions, PrivateStorage, Target, partial_book,
 };
 use minidlt_protocol::types::{Height, Name};
+use minidlt_wire::ACCEPT_PARTIAL;
 
 use crate::{
     failure::Failure,
@@ -56,6 +57,9 @@ pub struct SqlCommand {
     /// file with `minidlt mirror --private` and pass it to --copy.
     #[arg(long, conflicts_with = "offline")]
     private: bool,
+    /// Accept that views such as invoice, and balances without --private, leave out what is private
+    #[arg(long)]
+    public_only: bool,
     #[command(flatten)]
     table: TableFlags,
     #[command(flatten)]
@@ -65,26 +69,14 @@ pub struct SqlCommand {
 impl SqlCommand {
     pub fn run(self) -> Result<(), Failure> {
         let query = if self.query == "-" { read_query()? } else { self.query.clone() };
-        let with_private = [
-            "_private",
-            "ledger_balances",
-            "ledger_movements",
-            "ledger_postings",
-            "ledger_controls",
-            "ledger_journal",
-        ];
-        if self.private && !with_private.iter().any(|name| query.to_lowercase().contains(name)) {
-            say::warn(
-                "private records are only in views such as invoice_private, and this query names \
-                 none",
-            );
-        }
         if let Some(literal) = quoted_bound(&query) {
-            say::warn(format!(
-                "a computed value is compared with '{literal}' as text; write a number without \
-                 quotes, and a time in UTC, as in '2026-01-31 08:00:00.000'"
-            ));
+            return Err(MirrorError::Query(format!(
+                "a computed value would be compared with '{literal}' as text; write a number without \
+                 quotes, a time in UTC as in '2026-01-31 08:00:00.000', or cast('{literal}' as text)"
+            ))
+            .into());
         }
+
         block_on(async {
             let session = self.completeness.apply(self.connect.session(&self.node)?);
             let path = self.copy.clone().map_or_else(|| cache(&session), Ok)?;
@@ -96,73 +88,60 @@ impl SqlCommand {
             } else {
                 self.update(session, &path, &mut partial).await?
             };
+
+            let mut answer = copy.query(query.clone(), own.clone()).await?;
+            let mut omissions = std::mem::take(&mut answer.omissions);
             if let Some(selected) = book_filter::only_book(&query) {
                 partial.retain(|book| book.as_str() == selected);
+                omissions.books.retain(|book| book == selected);
+            }
+            self.check_private(&omissions, &own)?;
+
+            if !omissions.reads_books {
+                partial.clear();
+            }
+            let lacks: Vec<_> = partial.iter().map(|book| partial_book(book, &own)).collect();
+            if let Some(lack) = lacks.first()
+                && !self.completeness.partial
+            {
+                return Err(Failure::failed(ClientError::Usage(format!(
+                    "{lack}; {ACCEPT_PARTIAL}"
+                ))));
             }
 
-            let mut answer = copy.query_as(query, own.clone()).await?;
-            if let Some((view, has_public)) = answer.private_view() {
-                let what = format!(
-                    "{view} has only public records, but its type is private; query {view}_private \
-                     with --private"
-                );
-                if !has_public {
-                    return Err(MirrorError::Query(what).into());
-                }
-                self.warn_or_fail(what)?;
-            }
-            for view in answer.mixed_views() {
-                self.warn_or_fail(format!(
-                    "{view} has only public records, but {own} has private ones of its type; query \
-                     {view}_private too, with --private"
-                ))?;
-            }
-
-            let Omissions { gaps, books, named_book, reads_books } =
-                std::mem::take(&mut answer.omissions);
-            if let Some(book) = named_book {
-                return Err(MirrorError::Query(format!(
-                    "book {book} is private; query it with --private"
-                ))
-                .into());
-            }
-            if !books.is_empty() {
-                self.warn_or_fail(format!(
-                    "private books are left out: {}; add --private",
-                    books.join(", ")
-                ))?;
-            }
-            if reads_books {
-                partial.iter().try_for_each(|book| self.warn_or_fail(partial_book(book, &own)))?;
-            }
             let mut report = self.completeness.report(self.table.format() == Some(Format::Jsonl));
-            report.add(gaps)?;
+            report.add(omissions.gaps)?;
+            report.add_undelivered(omissions.undelivered);
+
             let headings = answer.columns.iter().map(|name| (name.clone(), false)).collect();
             self.table.write(headings, async || Ok(answer.next().await?)).await?;
+            lacks.iter().for_each(say::note);
             report.finish();
-            if answer.is_rounded() {
-                say::warn(
-                    "a sum has more than 15 digits, and was rounded; decimal_sum(x) gives all of \
-                     them. For exact products, write decimal_mul(price, volume)",
-                );
-            }
-            if answer.has_text_amounts() {
-                say::warn(
-                    "amounts with more than 15 digits are kept as text. Columns sort exactly, and \
-                     compare exactly with quoted values such as '0.1'. Otherwise compare with \
-                     decimal_cmp(a, b), and sort by cast(x as real)",
-                );
-            }
             Ok(())
         })
     }
 
-    fn warn_or_fail(&self, omission: String) -> Result<(), Failure> {
-        if !self.completeness.partial {
-            return Err(Failure::failed(ClientError::Usage(omission)));
+    /// Refuses a query that would leave out private records or books, unless its user means that.
+    fn check_private(&self, omissions: &Omissions, own: &Name) -> Result<(), MirrorError> {
+        if let Some(book) = &omissions.named_book {
+            let what = format!("book {book} is private; query it with --private");
+            return Err(MirrorError::Query(what));
         }
-        say::warn(omission);
-        Ok(())
+        if self.public_only {
+            return Ok(());
+        }
+
+        let what = if let Some(view) = omissions.mixed_views.first() {
+            format!(
+                "{view} has only public records, but {own} has private ones of its type; query \
+                 {view}_private too, with --private"
+            )
+        } else if !omissions.books.is_empty() {
+            format!("private books are left out: {}; add --private", omissions.books.join(", "))
+        } else {
+            return Ok(());
+        };
+        Err(MirrorError::Query(format!("{what}, or add --public-only if you mean that")))
     }
 
     /// `partial` gets the private books that the user reads only in part.

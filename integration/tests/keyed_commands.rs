@@ -274,10 +274,13 @@ fn exports_cannot_undo_what_others_changed(chain: &Chain) {
     chain.run("farmer", "record set lot L-2 kg=1", 1, &["it was cancelled"]);
     chain.run(
         "farmer",
-        "export records --format csv --out ./all.csv",
+        &format!("export records --format csv --out ./all.csv{}", chain.either("", " --private")),
         0,
-        &[chain.either("7 records of blocks", "8 records of blocks")],
+        &["8 records of blocks"],
     );
+    let all = chain.read("all.csv");
+    let cancelled: Vec<_> = all.lines().filter(|line| line.contains(",lot,cancelled,")).collect();
+    assert!(matches!(cancelled[..], [line] if line.contains("L-2")), "{all}");
     chain.run(
         "farmer",
         "transactions --where number:eq:L-2",

@@ -213,16 +213,12 @@ fn private_record_is_found_and_exported_by_members_of_its_holders() {
         "{line}"
     );
     let out = cluster.directory.path().join("records.csv").display().to_string();
-    done(
-        &cluster,
-        holder,
-        &["export", "records", "--format", "csv", "--columns", "note", "--out", &out],
-    );
+    done(&cluster, holder, &["export", "records", "--private", "--columns", "note", "--out", &out]);
     assert!(fs::read_to_string(&out).expect("a file").contains(SECRET));
     assert_eq!(fs::metadata(&out).expect("a file").permissions().mode() & 0o777, 0o600);
     for what in ["blocks", "transactions", "records"] {
         let out = cluster.directory.path().join(what).display().to_string();
-        done(&cluster, holder, &["export", what, "--out", &out]);
+        done(&cluster, holder, &["export", what, "--private", "--out", &out]);
         assert!(fs::read_to_string(&out).expect("a file").contains(SECRET));
         assert_eq!(
             fs::metadata(&out).expect("a file").permissions().mode() & 0o777,
@@ -645,7 +641,8 @@ fn removed_organisation_exports_its_private_records_at_its_own_node() {
     });
     crate::hosting::eventually(&cluster, "admin-Org03", "organisation list", "Org03  revoked");
     let exported = cluster.directory.path().join("records.jsonl");
-    done(&cluster, "admin-Org03", &["export", "records", "--out", &exported.display().to_string()]);
+    let out = exported.display().to_string();
+    done(&cluster, "admin-Org03", &["export", "records", "--private", "--out", &out]);
     assert!(fs::read_to_string(exported).expect("written").contains(SECRET));
 
     let said = done(&cluster, "trader", &["private", "show", &id]);

@@ -106,7 +106,7 @@ fn recovered_network_answers_as_before_and_goes_on() {
     let second = read_on(&cluster);
     assert!(second.iter().all(Value::is_object), "{second:?}");
     let public = cluster.get(0, "/v1/blocks/1")["content"][0]["id"].clone();
-    let export = format!("minidlt export records --to {last} $trader --out");
+    let export = format!("minidlt export records --private --to {last} $trader --out");
     run(&cluster, &format!("{export} before.jsonl"));
     for node in 0..4 {
         cluster.kill_node(node);

@@ -105,7 +105,7 @@ fn adopt_newest_rules(firms: &mut Firms) {
     let adopt = format!("rules adopt {newest}");
     firms.run(BANK, &adopt, 0, &["type receipt can then no longer be suspended"]);
     until("they are in force", || firms.0.get(0, "/v1/status")["rules"]["version"] == newest);
-    firms.run(BANK, "mirror --to copy.sqlite --once", 0, &[]);
+    firms.run(BANK, "mirror --to copy.sqlite --once --public-only", 0, &[]);
 
     assert_eq!(firms.0.stop_node(0), 0);
     firms.0.start_all();
@@ -163,6 +163,6 @@ fn add_holder(firms: &Firms, mut order: Value) {
         firms.run(BIRCH, "record list order", 0, &[]).contains("O-1")
     });
 
-    firms.run(BANK, "mirror --to copy.sqlite --once", 0, &[]);
+    firms.run(BANK, "mirror --to copy.sqlite --once --public-only", 0, &[]);
     firms.run(BANK, "mirror --verify --to copy.sqlite", 0, &[]);
 }

@@ -167,15 +167,34 @@ fn reference_does_not_go_to_a_public_namesake(office: &Office) {
 }
 
 fn export_reaches_only_its_holders(office: &Office) {
-    office.run(OFFICER, "export records --type deal --out deals.jsonl", 0, &[]);
-    office.run(OFFICER, "submit deals.jsonl --type lot --force", 2, &["export of a private"]);
-    let wider = "submit deals.jsonl --type lot --private-to Outsider";
-    office.run(OFFICER, wider, 2, &["that Outsider does not hold"]);
+    for (command, file) in [
+        ("export records --type deal", "exported.jsonl"),
+        ("export records --type deal", "exported.xlsx"),
+        ("transactions --type deal", "found.csv"),
+        ("record list deal", "listed.csv"),
+        ("record list deal", "listed.jsonl"),
+    ] {
+        let export = format!("{command} --out {file}");
+        office.run(OFFICER, &export, 2, &["add --private", "or --public-only"]);
+        office.run(OFFICER, &format!("{export} --private"), 0, &[]);
 
-    office.run(OFFICER, "export records --type memo --out memos.csv", 0, &["which of its records"]);
-    for flags in ["", " --type memo"] {
-        office.run(OFFICER, &format!("submit memos.csv{flags}"), 2, &["--public-only"]);
+        // Whoever gets the file cannot publish it by mistake.
+        for flags in ["", " --type memo", " --type lot --force", " --type lot --public-only"] {
+            office.run(OUTSIDER, &format!("submit {file}{flags}"), 2, &["export of a private"]);
+        }
+        let wider = format!("submit {file} --type lot --private-to Outsider");
+        office.run(OFFICER, &wider, 2, &["that Outsider does not hold"]);
     }
+    office.run(OFFICER, "submit listed.csv --type deal --amend", 0, &["0 new"]);
+
+    let public = office.run(OFFICER, "record list deal --format csv --public-only", 0, &["D-2"]);
+    assert!(!public.contains(SECRET) && !public.contains("_holders"), "{public}");
+
+    office.run(OFFICER, "export transactions --private --out all.csv", 0, &["of them private"]);
+    office.run(OUTSIDER, "submit all.csv --public-only", 2, &["export of a private"]);
+    office.run(OFFICER, "export transactions --public-only --out public.csv", 0, &[]);
+    let public = fs::read_to_string(office.0.directory.path().join("public.csv")).expect("a file");
+    assert!(!public.contains(SECRET), "{public}");
 }
 
 fn type_that_became_private_keeps_its_guards(office: &Office) {

@@ -286,7 +286,7 @@ fn check_private_copies(site: Site) {
     let site = copies_follow_the_authority(site, Some("Org01"));
     site.expect(
         &["sql", "select * from ledger_controls"],
-        0,
+        2,
         "private books are left out: clearing",
     );
     site.server.administer("create role bi; grant bi to analyst");
@@ -298,8 +298,8 @@ fn check_private_copies(site: Site) {
         );
     }
     for line in [
-        "export records --out records.jsonl",
-        "export transactions --out all.jsonl",
+        "export records --private --out records.jsonl",
+        "export transactions --private --out all.jsonl",
         "archive archive",
     ] {
         commands::expect(&site.cluster, "trader", line, 0, &[]);

@@ -135,11 +135,14 @@ fn mirror_has_movements_and_exact_balances() {
     );
     site.both_give("select id from ledger_movements where type = 'lot'", &id);
     let sql = |select: &str, part: &str| site.expect(&["sql", select, "--format", "csv"], 0, part);
-    let said = sql(
+    sql(
         "select sum(amount) as n from ledger_movements where amount > 0 and account <> 'Org01'",
         "n\n0.3\n",
     );
-    assert!(!said.contains("kept as text"), "{said}");
+    sql(
+        "select distinct typeof(amount) as kind from ledger_movements where amount = 0.1",
+        "real\n",
+    );
 
     let long = "10.000000000000000001";
     site.commit("trader", json!({"revise": [create("lot", json!({"id": "B", "kg": long}))]}));
@@ -254,8 +257,8 @@ fn mirror_has_private_balances_only_where_it_has_all_movements() {
     let select = "select amount from ledger_movements join ledger_balances using (account, asset) \
                   where balance > '10'";
     site.expect(&["sql", "--private", select, "--format", "csv"], 0, &format!("amount\n{long}\n"));
-    site.expect(&["export", "records", "--out", "records.jsonl"], 0, "");
-    site.expect(&["export", "transactions", "--out", "transactions.jsonl"], 0, "");
+    site.expect(&["export", "records", "--private", "--out", "records.jsonl"], 0, "");
+    site.expect(&["export", "transactions", "--private", "--out", "transactions.jsonl"], 0, "");
 }
 
 /// Commits a change with the signatures of the first two organisations' administrators.

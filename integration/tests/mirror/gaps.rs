@@ -205,7 +205,7 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
     seller.run(&format!("private write-off {secret}"), 0, "1 private record written off");
     seller.run("private missing", 0, "lacks nothing else");
     seller.load("D,Org03,a", 1, "lacks the secret");
-    seller.run("export records --out all.jsonl", 0, &format!("{lost} is skipped"));
+    seller.run("export records --private --out all.jsonl", 0, &format!("{lost} is skipped"));
     let cluster = &seller.0.cluster;
     run(python_client(cluster).args(["-c", FOLLOW_IN_PYTHON]).arg(cluster.user(SELLER)));
     seller.run("record show invoice C --private-to Org03", 0, "revision 2");
@@ -236,12 +236,10 @@ fn balance_in_sql_is_right_or_an_error() {
         )
     };
     site.expect(&["sql", &total("gold")], 2, "book gold is private");
-    site.expect(&["sql", "select * from ledger_balances"], 0, "private books are left out: gold");
-    site.expect(
-        &["sql", "select * from ledger_balances", "--complete"],
-        1,
-        "private books are left out",
-    );
+    let all = "select sum(balance) as total from ledger_balances";
+    site.expect(&["sql", all], 2, "private books are left out: gold");
+    site.expect(&["sql", all, "--public-only", "--format", "csv"], 0, "total\n");
+    site.expect(&["sql", &total("mass")], 0, "3");
     let update = || {
         [POSTGRES, SQLITE]
             .map(|to| site.mirror(to, "--once --private --complete", 0, "has all blocks"))

@@ -68,12 +68,12 @@ impl Site {
         self.expect(&[vec!["mirror", "--to", to], flags.split(' ').collect()].concat(), code, part)
     }
 
-    /// Brings both copies up to date, and checks them.
+    /// Brings the public records of both copies up to date, and checks them.
     #[track_caller]
     fn mirror_both(&self) {
         for to in [POSTGRES, SQLITE] {
-            self.mirror(to, "--once", 0, "has all blocks");
-            self.mirror(to, "--verify", 0, "are what the ledger says");
+            self.mirror(to, "--once --public-only", 0, "has all blocks");
+            self.mirror(to, "--verify --public-only", 0, "are what the ledger says");
         }
     }
 

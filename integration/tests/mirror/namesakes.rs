@@ -56,5 +56,5 @@ fn private_view_of_a_longer_name_does_not_excuse_a_public_one() {
     let site = Site::start(json!({"invoice": private, "e-invoice": private}));
 
     let query = "select count(*) from invoice union all select count(*) from e_invoice_private";
-    site.expect(&["sql", "--private", query], 2, "invoice has only public records");
+    site.expect(&["sql", "--private", query], 2, "query invoice_private with --private");
 }

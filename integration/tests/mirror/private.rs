@@ -50,12 +50,15 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
     );
     let foreign = submit("admin-Org02", "theirs", "--type memo --private-to Org02");
     site.cluster.wait_agreed();
+    for to in [POSTGRES, SQLITE] {
+        site.mirror(to, "--once", 1, "add --private to copy them too, or --public-only");
+    }
+    site.both_give("select count(*) from ledger_commitments", "3");
     site.mirror_both();
     assert!(
         !is_on_disk(SQLITE, "secret of")
             && site.server.query("select to_regclass('ledger_private')").is_empty()
     );
-    site.both_give("select count(*) from ledger_commitments", "3");
     site.both_give(
         "select distinct endorser from ledger_endorsements order by 1",
         "node0@Org01\nnode1@Org02",
@@ -112,7 +115,8 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
             to,
             &format!("update ledger_private set content = '{{}}' where id = '{foreign}'"),
         );
-        site.mirror(to, "--verify", 0, "not compared: 3 private records");
+        site.mirror(to, "--verify", 1, "not compared: 3 private records; add --private");
+        site.mirror(to, "--verify --public-only", 0, "not compared: 3 private records");
         site.mirror(
             to,
             "--verify --private",
@@ -129,7 +133,12 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
     );
     let as_other_role = format!("{POSTGRES}?options=-crole%3Dbi");
     site.mirror(&as_other_role, "--once", 1, "row-level security policy");
-    site.mirror(&as_other_role, "--verify", 0, "row security may hide private records");
+    site.mirror(
+        &as_other_role,
+        "--verify --public-only",
+        0,
+        "row security may hide private records",
+    );
     site.mirror_both();
     site.both_give("select id from ledger_private", &foreign);
     // What release 0.3.0 left behind under such a role.
@@ -206,6 +215,14 @@ fn private_batches_are_copied_with_keys_holders_and_links() {
     site.expect(&["sql", "--private", "--format", "csv", links], 0, "A,B,Org02");
     site.expect(&["sql", "select count(*) from bill"], 2, "query bill_private with --private");
 
+    // Earlier releases made this view, which was always empty.
+    for to in [POSTGRES, SQLITE] {
+        site.query(to, "create view bill as select 1 as one");
+        site.mirror(to, "--once --private", 0, "has all blocks");
+    }
+    assert_eq!(site.server.query("select to_regclass('bill')"), "");
+    assert_eq!(site.query(SQLITE, "select name from sqlite_schema where name = 'bill'"), "");
+
     let first = site
         .server
         .query("select _id from bill_private_history where _key = 'A' and _revision = 1");
@@ -234,8 +251,9 @@ fn mirror_check_tells_a_deleted_private_record_from_one_that_is_not_fetched_yet(
         site.query(to, "delete from ledger_private");
         site.mirror(to, "--verify --private", 1, "is missing");
 
-        site.mirror(to, "--once", 0, "has all blocks");
-        site.mirror(to, "--verify --private", 0, "not compared: 1 private record");
+        site.mirror(to, "--once --public-only", 0, "has all blocks");
+        site.mirror(to, "--verify --private", 1, "not compared: 1 private record");
+        site.mirror(to, "--verify --private --partial", 0, "not compared: 1 private record");
     }
 }
 
@@ -282,13 +300,14 @@ fn mirror_hides_a_restored_file_with_private_records() {
 
 #[test]
 #[ignore = "full"]
-fn query_of_public_records_tells_of_the_private_ones_of_their_type() {
+fn query_leaves_out_the_private_records_of_a_type_only_on_request() {
     let site = with_memos();
     let omission = "query memo_private too";
-    site.expect(&["sql", "select count(*) from memo"], 0, omission);
-    site.expect(&["sql", "--complete", "select count(*) from memo"], 1, omission);
+    site.expect(&["sql", "select count(*) from memo"], 2, omission);
+    site.expect(&["sql", "--private", "select count(*) from memo"], 2, omission);
+    site.expect(&["sql", "--public-only", "select count(*) from memo"], 0, "count");
 
     let both = "select _content from memo union all select _content from memo_private";
-    site.expect(&["sql", "--complete", "--private", both], 0, "private");
+    site.expect(&["sql", "--private", both], 0, "private");
     site.expect(&["sql", "--complete", "select count(*) from fee"], 0, "0");
 }

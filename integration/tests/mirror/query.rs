@@ -22,7 +22,7 @@ fn query_sums_exactly_writes_each_format_and_changes_nothing() {
     );
     site.record("fee", json!([{"name": "most", "amount": u64::MAX}]));
     site.expect(&["sql", "select decimal_sum(amount) from fee"], 0, "\n18446744073709551615.3\n");
-    site.expect(&["sql", "select sum(amount) from fee"], 0, "was rounded");
+    site.expect(&["sql", "select sum(amount) from fee"], 2, "decimal_sum(x) gives all");
 
     let select = "select name, amount, null as name from fee where amount < 1 order by 2";
     site.expect(&["sql", select], 0, "=1+1\\u001b[2J");
@@ -133,7 +133,7 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
     }
     site.expect(
         &["sql", "select sum(amount) > '100' from sale"],
-        0,
+        2,
         "write a number without quotes",
     );
     site.expect(&["sql", "select kg from sale where kg > '10'"], 0, "18446744073709551615");
@@ -160,15 +160,12 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
     );
     for (select, part) in [
         ("select decimal_sum(amount) from sale", "\n150.70000000000000000001\n"),
-        ("select sum(amount) from sale", "was rounded"),
         ("select code from sale where amount > '25.1' order by amount", "code\nlong\n7\n"),
         ("select * from sale", "\n25.10000000000000000001,"),
     ] {
-        assert!(
-            site.expect(&["sql", select, "--offline", "--format", "csv"], 0, part)
-                .contains("kept as text")
-        );
+        site.expect(&["sql", select, "--offline", "--format", "csv"], 0, part);
     }
+    site.expect(&["sql", "select sum(amount) from sale"], 2, "decimal_sum(x) gives all");
 }
 
 #[test]

@@ -123,9 +123,10 @@ fn says_the_same(cluster: &Cluster) {
         done(
             cluster,
             "admin",
-            &["export", what, "--to", &exported, "--out", &file.display().to_string()],
+            &["export", what, "--private", "--to", &exported, "--out", &file.display().to_string()],
         );
         let now = fs::read_to_string(file).expect("exported");
+        let now = if what == "records" { without_cancellations(&now) } else { now };
         let then = expected(cluster, &format!("{what}.jsonl"));
         for (now, then) in now.lines().zip(then.lines()).filter(|(now, then)| now != then) {
             let mut now = serde_json::from_str(now).expect("JSON");
@@ -222,6 +223,23 @@ fn start_with_proposals(cluster: &mut Cluster) {
     until("none has expired", || {
         waiting(cluster).iter().all(|one| one["expires"].as_u64() > Some(now().millis()))
     });
+}
+
+/// Earlier releases exported no public cancellation, and did not mark a private one.
+fn without_cancellations(records: &str) -> String {
+    let mut lines = String::new();
+    for line in records.lines() {
+        let record: Value = serde_json::from_str(line).expect("JSON");
+        if record["cancelled"] != true {
+            lines.push_str(line);
+        } else if record["holders"].is_array() {
+            lines.push_str(&line.replacen(r#""cancelled":true,"#, "", 1));
+        } else {
+            continue;
+        }
+        lines.push('\n');
+    }
+    lines
 }
 
 /// A copy in SQL reads the blocks of all rules, and comes to the members that the nodes have.

@@ -131,7 +131,7 @@ fn invoices_become_private(cluster: &Cluster) {
     assert!(listed.contains("2300") && !listed.contains("INV-90"), "{listed}");
     assert!(!says("admin-Org02", "record list invoice", "INV-90").contains("INV-17"));
     assert!(
-        !says("trader", "record list invoice --format csv", "private records left out")
+        !says("trader", "record list invoice --format csv --public-only", "_owner")
             .contains("INV-17")
     );
     says("trader", "record list invoice --format csv --private", "INV-17");

@@ -222,7 +222,7 @@ describe("the console", { skip }, () => {
           "\ufeffheight,position,index,created,id,author,type,result,count,note,change,by.name,_holders",
         );
         assert.match(line, new RegExp(`^${height},\\d+,0,\\d{13},${id},.+,,ok,`));
-        assert.ok(line.endsWith(`,ok,9007199254740993,"'=HYPERLINK(""x"")",-5,"a,b"`), line);
+        assert.ok(line.endsWith(`,ok,9007199254740993,"'=HYPERLINK(""x"")",-5,"a,b",`), line);
         assert.equal(end, "");
         await page.getByLabel("All search results").check();
         await page.getByLabel("JSON, for programs").check();

@@ -298,6 +298,16 @@ describe("the screen Submit", { skip }, () => {
     await choose({ Rows: "2-", "Column names": names });
     await page.getByText("2 records ready").waitFor();
     await page.getByRole("columnheader", { name: "Price, net" }).waitFor();
+    for (const [name, text] of [
+      ["latin.csv", "name,kg\nMüller,5\n"],
+      ["latin.jsonl", '{"name": "Müller"}\n'],
+    ]) {
+      await drop(page, name, Buffer.from(text, "latin1"));
+      await page.getByText(new RegExp(`${name}: line .: it is not UTF-8 text.*use “Encoding” windows-1252`)).waitFor();
+      await choose({ Encoding: "windows-1252" });
+      await page.getByText("1 record ready").waitFor();
+    }
+
     await drop(page, "bad.csv", "a,b\n1\n2,3\n");
     await page.getByText("line 2: 1 cells where the heading has 2 columns").waitFor();
   });

@@ -334,6 +334,11 @@ describe("the table of a record type", { skip }, () => {
     assert.deepEqual((await cellsOf(rowsOf(page).first())).slice(1), ["7", "south", "Org01"]);
     assert.equal(await rowsOf(page).first().getByRole("link").getAttribute("href"), `#/transaction/${secret.id}`);
 
+    const exported = await download(page, "Export");
+    const loading = await drop(WEIGHING, exported);
+    await loading.getByText("it is an export of a private record").first().waitFor();
+    await loading.getByRole("button", { name: "Discard" }).click();
+
     // So answers a node that has too many transactions to look through.
     const json = { type: "urn:minidlt:problem:not-indexed", title: "Not indexed", status: 409 };
     const refusal = { status: 409, contentType: "application/problem+json", body: JSON.stringify(json) };

@@ -10,7 +10,8 @@ export const MAX_FIELDS = 100;
 
 const CURRENCIES = new Set<unknown>(Intl.supportedValuesOf("currency"));
 const BEFORE = ["time", "action", "name", "revision"];
-const AFTER = ["other", "documents", "holders", "destroyed", "author", "block", "transaction"];
+/** The name `_holders` marks private rows, so that no load publishes them. */
+const AFTER = ["other", "documents", "_holders", "destroyed", "author", "block", "transaction"];
 const MOVEMENT = ["time", "type", "key", "owner", "revision", "counterparty", "amount", "balance", "reserved"];
 const CONTROL = ["time", "type", "key", "owner", "revision", "change"];
 

@@ -24,7 +24,6 @@ fn schema() -> Fields {
             "to": {"type": "object"}, "any": {}, "side": {"enum": ["buy", "sell"]},
         },
         "required": ["id"],
-        "additionalProperties": true,
     }))
 }
 

@@ -42,9 +42,7 @@ impl Completeness {
 impl GapReport {
     /// Returns a page of a node's answer, and notes what it lacks.
     pub fn take<T>(&mut self, page: Result<WithGaps<T>, ClientError>) -> Result<T, Failure> {
-        if let Err(ClientError::Refused { problem, .. }) = &page
-            && let Some(gaps) = &problem.gaps
-        {
+        if let Some(gaps) = page.as_ref().err().and_then(ClientError::gaps) {
             self.print_json("gaps", gaps);
         }
 

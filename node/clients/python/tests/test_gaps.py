@@ -1,10 +1,10 @@
-"""An answer is complete, or says what it lacks."""
+"""An answer is whole, or an error. A caller who accepts less is told what it lacks."""
 
 import unittest
 from dataclasses import replace
 
-from fake_node import FakeNode, status, user
-from test_seeing import HERE, NOT_HERE, RECORD, Chain, private
+from fake_node import FakeNode, problem, status, user
+from test_seeing import HERE, HIDDEN, NOT_HERE, RECORD, Chain, Hiding, private
 
 from minidlt import Ledger, LedgerError
 
@@ -17,12 +17,18 @@ class Gaps(unittest.TestCase):
         self.addCleanup(ledger.close)
         return ledger
 
-    def lists(self, gaps):
+    def lists(self, refusal=None, **lacks):
+        """Return ways to list at a node that gives the `refusal`, unless a request accepts gaps."""
         found = {"height": 7, "position": 0, "created": 0, "result": {}, "matches": []}
-        page = {"next": None, "to": 7, "partial": False, "gaps": gaps, "records": [{}], "proposals": [{}]}
+        page = {"next": None, "to": 7, "partial": False, "records": [{}], "proposals": [{}], **lacks}
         page["transactions"] = [{**found, "transaction": private("aa", "Org01", content=None)}]
-        node = FakeNode(self, lambda _method, path, _body: status() if path == "/v1/status" else (200, page))
-        ledger = self.open(user(node))
+
+        def answer(_method, path, _body):
+            if path == "/v1/status":
+                return status()
+            return (200, page) if not refusal or "partial=true" in path or "complete=false" in path else refusal
+
+        ledger = self.open(user(FakeNode(self, answer)))
         return [
             lambda **options: list(ledger.records("invoice").list(private=True, **options)),
             lambda **options: list(ledger.transactions(complete=True, **options)),
@@ -30,18 +36,33 @@ class Gaps(unittest.TestCase):
         ]
 
     def test_gaps_go_to_the_handler_or_into_the_error(self):
-        for gaps in GAPS, {**GAPS, "missing": 0, "records": [], "hidden": True}:
-            for read in self.lists(gaps):
-                with self.assertRaisesRegex(LedgerError, "incomplete") as raised:
+        for gaps, kind, code in (GAPS, "not-ready", 503), (HIDDEN, "forbidden", 403):
+            for read in self.lists(problem(kind, code, gaps=gaps), gaps=gaps):
+                with self.assertRaises(LedgerError) as raised:
                     read()
                 self.assertEqual(raised.exception.gaps, gaps)
                 handled = []
                 self.assertEqual(len(read(on_gaps=handled.append)), 1)
                 self.assertEqual(handled, [gaps])
+                self.assertEqual(len(read(partial=True)), 1)
 
-    def test_written_off_records_stop_nothing(self):
-        for read in self.lists({**GAPS, "missing": 0, "written_off": 1}):
-            self.assertEqual(len(read()), 1)
+    def test_written_off_and_undelivered_records_stop_nothing(self):
+        for member, gaps in ("gaps", {**GAPS, "missing": 0, "written_off": 1}), ("undelivered", GAPS):
+            for read in self.lists(**{member: gaps}):
+                self.assertEqual(len(read()), 1)
+                handled = []
+                read(on_gaps=handled.append)
+                self.assertEqual(handled, [gaps])
+
+    def test_only_a_sibling_is_asked_for_records_that_a_node_lacks(self):
+        page = {"transactions": [], "next": None, "to": 7, "partial": False}
+        lacking = FakeNode(self, lambda *_: problem("not-ready", 503, gaps=GAPS))
+        foreign, sibling = (FakeNode(self, lambda *_: (200, page), owner) for owner in ("Org02", "Org01"))
+        with self.assertRaises(LedgerError) as raised:
+            list(self.open(user(lacking, foreign)).transactions())
+        self.assertEqual(raised.exception.gaps, GAPS)
+        self.assertEqual(sum("transactions" in path for _, path, _ in lacking.requests), 1)
+        self.assertEqual(list(self.open(user(lacking, foreign, sibling)).transactions()), [])
 
     def test_blocks_go_on_without_written_off_records(self):
         chain = Chain(private("aa", "Org01"), aa=NOT_HERE)
@@ -51,7 +72,7 @@ class Gaps(unittest.TestCase):
 
     def test_hosted_member_searches_at_its_host(self):
         record = private("aa", "Farm")
-        member = user(FakeNode(self, Chain(record), "Org02"), FakeNode(self, Chain(record, aa=HERE)))
+        member = user(FakeNode(self, Hiding(record), "Org02"), FakeNode(self, Chain(record, aa=HERE)))
         member = replace(member, identity=member.identity._replace(organisation="Farm"), host="Org01")
         [found] = self.open(member).transactions(("price", "eq", 27.18))
         self.assertEqual(found.transaction.records, [RECORD])

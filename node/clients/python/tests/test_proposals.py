@@ -80,8 +80,7 @@ class Proposals(unittest.TestCase):
         other = FakeNode(self, lambda *_: (200, {"proposals": ["public"]}), "Org02")
         own = FakeNode(self, lambda *_: None)
         ledger = self.open(own, other)
-        with self.assertWarnsRegex(RuntimeWarning, "no node of Org01 answered, so private proposals are not listed"):
-            self.assertEqual(ledger.proposals(), ["public"])
+        self.assertEqual(ledger.proposals(), ["public"])
         own.answer = lambda *_: (200, {"proposals": ["public", "private"]})
         self.assertEqual(ledger.proposal_page()["proposals"], ["public", "private"])
 

@@ -11,6 +11,7 @@ from minidlt import Ledger, LedgerError, Unreachable
 
 RECORD = {"price": 27.18}
 HERE, DESTROYED, NOT_HERE = {"content": RECORD}, {}, {"content": None}
+HIDDEN = {"missing": 0, "written_off": 0, "records": [], "hidden": True}
 
 
 def private(ident, *holders, **shown):
@@ -27,7 +28,6 @@ def share(record, to):
 class Chain:
     """A node with a single block. `shown` says what it adds to each private record."""
 
-    organisations = ("Org01", "Org02")
     created = 0
 
     def __init__(self, *block, **shown):
@@ -39,7 +39,7 @@ class Chain:
         if address.path == "/v1/status":
             return status()
         if address.path == "/v1/nodes":
-            return 200, {"nodes": [enrolled(organisation) for organisation in self.organisations]}
+            return 200, {"nodes": [enrolled("Org01"), enrolled("Org02")]}
         if address.path == "/v1/events":
             return iter([{"height": 7, "hash": "", "previous": "", "created": self.created, "content": content}])
         place = {"height": 7, "position": 0, "created": 0, "result": {"status": "ok"}}
@@ -59,6 +59,17 @@ class Chain:
             return 200, {"records": [], "next": None}
         found = [one for one in content if one["id"] == address.path.split("/")[3]]
         return (200, {**place, "status": "committed", "transaction": found[0]}) if found else problem("not-found", 404)
+
+
+class Hiding(Chain):
+    """Another organisation's node, which knows that a search may need private records of the user's."""
+
+    def __call__(self, method, path, body):
+        if not path.startswith("/v1/transactions?"):
+            return super().__call__(method, path, body)
+        if "complete=false" in path:
+            return 200, {**super().__call__(method, path, body)[1], "gaps": HIDDEN}
+        return problem("forbidden", 403, gaps=HIDDEN)
 
 
 class Seeing(unittest.TestCase):
@@ -93,7 +104,10 @@ class Seeing(unittest.TestCase):
     def test_record_that_a_node_is_still_getting_is_waited_for(self):
         chain = Chain(private("aa", "Org01"), aa=NOT_HERE)
         node = FakeNode(self, chain)
-        for way, read in self.ways(self.open(node, patience=0.1)).items():
+        ways = self.ways(self.open(node, patience=0.1))
+        # For a search, the node itself waits.
+        del ways["find"]
+        for way, read in ways.items():
             with self.subTest(way), self.assertRaisesRegex(Unreachable, "still getting .*without_lost=True"):
                 read()
         asked = len(node.requests)
@@ -174,35 +188,19 @@ class Seeing(unittest.TestCase):
         self.assertEqual([asked["from"] for asked in questions if "operation" in asked], [["0"], ["8"]])
 
     def test_conditions_are_tested_by_an_own_node_if_there_are_private_records(self):
-        theirs = FakeNode(self, Chain(private("aa", "Org01")), "Org02")
+        condition = ("price", "eq", 27.18)
+        theirs = FakeNode(self, Hiding(private("aa", "Org01")), "Org02")
         ours = FakeNode(self, Chain(private("aa", "Org01"), aa=HERE))
-        [found] = self.open(theirs, ours).transactions(("price", "eq", 27.18))
-        self.assertEqual(found.transaction.records, [RECORD])
-        theirs.answer = Chain()
-        self.assertEqual(list(self.open(theirs).transactions(("price", "eq", 27.18))), [])
+        for options in {}, {"on_gaps": self.fail}:
+            [found] = self.open(theirs, ours).transactions(condition, **options)
+            self.assertEqual(found.transaction.records, [RECORD])
+        with self.assertRaises(LedgerError) as raised:
+            list(self.open(theirs).transactions(condition))
+        self.assertEqual(raised.exception.gaps, HIDDEN)
 
     def test_conditions_need_no_own_node_if_all_private_records_are_of_others(self):
-        record, condition = private("aa", "Org02"), ("price", "eq", 27.18)
-        theirs = FakeNode(self, Chain(record), "Org02")
-        self.assertEqual(list(self.open(theirs).transactions(condition)), [])
-        theirs.answer = Chain(record, share("aa", "Org01"))
-        with self.assertRaisesRegex(LedgerError, "only nodes of Org01 may answer"):
-            list(self.open(theirs).transactions(condition))
-        self.assertEqual(list(self.open(theirs).transactions(condition, operation="record")), [])
-        theirs.answer.organisations = ("Org02",)
-        self.assertEqual(list(self.open(theirs).transactions(condition)), [])
-
-    def test_search_goes_on_without_lost_records_and_warns_once(self):
-        record = {"id": "ab", "author": {"name": "trader", "organisation": "Org01"}, "operation": {}}
-        found = {"height": 7, "position": 0, "created": 0, "result": {}, "matches": [0], "transaction": record}
-        gaps = {"missing": 2, "written_off": 0, "records": [], "hidden": False}
-        page = {"transactions": [found], "to": 7, "partial": False, "lacking": 2, "gaps": gaps}
-        node = FakeNode(self, lambda _method, path, _body: (200, {**page, "next": None if "after" in path else "08"}))
-        with self.assertWarnsRegex(RuntimeWarning, "the node still lacks private records") as warned:
-            searched = [one.height for one in self.open(node, patience=0.5).transactions(("price", "ge", 27))]
-        self.assertEqual((searched, len(warned.warnings), warned.filename), ([7, 7], 1, __file__))
-        self.assertEqual(sum("after" in path for _, path, _ in node.requests), 1)
-        self.assertGreater(len(node.requests), 2)
+        theirs = FakeNode(self, Chain(private("aa", "Org02")), "Org02")
+        self.assertEqual(list(self.open(theirs).transactions(("price", "eq", 27.18))), [])
 
 
 if __name__ == "__main__":

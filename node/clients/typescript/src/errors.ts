@@ -7,7 +7,7 @@ import { writeJson } from "./encoding/json.js";
 export class LedgerError extends Error {
   /** Of `submitAll`: the record that cannot be committed. */
   declare readonly record?: unknown;
-  /** The private records that an incomplete answer lacks. */
+  /** The private records for whose lack a node has refused to answer. */
   declare readonly gaps?: api.Gaps;
   /**
    * Of `load`: the rows that their keeper refused, for which a holder did not answer, or that need a private record which
@@ -144,6 +144,7 @@ export interface Problem {
   readonly status?: number;
   readonly detail?: string;
   readonly errors?: readonly api.ErrorDetail[];
+  readonly gaps?: api.Gaps;
   readonly [member: string]: unknown;
 }
 
@@ -170,10 +171,13 @@ export class Refused extends LedgerError {
     super([problem.title ?? "Refused", problem.detail].filter(Boolean).join(": "), {}, problem.errors);
     this.kind = kindOf(problem);
     this.status = problem.status ?? 0;
+    if (problem.gaps) Object.assign(this, { gaps: problem.gaps });
   }
 
-  /** Whether the same request may succeed later. */
+  /** Whether the same request may succeed soon. */
   get isTransient(): boolean {
+    // The node has already waited for the records that it lacks.
+    if (this.gaps) return false;
     return TRANSIENT.has(this.status) || this.kind === "far-future-transaction";
   }
 
@@ -181,7 +185,7 @@ export class Refused extends LedgerError {
   get mayBeThisNodes(): boolean {
     // They come from this node. Another one would need all of them again.
     if (this.kind === "attachments-on-their-way") return false;
-    return this.isTransient || this.status >= 500 || OF_SOME_NODES.has(this.kind);
+    return this.isTransient || this.status >= 500 || OF_SOME_NODES.has(this.kind) || this.gaps !== undefined;
   }
 }
 

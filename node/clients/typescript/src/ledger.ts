@@ -59,7 +59,7 @@ import {
 import { type CertifiedBlock, certifiedBlocks } from "./queries/certified.js";
 import { followChain } from "./queries/chain.js";
 import { Contents } from "./queries/contents.js";
-import type { GapOptions } from "./queries/gaps.js";
+import { type GapOptions, GapReport } from "./queries/gaps.js";
 import {
   type Block,
   type ContractEvent,
@@ -350,11 +350,11 @@ export class Ledger {
 
   /**
    * Returns all proposals that wait for signatures, or all of a folder. Only the organisation's nodes show private ones,
-   * so they are asked first. Falling back on another node gives a warning. So does a missing private record, whose
-   * proposals a node cannot list.
+   * so they are asked first. A node cannot list the proposals that need a private record which it lacks.
    */
   async proposals(options: Pick<ProposalsQuery, "folder"> & GapOptions = {}): Promise<readonly api.WaitingProposal[]> {
-    return this.#proposals.all(known(options, { folder: true, complete: true, onGaps: true }).folder, options);
+    const { folder } = known(options, { folder: true, partial: true, onGaps: true, complete: true });
+    return this.#proposals.all(folder, options);
   }
 
   /** Returns one page of them, and how many each folder has. */
@@ -788,8 +788,9 @@ export class Ledger {
   }
 
   /** Returns the proposals, breaks and steps that wait for the user. */
-  async inbox(): Promise<api.Inbox> {
-    return this.#connection.json<api.Inbox>("/v1/inbox", { only: [this.user.identity.organisation] });
+  async inbox(options: Pick<GapOptions, "partial"> = {}): Promise<api.Inbox> {
+    const { query } = new GapReport(known(options, { partial: true }));
+    return this.#connection.json<api.Inbox>("/v1/inbox", { query, only: [this.user.identity.organisation] });
   }
 
   /** Returns what users are called, by `name@organisation`. Nothing proves it: show the identity beside it. */

@@ -88,13 +88,15 @@ describe("a ledger in a web page", { skip, timeout: 60_000 }, () => {
     assert.equal((await status).height, 7);
   });
 
-  test("ends a search with an error if private records are lost for good: nobody would see a warning", async () => {
+  test("ends a search with an error if private records are lost", async () => {
     const gaps = { missing: 1, written_off: 0, records: [], hidden: false };
-    const found = { transactions: [], partial: false, from: 1, to: 9, looked_at: 0, next: null, lacking: 1, gaps };
-    await openWith({ patienceMs: 100 }, await nodeFor(() => ({ body: found })));
+    await openWith(
+      { patienceMs: 100 },
+      await nodeFor(() => problem("not-ready", 503, { gaps, detail: "it lacks one" })),
+    );
     await assert.rejects(
       page.evaluate(() => globalThis.ledger.transactions().next()),
-      /LedgerError: .* lacks some private records; not everything was searched/,
+      /it lacks one/,
     );
   });
 

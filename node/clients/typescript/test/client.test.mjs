@@ -512,18 +512,16 @@ describe("many records", () => {
 
 describe("an answer in pages", () => {
   const page = { transactions: [], partial: false, from: 1, to: 9, looked_at: 0 };
-  const incomplete = { lacking: 1, gaps: { missing: 1, written_off: 0, records: [], hidden: false } };
 
   test("goes on past an empty page and an unfinished index", async () => {
     const pages = [
       { ...page, next: "more" },
       { ...page, next: null, partial: true },
-      { ...page, next: null, ...incomplete },
       { ...page, next: null },
     ];
     const one = await node((_, times) => ({ body: pages[times - 1] }));
     for await (const found of open([one]).transactions({ where: [["date", "ge", "2005"]] })) assert.fail(found);
-    assert.equal(one.asked.length, 4);
+    assert.equal(one.asked.length, 3);
     assert.match(one.asked[2].path, /where=date%3Age%3A%222005%22.*after=more/);
   });
 
@@ -550,22 +548,6 @@ describe("an answer in pages", () => {
   test("is an error if it would lack some blocks", async () => {
     const one = await node(() => ({ body: { ...page, next: null, partial: true } }));
     await assert.rejects(open([one], { patienceMs: 0 }).transactions().next(), LedgerError);
-  });
-
-  test("comes with one warning if it lacks private records for good, which are waited for once", async (context) => {
-    const told = context.mock.method(process, "emitWarning", () => undefined);
-    const transaction = { id: "aa", operation: { record: { contents: [record] } } };
-    const transactions = [{ height: 7, position: 0, created: 0, result: {}, matches: [0], transaction }];
-    const one = await node(({ path }) => {
-      return { body: { ...page, transactions, next: path.includes("after=more") ? null : "more", ...incomplete } };
-    });
-    const records = [];
-    const search = open([one], { patienceMs: 500 }).transactions({ where: [["price", "eq", 1]] });
-    for await (const { transaction } of search) records.push(...transaction.records);
-    assert.deepEqual(records, [record, record]);
-    assert.equal(one.asked.length, 3);
-    const texts = told.mock.calls.map(({ arguments: [text] }) => text);
-    assert.deepEqual(texts, [`${one.url} lacks some private records; not everything was searched`]);
   });
 });
 

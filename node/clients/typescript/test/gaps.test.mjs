@@ -1,13 +1,14 @@
-// An answer is complete, or says what it lacks.
+// An answer is whole, or an error. A caller who accepts less is told what it lacks.
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 
 import { Ledger } from "minidlt";
 
-import { closeAll, node, open, status } from "./nodes.mjs";
+import { closeAll, node, open, problem, status } from "./nodes.mjs";
 
 const GAPS = { missing: 1, written_off: 0, hidden: false, records: [{ private_id: "aa", written_off: false }] };
+const HIDDEN = { missing: 0, written_off: 0, hidden: true, records: [] };
 const record = { id: "aa", author: {}, operation: { private: { root: "", holders: ["Farm"] } } };
 const page = { next: null, partial: false, to: 9, records: [{ content: {} }], proposals: [{}] };
 const placed = (transaction) => ({ height: 7, position: 0, created: 0, result: {}, matches: [], transaction });
@@ -22,8 +23,14 @@ async function all(items) {
   return found;
 }
 
-async function lists(gaps) {
-  const ledger = open([await serving(() => ({ gaps, transactions: [placed({ ...record, content: null })] }), "Org01")]);
+/** Returns ways to list at a node that gives the refusal, unless a request accepts gaps. */
+async function lists(lacks, refusal) {
+  const body = { ...page, ...lacks, transactions: [placed({ ...record, content: null })] };
+  const answer = ({ path }) => {
+    if (path === "/v1/status") return status();
+    return refusal && !/partial=true|complete=false/.test(path) ? refusal : { body };
+  };
+  const ledger = open([await node(answer, "Org01")]);
   return [
     (options) => all(ledger.records("invoice").list({ private: true, ...options })),
     (options) => all(ledger.transactions({ complete: true, ...options })),
@@ -32,18 +39,40 @@ async function lists(gaps) {
 }
 
 test("gaps go to the handler, or into the error", async () => {
-  for (const gaps of [GAPS, { ...GAPS, missing: 0, records: [], hidden: true }]) {
-    for (const read of await lists(gaps)) {
+  for (const [gaps, kind, code] of [
+    [GAPS, "not-ready", 503],
+    [HIDDEN, "forbidden", 403],
+  ]) {
+    for (const read of await lists({ gaps }, problem(kind, code, { gaps }))) {
       await assert.rejects(read(), { gaps });
       const handled = [];
       assert.equal((await read({ onGaps: (found) => handled.push(found) })).length, 1);
       assert.deepEqual(handled, [gaps]);
+      assert.equal((await read({ partial: true })).length, 1);
     }
   }
 });
 
-test("written-off records stop nothing", async () => {
-  for (const read of await lists({ ...GAPS, missing: 0, written_off: 1 })) assert.equal((await read()).length, 1);
+test("written-off and undelivered records stop nothing", async () => {
+  for (const lacks of [{ gaps: { ...GAPS, missing: 0, written_off: 1 } }, { undelivered: GAPS }]) {
+    for (const read of await lists(lacks)) {
+      assert.equal((await read()).length, 1);
+      const handled = [];
+      await read({ onGaps: (found) => handled.push(found) });
+      assert.deepEqual(handled, Object.values(lacks));
+    }
+  }
+});
+
+test("only a sibling is asked for records that a node lacks", async () => {
+  const refusal = problem("not-ready", 503, { gaps: GAPS });
+  const lacking = await node(({ path }) => (path === "/v1/status" ? status() : refusal), "Org01");
+  const foreign = await serving(() => ({ transactions: [] }), "Org02");
+  await assert.rejects(all(open([lacking, foreign]).transactions()), { gaps: GAPS });
+  assert.equal(lacking.asked.filter(({ path }) => path.includes("transactions")).length, 1);
+
+  const sibling = await serving(() => ({ transactions: [] }), "Org01");
+  assert.deepEqual(await all(open([lacking, foreign, sibling]).transactions()), []);
 });
 
 test("a transaction does not wait for a written-off record", async () => {
@@ -54,11 +83,7 @@ test("a transaction does not wait for a written-off record", async () => {
 });
 
 test("a hosted member searches at its host", async (t) => {
-  const nodes = [{ organisation: "Org01" }];
-  const other = await serving(
-    (path) => ({ nodes, transactions: path.includes("where=") ? [] : [placed(record)] }),
-    "Org02",
-  );
+  const other = await node(() => problem("forbidden", 403, { gaps: HIDDEN }), "Org02");
   const host = await serving(() => ({ transactions: [placed({ ...record, content: { price: 27 } })] }), "Org01");
   const ledger = new Ledger({
     ...open([other, host]).user,

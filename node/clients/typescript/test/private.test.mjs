@@ -186,24 +186,25 @@ describe("a search by what records hold", () => {
     }
     return records;
   };
-  const elsewhere =
-    (...held) =>
-    ({ path }) => {
-      if (path === "/v1/nodes") return { body: { nodes: [{ organisation: "Org01" }] } };
-      return path.includes("operation=private") ? found(...held.map(placed)) : found();
-    };
+  const hiding = () => problem("forbidden", 403, { gaps: { missing: 0, written_off: 0, records: [], hidden: true } });
 
   test("also finds private records if another organisation's node answers first", async () => {
     const own = () => found(placed({ ...secret, content }));
-    assert.deepEqual(await search(elsewhere(others, secret), own), [content]);
+    assert.deepEqual(await search(hiding, own), [content]);
     await assert.rejects(
-      search(elsewhere(others, secret), () => undefined, { patienceMs: 100 }),
+      search(hiding, () => undefined, { patienceMs: 100 }),
       Unreachable,
     );
   });
 
   test("needs no other node if there are no private records of the own organisation", async () => {
-    assert.deepEqual(await search(elsewhere(others), () => assert.fail("it was asked")), []);
+    assert.deepEqual(
+      await search(
+        () => found(),
+        () => assert.fail("it was asked"),
+      ),
+      [],
+    );
   });
 });
 

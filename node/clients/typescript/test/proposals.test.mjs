@@ -64,16 +64,13 @@ describe("a private proposal", () => {
     await assert.rejects(read(undefined), /lacks its private content/);
   });
 
-  test("is listed again after a failover, and meanwhile said to be missing", async (context) => {
-    const { mock } = context.mock.method(process, "emitWarning", () => undefined);
+  test("is listed again after a failover", async () => {
     let answer = undefined;
     const other = await node(() => ({ body: { proposals: ["public"] } }), "Org02");
     const ledger = open([await node(() => answer, "Org01"), other]);
     assert.deepEqual([await ledger.proposals(), await ledger.proposals()], [["public"], ["public"]]);
     answer = { body: { proposals: ["public", "private"] } };
     assert.deepEqual(await ledger.proposalPage(), answer.body);
-    const warnings = mock.calls.map((call) => call.arguments[0]);
-    assert.deepEqual(warnings, ["no node of Org01 answered, so private proposals are not listed"]);
   });
 
   test("is looked for and answered at the organisation's own nodes", async () => {

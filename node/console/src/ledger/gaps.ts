@@ -2,11 +2,19 @@
 
 import type { api } from "minidlt/browser";
 
+/** With these parameters, a node names the private records that it lacks, where it would otherwise refuse to answer. */
+export const WITH_GAPS = { complete: "false" } as const;
+
 /** Limit: most that are named. */
 const NAMED = 100;
 
 export function isIncomplete(gaps: api.Gaps | undefined): boolean {
   return gaps !== undefined && (gaps.missing > 0 || gaps.hidden);
+}
+
+/** All that a page lacks, also what was not delivered to its organisation as a reader. */
+export function gapsOf(page: { readonly gaps?: api.Gaps; readonly undelivered?: api.Gaps }): api.Gaps | undefined {
+  return mergeGaps(page.gaps, page.undelivered);
 }
 
 /** Those of two pages, which may repeat each other. The counts stay lower bounds. */

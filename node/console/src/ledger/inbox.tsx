@@ -48,7 +48,7 @@ export function InboxProvider({
   const [round, setRound] = useState(0);
   const trigger = [useRecordUpdates(REFRESH_MS), useBlockFeed().changed, round].join();
   const [loaded, again] = useLiveResource(
-    (signal) => getWhenReady<api.Inbox>(`/v1/inbox?limit=${listed ? LISTED : 0}`, signal),
+    (signal) => getWhenReady<api.Inbox>(`/v1/inbox?complete=false&limit=${listed ? LISTED : 0}`, signal),
     [listed],
     trigger,
   );

@@ -4,7 +4,7 @@ import type { api } from "minidlt/browser";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { asError } from "../ui/load.js";
-import { mergeGaps } from "./gaps.js";
+import { WITH_GAPS, gapsOf, mergeGaps } from "./gaps.js";
 import { AT_ONCE } from "./parallel.js";
 import { type Parameters, withQuery } from "./queries.js";
 import { NodeProblem, get } from "./requests.js";
@@ -149,9 +149,9 @@ export function pagesOf<Page extends { readonly next?: string | null; readonly g
   pick: (page: Page) => { readonly hits: readonly Hit[]; readonly read?: number },
 ): Lookup<Hit>["ask"] {
   return async (signal) => {
-    const page = await get<Page>(withQuery(path, parameters), signal);
+    const page = await get<Page>(withQuery(path, { ...parameters, ...WITH_GAPS }), signal);
     const next = page.next ? { ...parameters, after: page.next } : undefined;
-    return { ...pick(page), gaps: page.gaps, next: next && pagesOf(path, next, pick) };
+    return { ...pick(page), gaps: gapsOf(page), next: next && pagesOf(path, next, pick) };
   };
 }
 

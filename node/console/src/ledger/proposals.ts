@@ -5,6 +5,8 @@ import { createContext } from "preact";
 import { type Inputs, useContext, useEffect, useLayoutEffect, useState } from "preact/hooks";
 
 import { type Resource, useLiveResource } from "../ui/load.js";
+import { WITH_GAPS } from "./gaps.js";
+import { type Parameters, withQuery } from "./queries.js";
 import { get } from "./requests.js";
 
 const PAUSE_MS = 5000;
@@ -35,13 +37,13 @@ export function useProposalPolling(): api.FolderCounts | undefined {
     if (!isSeen) return;
     const end = new AbortController();
     void (async () => {
-      let known = "";
+      let known: number | undefined;
       while (!end.signal.aborted) {
         let pauseMs = REFRESH_MS;
         try {
           // The node answers when there is something new.
-          const { changes, counts } = await get<api.WaitingProposals>(`/v1/proposals?${known}limit=1`, end.signal);
-          known = `changes=${changes}&`;
+          const { changes, counts } = await proposalPage({ changes: known, limit: 1 }, end.signal);
+          known = changes;
           setCounts(counts);
         } catch {
           // The connection's state is shown elsewhere.
@@ -53,6 +55,11 @@ export function useProposalPolling(): api.FolderCounts | undefined {
     return () => end.abort();
   }, [isSeen]);
   return counts;
+}
+
+/** Returns a page of proposals, also while the node lacks a private record. The inbox says what that hides. */
+export function proposalPage(query: Parameters, signal?: AbortSignal): Promise<api.WaitingProposals> {
+  return get(withQuery("/v1/proposals", { ...query, ...WITH_GAPS }), signal);
 }
 
 /** Whether the page is in front, and not in a hidden tab or a minimised window. */

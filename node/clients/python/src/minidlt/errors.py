@@ -30,7 +30,7 @@ class LedgerError(Exception):
     """
 
     gaps: api.Gaps | None = None
-    """The private records that an incomplete answer lacks."""
+    """The private records for whose lack a node has refused to answer."""
 
     submissions: tuple[Any, ...] = ()
     """What may still be committed: `committed()` of each sends the same bytes again, and waits.
@@ -198,6 +198,7 @@ class Refused(LedgerError):
         """The answer. If a proxy gave it, it may have only a `title` and a `status`."""
         self.status = int(problem.get("status", 0))
         self.errors = problem.get("errors", ())
+        self.gaps = problem.get("gaps")
         self.retry_after = retry_after
         self.place = ""
         """Which of the records of `submit_all` was refused, such as ``records[17]``."""
@@ -208,14 +209,17 @@ class Refused(LedgerError):
 
     @property
     def is_transient(self) -> bool:
-        """Whether the same request may succeed later."""
+        """Whether the same request may succeed soon."""
+        # The node has already waited for the records that it lacks.
+        if self.gaps is not None:
+            return False
         return self.status in {408, 429, 502, 503, 504} or self.kind in {"far-future-transaction", "attachment-missing"}
 
     @property
     def may_be_this_nodes(self) -> bool:
         """Whether another node may do what this one refuses."""
         is_own = self.kind in {"gateway-not-permitted", "gateway-no-holder", "not-indexed"}
-        return self.is_transient or self.status >= 500 or is_own
+        return self.is_transient or self.status >= 500 or is_own or self.gaps is not None
 
     @staticmethod
     def of(problem: api.Problem, retry_after: float | None = None) -> Refused:

@@ -18,7 +18,7 @@ use minidlt_protocol::{
     statement::StatementError,
     types::{Hash, Height, Name},
 };
-use minidlt_wire::{Objection, Problem, ProblemKind};
+use minidlt_wire::{Gaps, Objection, Problem, ProblemKind};
 use openssl::error::ErrorStack;
 use thiserror::Error;
 
@@ -173,11 +173,20 @@ impl ClientError {
             Self::Unreachable { .. } | Self::Unexpected { .. } | Self::Certificate { .. } => true,
             Self::OutdatedNode { .. } => true,
             Self::Refused { problem, .. } => {
-                let is_of_some =
-                    problem.is(ProblemKind::NotIndexed) || is_for_another_node(problem);
+                let is_of_some = problem.is(ProblemKind::NotIndexed)
+                    || problem.gaps.is_some()
+                    || is_for_another_node(problem);
                 problem.status >= 500 || matches!(problem.status, 408 | 429) || is_of_some
             }
             _ => false,
+        }
+    }
+
+    /// The private records for whose lack a node has refused to answer.
+    pub fn gaps(&self) -> Option<&Gaps> {
+        match self {
+            Self::Refused { problem, .. } => problem.gaps.as_ref(),
+            _ => None,
         }
     }
 

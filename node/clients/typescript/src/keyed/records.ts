@@ -46,9 +46,9 @@ export interface PrivateOption {
   readonly private?: boolean;
 }
 
-interface PageOptions extends AsOf, PrivateOption, Pick<GapOptions, "onGaps"> {
-  /** Accept the answer even if the node lacks private records. Default: that is an error at the end. */
-  readonly partial?: boolean;
+interface PageOptions extends AsOf, Pick<GapOptions, "partial" | "onGaps"> {
+  /** Whether to include private records. Default: all that the user may read. */
+  readonly private?: boolean;
 }
 
 interface RevisionsOptions extends FollowOptions, PrivateOption {
@@ -286,18 +286,16 @@ export class KeyedRecords<Content extends object = Fields> {
 
   /**
    * Yields the revisions of a record, the oldest first, with who signed each and what it changed. A missing
-   * one is an error, unless `onGaps` takes it.
+   * one is an error, unless `onGaps` takes it or `partial` accepts it.
    */
   async *history(
     name: string,
-    options: Pick<GapOptions, "onGaps"> = {},
+    options: Pick<GapOptions, "partial" | "onGaps"> = {},
   ): AsyncGenerator<Omit<api.HistoricRecord, "holders"> & KeyedRecord<Content>, void> {
     const [table, path] = [this.#table, `${this.#path(name)}/history`];
-    const query = known(options, { onGaps: true }).onGaps && { complete: "false" };
+    known(options, { partial: true, onGaps: true });
     const read = (from: Query) =>
-      table.find(name, (scope) =>
-        table.read<api.RecordHistory>(scope, path, { ...query, ...from }, (one) => one.revisions),
-      );
+      table.find(name, (scope) => table.read<api.RecordHistory>(scope, path, from, (one) => one.revisions));
     for await (const page of pagesOf(read, options)) {
       yield* page.revisions as (api.HistoricRecord & KeyedRecord<Content>)[];
     }
@@ -389,15 +387,14 @@ export class KeyedRecords<Content extends object = Fields> {
 /** A page may be empty and still have a next one. */
 export async function* pagesOf<Page extends PageWithGaps & { readonly next: string | number | null }>(
   read: (from: Query) => Promise<Page>,
-  { partial, onGaps }: PageOptions = {},
+  options: GapOptions = {},
 ): AsyncGenerator<Page, void> {
-  const gaps = new GapReport(onGaps);
+  const gaps = new GapReport(options);
   for (let page: Page | undefined; page?.next !== null;) {
-    page = await read({ after: page?.next ?? undefined });
+    page = await read({ ...gaps.query, after: page?.next ?? undefined });
     await gaps.add(page);
     yield page;
   }
-  if (!partial) gaps.requireComplete();
 }
 
 function asOf({ height, time }: AsOf): Query {

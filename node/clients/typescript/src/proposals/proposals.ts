@@ -1,8 +1,6 @@
 /** The requests about proposals. The methods of `Ledger` say what they do. */
 
 import { sha256 } from "@noble/hashes/sha2.js";
-import { platform } from "#platform";
-
 import type * as api from "../api.js";
 import { toHex } from "../encoding/bytes.js";
 import { parseJson, writeJson } from "../encoding/json.js";
@@ -11,7 +9,7 @@ import { partsOf } from "../encoding/private-content.js";
 import { privateRecordsIn } from "../encoding/rows.js";
 import { type Signer, sign } from "../encoding/transaction.js";
 import { BadDraft, Failed, LedgerError, Refused, Unreachable } from "../errors.js";
-import type { Answer, User } from "../platform.js";
+import type { User } from "../platform.js";
 import { type GapOptions, GapReport } from "../queries/gaps.js";
 import type { Outcome } from "../queries/model.js";
 import { NotFound, PolicyNotMet, PrivateNotHeld } from "../refusals.js";
@@ -21,7 +19,7 @@ import { withUploads } from "../submissions/upload.js";
 import { BATCH_OPTIONS, type BatchOptions, eachOf, finishBatch } from "../support/batch.js";
 import { type Names, known } from "../support/option-names.js";
 import { pause } from "../support/pause.js";
-import { type Connection, type Request, route } from "../transport/connection.js";
+import { type Connection, type Query, type Request, route } from "../transport/connection.js";
 import { conflict, textOf } from "../transport/problems.js";
 import { type NoteContent, signNote } from "./note.js";
 
@@ -66,7 +64,6 @@ export interface ProposalResult {
 export class Proposals {
   #hasLongLifetimes = false;
   /** Whether the last page came from another organisation. One warning is enough while that lasts. */
-  #wasForeign = false;
 
   constructor(
     readonly connection: Connection,
@@ -93,36 +90,28 @@ export class Proposals {
     return asked;
   }
 
-  async page(query: ProposalsQuery, signal?: AbortSignal): Promise<api.WaitingProposals> {
-    const request = { query: { ...known(query, QUERY) }, signal };
-    const read = (answer: Answer) => [parseJson(textOf(answer)) as api.WaitingProposals, answer.node] as const;
-    const get = (more?: Request) => this.connection.ask("GET", "/v1/proposals", { ...request, ...more }, read);
-    if (this.connection.nodes.length === 1) return (await get())[0];
-    const [page, node] = await get({ only: this.#own, patienceMs: 0 }).catch((error: unknown) => {
-      if (!(error instanceof LedgerError)) throw error;
+  async page(query: ProposalsQuery, signal?: AbortSignal, accepted: Query = {}): Promise<api.WaitingProposals> {
+    const request = { query: { ...known(query, QUERY), ...accepted }, signal };
+    const get = (more?: Request) =>
+      this.connection.json<api.WaitingProposals>("/v1/proposals", { ...request, ...more });
+    if (this.connection.nodes.length === 1) return get();
+
+    try {
+      return await get({ only: this.#own, patienceMs: 0 });
+    } catch (error) {
+      if (!(error instanceof LedgerError) || error.gaps) throw error;
       return get();
-    });
-    const { organisation } = this.user.identity;
-    const isForeign = !["", organisation].includes(await this.connection.ownerOf(node));
-    if (isForeign && !this.#wasForeign) {
-      platform.warn(`no node of ${organisation} answered, so private proposals are not listed`);
     }
-    this.#wasForeign = isForeign;
-    return page;
   }
 
-  async all(folder: Folder | undefined, { complete, onGaps }: GapOptions = {}): Promise<api.WaitingProposal[]> {
+  async all(folder: Folder | undefined, options: GapOptions = {}): Promise<api.WaitingProposal[]> {
     const all: api.WaitingProposal[] = [];
-    const gaps = new GapReport(onGaps);
+    const gaps = new GapReport(options);
     let after: string | undefined;
     do {
-      const page = await this.page({ folder, after });
+      const page = await this.page({ folder, after }, undefined, gaps.query);
       all.push(...page.proposals);
       await gaps.add(page);
-      if (complete) gaps.requireComplete();
-      if (after === undefined && !onGaps && page.gaps?.missing) {
-        platform.warn("the node lacks private records, so proposals that need them are not listed");
-      }
       after = page.next ?? undefined;
     } while (after !== undefined);
     return all;

@@ -32,8 +32,6 @@ interface CompletionOptions {
  */
 export class Contents {
   readonly organisation: string;
-  /** The organisation whose nodes serve it: itself, or its host. */
-  readonly home: string;
   readonly #connection: Connection;
   /** A page that comes from a node shows what this node shows. */
   readonly #areAsTheyCome: boolean;
@@ -44,9 +42,8 @@ export class Contents {
   /** The last block that there was when the node began to be asked for a record that never came. */
   #lostUpTo = -1;
 
-  constructor(connection: Connection, { identity, host, nodes }: User) {
+  constructor(connection: Connection, { identity, nodes }: User) {
     this.organisation = identity.organisation;
-    this.home = host ?? identity.organisation;
     this.#connection = connection;
     this.#areAsTheyCome = nodes === undefined;
   }

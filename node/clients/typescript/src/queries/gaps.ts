@@ -1,40 +1,41 @@
-/** The private records that an answer lacks. */
+/** The private records that an answer lacks. A node refuses such an answer, unless its request accepts it. */
 
 import type * as api from "../api.js";
-import { LedgerError } from "../errors.js";
+import type { Query } from "../transport/connection.js";
 
 export interface GapOptions {
-  /** Whether missing private records are an error, which has the `gaps`. Default: a warning. */
-  readonly complete?: boolean;
-  /** Gets the private records that the answer lacks. They then cause neither an error nor a warning. */
+  /** Accept an answer that is incomplete or may be out of date. Default: that is an error, which has the `gaps`. */
+  readonly partial?: boolean;
+  /** Gets the private records that the answer lacks. They then cause no error. */
   readonly onGaps?: (gaps: api.Gaps) => unknown;
+  /** States the default. */
+  readonly complete?: boolean;
 }
 
 export interface PageWithGaps {
   readonly gaps?: api.Gaps;
+  readonly undelivered?: api.Gaps;
 }
 
 /** Follows the pages of one answer. A handler gets their gaps, unless they repeat those before. */
 export class GapReport {
-  #last = "";
-  #unhandled: api.Gaps | undefined;
+  readonly #last = new Map<keyof PageWithGaps, string>();
 
-  constructor(private readonly handler: GapOptions["onGaps"]) {}
+  constructor(private readonly options: GapOptions) {}
 
-  async add({ gaps }: PageWithGaps): Promise<void> {
-    if (!gaps || JSON.stringify(gaps) === this.#last) return;
-    this.#last = JSON.stringify(gaps);
-    if (this.handler) await this.handler(gaps);
-    else if (gaps.missing > 0 || gaps.hidden) this.#unhandled = gaps;
+  /** The parameters that tell a node what the caller accepts. */
+  get query(): Query {
+    if (this.options.partial) return { partial: "true" };
+    return this.options.onGaps ? { complete: "false" } : {};
   }
 
-  /** Throws if a page was incomplete, and there is no handler. */
-  requireComplete(): void {
-    const gaps = this.#unhandled;
-    if (!gaps) return;
-    const why = gaps.hidden
-      ? "the node shows this user no private records; ask another one"
-      : "the node still lacks private records; try later";
-    throw Object.assign(new LedgerError(`the answer is incomplete: ${why}, or give onGaps`), { gaps });
+  async add(page: PageWithGaps): Promise<void> {
+    for (const member of ["gaps", "undelivered"] as const) {
+      const gaps = page[member];
+      if (!gaps || JSON.stringify(gaps) === this.#last.get(member)) continue;
+
+      this.#last.set(member, JSON.stringify(gaps));
+      await this.options.onGaps?.(gaps);
+    }
   }
 }

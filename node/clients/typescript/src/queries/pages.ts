@@ -3,6 +3,7 @@
 import type * as api from "../api.js";
 import { parseJson } from "../encoding/json.js";
 import { LedgerError } from "../errors.js";
+import type { Answer } from "../platform.js";
 import { pause } from "../support/pause.js";
 import type { Connection, Query } from "../transport/connection.js";
 import { textOf } from "../transport/problems.js";
@@ -23,10 +24,8 @@ export async function* pagesOf(connection: Connection, query: Query): AsyncGener
 }
 
 /**
- * Returns a page. Other organisations than these are not asked.
- *
- * Private records that the node lacks may be lost for good: if they do not come in time, the page lacks them, too. They
- * are not waited for if it `mayLack` some.
+ * Returns a page once a node has searched all blocks, unless the query is partial. Other organisations than these are not
+ * asked.
  *
  * @param before the page before: if its node fails, another one may have fewer blocks
  */
@@ -35,26 +34,20 @@ export async function pageOf(
   query: Query,
   before?: Page,
   only?: readonly string[],
-  mayLack = false,
 ): Promise<Page> {
   const end = performance.now() + connection.patienceMs;
+  const request = { query: { ...query, after: before?.next ?? undefined }, only };
+  const read = (answer: Answer) => ({ ...(parseJson(textOf(answer)) as api.FoundTransactions), node: answer.node });
   for (;;) {
-    const page = await connection.ask(
-      "GET",
-      "/v1/transactions",
-      { query: { ...query, after: before?.next ?? undefined }, only },
-      (answer) => {
-        return { ...(parseJson(textOf(answer)) as api.FoundTransactions), node: answer.node };
-      },
-    );
-    const isOver = performance.now() > end;
+    const page = await connection.ask("GET", "/v1/transactions", request, read);
     const isWhole = !page.partial && (query.order === "desc" || page.to >= (before?.to ?? 0));
-    if (isWhole && (!page.lacking || mayLack || isOver)) return page;
-    if (isOver) {
+    if (isWhole || query.partial || connection.partial) return page;
+    if (performance.now() > end) {
       throw new LedgerError(`the answer would be incomplete: the node knows only the blocks up to ${page.to}`);
     }
+
     // Another node may have the blocks that this one lacks.
-    if (!isWhole) connection.leave(page.node);
+    connection.leave(page.node);
     await pause(INDEX_PAUSE_MS, connection.closing);
   }
 }

@@ -1,15 +1,13 @@
 /** Finds transactions, also by what private records hold. */
 
-import { platform } from "#platform";
-
-import type * as api from "../api.js";
 import { askedJson } from "../encoding/json.js";
+import { LedgerError } from "../errors.js";
 import { type Names, known } from "../support/option-names.js";
 import type { Connection, Query } from "../transport/connection.js";
 import type { Contents } from "./contents.js";
 import { type GapOptions, GapReport } from "./gaps.js";
 import { type Found, foundOf } from "./model.js";
-import { type Page, pageOf, pagesOf } from "./pages.js";
+import { type Page, pageOf } from "./pages.js";
 
 const PAGE = 100;
 
@@ -42,6 +40,7 @@ export interface Search extends GapOptions {
 }
 
 const SEARCH: Names<Search> = {
+  partial: true,
   complete: true,
   onGaps: true,
   where: true,
@@ -57,59 +56,50 @@ const SEARCH: Names<Search> = {
   newest: true,
 };
 
-interface Question extends Query {
-  readonly operation?: string;
-}
-
 /** Yields what a search finds. */
 export async function* find(connection: Connection, contents: Contents, search: Search): AsyncGenerator<Found, void> {
-  const {
-    where = [],
-    recordType: type,
-    since,
-    until,
-    newest,
-    complete: isStrict,
-    onGaps,
-    ...rest
-  } = known(search, SEARCH);
+  const { where = [], author, organisation, operation, contract, from, to } = known(search, SEARCH);
+  const gaps = new GapReport(search);
   const question = {
-    ...rest,
+    author,
+    organisation,
+    operation,
+    contract,
+    from,
+    to,
     where: conditionsOf(where),
-    type,
-    since: timeOf(since, "since"),
-    until: timeOf(until, "until"),
-    order: newest ? "desc" : "asc",
+    type: search.recordType,
+    since: timeOf(search.since, "since"),
+    until: timeOf(search.until, "until"),
+    order: search.newest ? "desc" : "asc",
     limit: PAGE,
+    ...gaps.query,
   };
-  let only: readonly string[] | undefined;
-  const gaps = new GapReport(onGaps);
-  const reportsGaps = isStrict === true || onGaps !== undefined;
-  let isAnyGood = where.length === 0 && !reportsGaps;
-  let hasWarned = reportsGaps;
+
   // A page may be empty and still have a next one.
   for (let before: Page | undefined; before?.next !== null;) {
-    const page = await pageOf(connection, question, before, only, hasWarned);
-    if (!isAnyGood && (await contents.areHiddenBy(page.node))) {
-      // This node cannot tell which private records meet the conditions.
-      if (await mayBePrivate(connection, contents, question)) {
-        only = [contents.organisation];
-        continue;
-      }
-      isAnyGood = true;
-    }
-    if (page.lacking && !hasWarned) {
-      platform.warn(`${page.node} lacks some private records; not everything was searched`);
-      hasWarned = true;
-    }
-    const hasOwnGaps = page.gaps !== undefined && !(await contents.areHiddenBy(page.node));
-    if (hasOwnGaps) await gaps.add(page);
-    if (isStrict) gaps.requireComplete();
-    const isAccepted = hasOwnGaps && (onGaps !== undefined || page.gaps?.missing === 0);
-    const transactions = page.transactions.map(({ transaction }) => transaction);
-    const complete = isAccepted ? transactions : await contents.complete(page.node, transactions);
-    yield* page.transactions.map((found, at) => foundOf({ ...found, transaction: complete[at] ?? found.transaction }));
+    const page = await bestPage(connection, contents, question, before);
+    await gaps.add(page);
+
+    // An own node has shown all that it has, and the caller has accepted what a page names as hidden.
+    const isFinal = page.gaps !== undefined || !(await contents.areHiddenBy(page.node));
+    const told = page.transactions.map(({ transaction }) => transaction);
+    const shown = isFinal ? await contents.believed(page.node, told) : await contents.complete(page.node, told);
+    yield* page.transactions.map((found, at) => foundOf({ ...found, transaction: shown[at] ?? found.transaction }));
     before = page;
+  }
+}
+
+/** Returns a page. If its node hides private records, an own node is preferred. */
+async function bestPage(connection: Connection, contents: Contents, question: Query, before?: Page): Promise<Page> {
+  const page = await pageOf(connection, question, before);
+  if (!page.gaps?.hidden || !(await contents.areHiddenBy(page.node))) return page;
+
+  try {
+    return await pageOf(connection, question, before, [contents.organisation]);
+  } catch (error) {
+    if (!(error instanceof LedgerError)) throw error;
+    return page;
   }
 }
 
@@ -121,16 +111,4 @@ export function conditionsOf(where: readonly Condition[]): string[] {
 export function timeOf(date: Date | undefined, name: string): number | undefined {
   if (Number.isNaN(date?.getTime())) throw new TypeError(`${name}: the date is invalid`);
   return date?.getTime();
-}
-
-/** Whether the user's organisation holds private records that could be an answer. */
-async function mayBePrivate(connection: Connection, contents: Contents, question: Question): Promise<boolean> {
-  if (!["private", "batch"].includes(question.operation ?? "private")) return false;
-  const { nodes } = await connection.json<api.Nodes>("/v1/nodes");
-  if (!nodes.some(({ organisation }) => organisation === contents.home)) return false;
-  for await (const page of pagesOf(connection, { ...question, where: [], operation: "private" })) {
-    const own = await contents.ownOf(page.transactions.map(({ transaction }) => transaction));
-    if (own.length > 0) return true;
-  }
-  return false;
 }

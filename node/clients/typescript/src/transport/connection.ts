@@ -104,13 +104,14 @@ export class Connection {
     using end = new AnySignal(this.closing, request.signal);
     const { signal } = end;
     const latest = performance.now() + (request.patienceMs ?? this.patienceMs);
+    let { only } = request;
     for (let longest = PAUSE_MS; ; longest = Math.min(2 * longest, LONGEST_PAUSE_MS)) {
       const failures: LedgerError[] = [];
       // The first node to refuse keeps its place if no other may be asked: it may have been busy for a moment.
       let toLeave: Node | undefined;
       for (const node of this.nodes) {
         try {
-          if (request.only && !request.only.includes(await node.owner(signal))) continue;
+          if (only && !only.includes(await node.owner(signal))) continue;
           if (toLeave) this.leave(toLeave.url);
           toLeave = undefined;
 
@@ -122,6 +123,11 @@ export class Connection {
           if (signal.aborted) request.onDoubt?.();
           if (!mayBeThisNodes(error)) throw error;
           if (error instanceof Unanswered || (error instanceof Refused && error.status >= 500)) request.onDoubt?.();
+          // Only a sibling can have the private records that a node lacks.
+          if (!only && error.gaps?.hidden === false) {
+            only = [await node.owner(signal)];
+            failures.length = 0;
+          }
           if (error instanceof Refused && failures.length === 0) toLeave = node;
           else this.leave(node.url);
           failures.push(error);
@@ -131,7 +137,7 @@ export class Connection {
       const wait = Math.min(...passing.map((failure) => (failure as Partial<Refused>).retryAfterMs ?? longest));
       const failure = passing[0] ?? failures[0];
       if (failure === undefined) {
-        throw new LedgerError(`none of the user's nodes is one of ${request.only?.join(" or ")}: add one`);
+        throw new LedgerError(`none of the user's nodes is one of ${only?.join(" or ")}: add one`);
       }
       // If nothing passes, there is nothing to wait for.
       if (performance.now() + wait > latest) throw failure;

@@ -5,7 +5,7 @@ import { type api, visible } from "minidlt/browser";
 import { href } from "../../browser/router.js";
 import { clipped } from "../../formats/json.js";
 import { nameOf } from "../../formats/words.js";
-import { useProposalResource } from "../../ledger/proposals.js";
+import { proposalPage, useProposalResource } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
 import { ResourceView } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
@@ -23,8 +23,8 @@ export function OwnProposals() {
   const { ledger, me } = useSession();
   const [own, again] = useProposalResource(async (signal) => {
     const [waiting, ended] = await Promise.all([
-      ledger.proposalPage({ folder: "yours", limit: SHOWN }, signal),
-      ledger.proposalPage({ folder: "ended", limit: ENDED }, signal),
+      proposalPage({ folder: "yours", limit: SHOWN }, signal),
+      proposalPage({ folder: "ended", limit: ENDED }, signal),
     ]);
     const mine = ended.proposals.filter(({ author }) => nameOf(author) === nameOf(me.identity));
     return { shown: [...mine.slice(0, SHOWN), ...waiting.proposals], isWaiting: waiting.proposals.length > 0 };

@@ -5,6 +5,7 @@ import { type api, visible, writeJson } from "minidlt/browser";
 import { href } from "../../browser/router.js";
 import { withQuery } from "../../ledger/queries.js";
 import { useRecordUpdates } from "../../ledger/record-updates.js";
+import { WITH_GAPS } from "../../ledger/gaps.js";
 import { getIfThere } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
@@ -69,8 +70,8 @@ function searchesFor(type: RecordType): readonly Search[] {
 }
 
 async function find(search: Search, own: string, signal: AbortSignal) {
-  const query = { where: `${search.field}:eq:${writeJson(search.state)}`, private: true, limit: READ };
+  const query = { ...WITH_GAPS, where: `${search.field}:eq:${writeJson(search.state)}`, private: true, limit: READ };
   const page = await getIfThere<api.RecordPage>(withQuery(`/v1/records/${search.type.name}`, query), signal, [403]);
   const records = page?.records.filter(({ consent }) => consent?.parties.includes(own)) ?? [];
-  return { ...search, records, isComplete: !page?.next };
+  return { ...search, records, isComplete: !page?.next && !page?.gaps?.missing };
 }

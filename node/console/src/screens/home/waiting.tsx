@@ -2,7 +2,7 @@
 
 import { href } from "../../browser/router.js";
 import { useInbox, useWaitingSteps } from "../../ledger/inbox.js";
-import { useProposalResource } from "../../ledger/proposals.js";
+import { proposalPage, useProposalResource } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
 import { Mark, ResourceView } from "../../ui/notice.js";
 import { usePage } from "../../ui/pager.js";
@@ -18,7 +18,7 @@ export function Waiting({ isQuiet }: { readonly isQuiet: boolean }) {
   const { ledger } = useSession();
   const { inbox, count } = useInbox();
   const [asked, again] = useProposalResource(
-    (end) => ledger.proposalPage({ folder: "asks_you", limit: SHOWN }, end),
+    (end) => proposalPage({ folder: "asks_you", limit: SHOWN }, end),
     [],
   );
   const [steps, pager] = usePage(useWaitingSteps(), PAGE);

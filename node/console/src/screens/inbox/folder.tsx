@@ -5,7 +5,7 @@ import { useEffect, useState } from "preact/hooks";
 
 import { useInbox } from "../../ledger/inbox.js";
 import { INBOX_PAGE } from "../../ledger/prefetch.js";
-import { useProposalResource } from "../../ledger/proposals.js";
+import { proposalPage, useProposalResource } from "../../ledger/proposals.js";
 import { get } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
@@ -44,7 +44,7 @@ export function FolderView({ folder, places, turn, selected, select }: FolderPro
   const [page, again] = useProposalResource(
     async (signal) => {
       const after = place ? `&after=${encodeURIComponent(place.after)}` : "";
-      const path = `/v1/proposals?folder=${folder}&limit=${INBOX_PAGE}${after}`;
+      const path = `/v1/proposals?folder=${folder}&limit=${INBOX_PAGE}${after}&complete=false`;
       return { ...(await get<api.WaitingProposals>(path, signal)), of: place };
     },
     [place],
@@ -110,7 +110,7 @@ function Choice({ selected, select, count, report }: ChoiceProps) {
   const [review, setReview] = useState<{ readonly ids: readonly string[]; readonly verb: Report["verb"] }>();
   // Those of this moment: what comes later is not selected.
   const selectAll = async () => {
-    const { proposals } = await ledger.proposalPage({ folder: "asks_you", limit: MAX_SELECTED });
+    const { proposals } = await proposalPage({ folder: "asks_you", limit: MAX_SELECTED });
     select(new Set(proposals.map(({ id }) => id)));
   };
   const opener = (verb: Report["verb"]) => ({

@@ -1,5 +1,5 @@
 import { href } from "../../browser/router.js";
-import { useProposalResource } from "../../ledger/proposals.js";
+import { proposalPage, useProposalResource } from "../../ledger/proposals.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { CONSENT, rulesVersion } from "../../registry/policy.js";
 import { useSigning } from "../../signing/provider.js";
@@ -18,7 +18,7 @@ interface RulesProposalProps {
 export function RulesProposal({ version, warning }: RulesProposalProps) {
   const session = useSession();
   const sign = useSigning();
-  const [page] = useProposalResource((signal) => session.ledger.proposalPage({ limit: SEARCHED }, signal), []);
+  const [page] = useProposalResource((signal) => proposalPage({ limit: SEARCHED }, signal), []);
   const proposed = (page.state === "ready" ? page.value.proposals : []).find(
     ({ operation }) => rulesVersion(operation?.change?.set_policy?.name ?? "") === String(version),
   );

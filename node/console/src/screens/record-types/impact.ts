@@ -3,6 +3,7 @@
 import type { api } from "minidlt/browser";
 
 import { withQuery } from "../../ledger/queries.js";
+import { WITH_GAPS } from "../../ledger/gaps.js";
 import { getWhenReady } from "../../ledger/requests.js";
 import { Reader } from "../submit/reader.js";
 
@@ -32,7 +33,7 @@ export async function impactOf(
   const types = [now, set].map(({ schema, checks, keyed }) => ({ schema, checks, keyed }));
   if (!reader.ask({ begin_impact: { types, is_new_version: isNewVersion, now: Date.now() } })) return null;
   for (let after: string | undefined; ;) {
-    const path: string = withQuery(`/v1/records/${set.name}`, { private: true, limit: PAGE, after });
+    const path: string = withQuery(`/v1/records/${set.name}`, { ...WITH_GAPS, private: true, limit: PAGE, after });
     const { records, next, lacking } = await getWhenReady<api.RecordPage>(path, signal);
     const add_page = { records, has_next: next !== null, lacking, now: Date.now() };
     const [hasMore, impact] = reader.ask({ add_page }) as [boolean, Impact];

@@ -4,7 +4,7 @@ import type { api } from "minidlt/browser";
 import { useMemo } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
-import { mergeGaps } from "../../ledger/gaps.js";
+import { WITH_GAPS, gapsOf, mergeGaps } from "../../ledger/gaps.js";
 import { useRecordUpdates } from "../../ledger/record-updates.js";
 import { NodeProblem, getWhenReady } from "../../ledger/requests.js";
 import { useKnownTypes } from "../../registry/record-types.js";
@@ -113,11 +113,11 @@ async function walk(from: AddressedRecord, direction: "out" | "in", signal: Abor
   try {
     for (let gaps: api.Gaps | undefined, after: string | undefined; ;) {
       const page: api.RecordLinks = await getWhenReady(
-        routeOf(from.address, "links", { direction, depth, after }),
+        routeOf(from.address, "links", { ...WITH_GAPS, direction, depth, after }),
         signal,
       );
       records.push(...page.links.map(({ record }) => record));
-      gaps = mergeGaps(gaps, page.gaps);
+      gaps = mergeGaps(gaps, gapsOf(page));
       if (records.length > MAX_LINKED) return { records: records.slice(0, MAX_LINKED), isCut: true, gaps };
       if (page.next === null) return { records, isCut: depth !== undefined, gaps };
       after = page.next;

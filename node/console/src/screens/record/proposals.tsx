@@ -2,7 +2,7 @@ import type { KeyedRecord } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
 import { withContents } from "../../formats/operation.js";
-import { useProposalResource } from "../../ledger/proposals.js";
+import { proposalPage, useProposalResource } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
 import { useEditedRecords } from "../../operations/edited-records.js";
 import { Notice } from "../../ui/notice.js";
@@ -17,7 +17,7 @@ export function Proposals({ record }: { readonly record: KeyedRecord }) {
   const recordsOf = useEditedRecords();
   const [pages] = useProposalResource((signal) => {
     const folders = ["asks_you", "yours"] as const;
-    return Promise.all(folders.map((folder) => ledger.proposalPage({ folder, limit: LOOKED_AT }, signal)));
+    return Promise.all(folders.map((folder) => proposalPage({ folder, limit: LOOKED_AT }, signal)));
   }, []);
   const about = (pages.state === "ready" ? pages.value.flatMap((page) => page.proposals) : []).filter(
     ({ author, operation, content, contents }) =>

@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 
 import { save } from "../../browser/download.js";
 import { counted } from "../../formats/words.js";
+import { isIncomplete } from "../../ledger/gaps.js";
 import { GapNotice } from "../../ui/gap-notice.js";
 import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
@@ -31,10 +32,10 @@ export function ExportDialog({ source, lines, close }: ExportProps) {
   const name = `${type.name}${selection.day === undefined ? "" : `-${selection.day}`}.xlsx`;
   useEffect(() => dialog.current?.showModal(), []);
   const [made] = useResource(async (signal) => {
-    const { file, ...facts } = await exportOf(source, signal, setCount, lines);
+    const exported = await exportOf(source, signal, setCount, lines);
     signal.throwIfAborted();
-    save(name, file);
-    return facts;
+    if (!isIncomplete(exported.gaps)) save(name, exported.file);
+    return exported;
   }, []);
   const { omitted = [], gaps, superseded = 0 } = made.state === "ready" ? made.value : {};
   return (
@@ -44,7 +45,14 @@ export function ExportDialog({ source, lines, close }: ExportProps) {
       {made.state === "failed" && (
         <Notice tone="bad">Nothing was exported. {ERRORS[made.error.message] ?? made.error.message}</Notice>
       )}
-      {made.state === "ready" && (
+      {made.state === "ready" && isIncomplete(gaps) && (
+        <div>
+          <button onClick={() => save(name, made.value.file)}>
+            Save a partial file of {counted(made.value.count, "record")}
+          </button>
+        </div>
+      )}
+      {made.state === "ready" && !isIncomplete(gaps) && (
         <Notice tone="good">
           {name} has {counted(made.value.count, "record")}
           {lines && ", with one row for each line"}.

@@ -4,7 +4,7 @@ import { Ledger, type User, type api, refusals, writeJson } from "minidlt/browse
 
 import type { Path } from "../../browser/router.js";
 import { counted } from "../../formats/words.js";
-import { mergeGaps } from "../../ledger/gaps.js";
+import { WITH_GAPS, gapsOf, mergeGaps } from "../../ledger/gaps.js";
 import { withQuery } from "../../ledger/queries.js";
 import { TIMEOUT_MS, getWhenReady } from "../../ledger/requests.js";
 import type { RecordType } from "../../registry/record-types.js";
@@ -72,6 +72,7 @@ async function* listed({ type, selection, height, first = PAGE }: Source, signal
     where: where.map(([field, test, value]) => `${field}:${test}:${writeJson(value)}`),
     owner: selection.owner,
     private: true,
+    ...WITH_GAPS,
     cancelled: selection.cancelled && true,
     ...(time === undefined ? { height } : { time }),
   };
@@ -86,7 +87,7 @@ async function* listed({ type, selection, height, first = PAGE }: Source, signal
         const { name, content, author, created } = keyed;
         return { id: keyed.private_id ?? name, path: recordPath(keyed), content, author, created, keyed };
       });
-    yield { rows, height: page.height, cost: limit, gaps: page.gaps, isLast: page.next === null };
+    yield { rows, height: page.height, cost: limit, gaps: gapsOf(page), isLast: page.next === null };
     if (page.next === null) return;
     after = page.next;
   }

@@ -23,7 +23,7 @@ from ..documents import attachment_of, documents_of, with_documents
 from ..draft import Draft
 from ..encoding import PrivateContent, Signed, content, sign, to_json
 from ..errors import BadDraft, LedgerError, Unanswered
-from ..gaps import GapHandler
+from ..gaps import GapHandler, GapReport
 from ..intent import intent
 from ..keys import Key
 from ..lists import check_records
@@ -89,7 +89,7 @@ class AsyncLedger:
             raise ValueError("lifetime must be longer than patience")
         self.user = user
         self.connection = AsyncConnection(user, patience, partial)
-        self._reader = AsyncReader(self.connection, user.identity.organisation, user.host)
+        self._reader = AsyncReader(self.connection, user.identity.organisation)
         self._proposals = AsyncProposals(self.connection, user, self.send)
         self._privacy = AsyncPrivacy(self.connection, user)
         self._schemas = AsyncSchemas(self.connection)
@@ -465,15 +465,19 @@ class AsyncLedger:
         return finish_batch(results)
 
     async def proposals(
-        self, *, folder: Folder | None = None, complete: bool = False, on_gaps: GapHandler | None = None
+        self,
+        *,
+        folder: Folder | None = None,
+        partial: bool = False,
+        on_gaps: GapHandler | None = None,
+        complete: bool = True,
     ) -> list[api.WaitingProposal]:
         """Return all proposals that wait for signatures, or all of a folder.
 
-        Only the nodes of the user's organisation show private ones, so they are asked first. Falling back on another
-        node gives a `RuntimeWarning`. So does a missing private record, whose proposals a node cannot list. `complete`
-        and `on_gaps` are as for `transactions`.
+        Only the nodes of the user's organisation show private ones, so they are asked first. A node cannot list the
+        proposals that need a private record which it lacks. `partial` and `on_gaps` are as for `transactions`.
         """
-        return await self._proposals.all(folder, complete=complete, on_gaps=on_gaps)
+        return await self._proposals.all(folder, GapReport(partial, on_gaps))
 
     async def proposal_page(
         self,
@@ -818,17 +822,17 @@ class AsyncLedger:
         since: datetime | None = None,
         until: datetime | None = None,
         newest: bool = False,
-        complete: bool = False,
+        partial: bool = False,
         on_gaps: GapHandler | None = None,
+        complete: bool = True,
     ) -> AsyncIterator[Found]:
         """Find transactions by their records, author or time.
 
         A condition is ``("price", "ge", 27)``, with ``eq``, ``ge``, ``gt``, ``le`` or ``lt``. One record must meet all.
         `start` and `end` are the heights of the first and the last block, `since` and `until` their times.
 
-        Raise an error if this takes private records of the user's organisation, and its nodes cannot show all in time.
-        Warn if a node lacks records on which to test the conditions, and leave these out. With `complete`, that is an
-        error that has the `gaps`. `on_gaps` takes them instead, and then no missing record stops the search.
+        If no node can search all private records of the user's organisation, raise an error that has the `gaps`, unless
+        `on_gaps` takes them. `partial` accepts them, and also a node that lacks blocks. `complete` states the default.
         """
         asked = [("where", condition(*one)) for one in where]
         given: dict[str, Any] = {
@@ -840,7 +844,7 @@ class AsyncLedger:
         given |= {"contract": contract, "from": start, "to": end, "since": millis(since), "until": millis(until)}
         given |= {"order": "desc" if newest else None, "limit": "100"}
         asked += [(name, _parameter(value, name)) for name, value in given.items() if value is not None]
-        async for one in self._reader.search(asked, complete=complete, on_gaps=on_gaps):
+        async for one in self._reader.search(asked, GapReport(partial or self.connection.partial, on_gaps)):
             yield Found.of(one)
 
     async def receipt(self, transaction: str) -> Proof:
@@ -914,9 +918,10 @@ class AsyncLedger:
         """
         return await self.connection.json(route(kind, name))
 
-    async def inbox(self) -> api.Inbox:
-        """Return the proposals, breaks and steps that wait for the user."""
-        found: api.Inbox = await self.connection.json("/v1/inbox", only=[self.user.identity.organisation])
+    async def inbox(self, *, partial: bool = False) -> api.Inbox:
+        """Return the proposals, breaks and steps that wait for the user. With `partial`, it may have `gaps`."""
+        own = [self.user.identity.organisation]
+        found: api.Inbox = await self.connection.json("/v1/inbox", only=own, params=GapReport(partial).query)
         return found
 
     async def display_names(self) -> dict[str, str]:

@@ -309,8 +309,9 @@ class AsyncKeyedRecords:
     ) -> AsyncIterator[api.KeyedRecord]:
         """Yield the records that meet all conditions, such as ``("kg", "ge", 500)``, all as of one moment.
 
-        With `cancelled`, also those that are. If private records are missing, fail at the end with an error that has
-        the `gaps`, unless `on_gaps` takes them or `partial` ignores them.
+        They are all that the user may read, public and private. With `cancelled`, also those that are. If the node
+        lacks private records, fail with an error that has the `gaps`, unless `on_gaps` takes them. `partial` accepts
+        them, and also a node that may be out of date.
         """
         scope = await self._table.scope(private)
         query = {"where": [condition(*one) for one in where], "owner": plain(owner, "owner"), "cancelled": cancelled}
@@ -320,13 +321,15 @@ class AsyncKeyedRecords:
         ):
             yield await self._typed(record)
 
-    async def history(self, name: str, *, on_gaps: GapHandler | None = None) -> AsyncIterator[api.HistoricRecord]:
+    async def history(
+        self, name: str, *, partial: bool = False, on_gaps: GapHandler | None = None
+    ) -> AsyncIterator[api.HistoricRecord]:
         """Yield the revisions of a record, the oldest first, with who signed each and what it changed.
 
-        A missing revision is an error, unless `on_gaps` takes it.
+        Gaps are as for `list`.
         """
-        query = {"complete": "false"} if on_gaps else {}
-        async for revision in self._items(self._path(name, "history"), query, "revisions", on_gaps=on_gaps):
+        path = self._path(name, "history")
+        async for revision in self._items(path, {}, "revisions", partial=partial, on_gaps=on_gaps):
             yield await self._typed(revision)
 
     async def links(
@@ -452,17 +455,15 @@ class AsyncKeyedRecords:
         on_gaps: GapHandler | None = None,
     ) -> AsyncIterator[Any]:
         after = None
-        gaps = GapReport(on_gaps)
+        gaps = GapReport(partial, on_gaps)
         # A page may be empty and still have a next one.
         while True:
-            page: dict[str, Any] = await self._table.read(path, {**query, "after": after}, scope)
+            page: dict[str, Any] = await self._table.read(path, {**query, **gaps.query, "after": after}, scope)
             gaps.add(page)
             for item in page[member]:
                 yield item
             if (after := page["next"]) is None:
                 break
-        if not partial:
-            gaps.require_complete()
 
 
 async def _revisions(

@@ -103,6 +103,10 @@ class Connection:
                 except LedgerError as error:
                     if not error.may_be_this_nodes:
                         raise
+                    # Only a sibling can have the private records that a node lacks.
+                    if only is None and error.gaps is not None and not error.gaps["hidden"]:
+                        only = [node.owner()]
+                        failures.clear()
                     if isinstance(error, Refused) and not failures:
                         to_leave = node
                     else:

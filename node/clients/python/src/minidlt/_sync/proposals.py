@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import json
 import time
-import warnings
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import partial
@@ -16,7 +15,7 @@ from .. import api
 from ..draft import DAY, Draft
 from ..encoding import parts_of
 from ..errors import BadDraft, Failed, LedgerError, Refused
-from ..gaps import GapHandler, GapReport
+from ..gaps import GapReport
 from ..model import ProposalResult
 from ..notes import sign_note
 from ..refusals import NotFound, PolicyNotMet, PrivateNotHeld
@@ -66,34 +65,25 @@ class Proposals:
         params = {name: value for name, value in query.items() if value is not None}
         timeout = _CHANGE_TIMEOUT if "changes" in params else None
 
-        def get(node: Node) -> tuple[api.WaitingProposals, Node]:
-            return node.json("GET", "/v1/proposals", params=params, timeout=timeout), node
+        def get(node: Node) -> api.WaitingProposals:
+            return node.json("GET", "/v1/proposals", params=params, timeout=timeout)
 
-        if has_choice := len(self._connection.nodes) > 1:
-            with suppress(LedgerError):
-                return (self._connection.first(get, only=self._own, is_enough=lambda: True))[0]
-        page, node = self._connection.first(get)
-        if has_choice and node.owner() not in self._own:
-            text = f"no node of {self._own[0]} answered, so private proposals are not listed"
-            warnings.warn(text, RuntimeWarning, stacklevel=3)
-        return page
+        if len(self._connection.nodes) > 1:
+            try:
+                return self._connection.first(get, only=self._own, is_enough=lambda: True)
+            except LedgerError as error:
+                if error.gaps is not None:
+                    raise
+        return self._connection.first(get)
 
-    def all(
-        self, folder: str | None, *, complete: bool = False, on_gaps: GapHandler | None = None
-    ) -> list[api.WaitingProposal]:
+    def all(self, folder: str | None, gaps: GapReport) -> list[api.WaitingProposal]:
         """Return those of all pages."""
         found: list[api.WaitingProposal] = []
-        gaps = GapReport(on_gaps)
         after = None
         while True:
-            page = self.page(folder=folder, after=after)
+            page = self.page(folder=folder, after=after, **gaps.query)
             found += page["proposals"]
             gaps.add(page)
-            if complete:
-                gaps.require_complete()
-            if after is None and not on_gaps and "gaps" in page and page["gaps"]["missing"]:
-                text = "the node lacks private records, so proposals that need them are not listed"
-                warnings.warn(text, RuntimeWarning, stacklevel=3)
             if (after := page.get("next")) is None:
                 return found
 

@@ -7,13 +7,13 @@ Only nodes of the user's own organisation show these. Others leave the contents 
 from __future__ import annotations
 
 import time
-import warnings
 from collections.abc import Iterator, Collection, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, cast
 
 from .. import api
 from ..errors import LedgerError, Unreachable
-from ..gaps import GapHandler, GapReport
+from ..gaps import GapReport
 from ..refusals import NotFound
 from ..rows import lacks_content, private_ids_of, private_records_in, private_views_of
 from ..verifier import ask as ask_core
@@ -32,10 +32,9 @@ _PRIVATE_MEMBERS = "content", "attachments", "key", "owner", "private"
 class Reader:
     """Reads transactions for a member of an organisation."""
 
-    def __init__(self, connection: Connection, own: str, host: str | None = None) -> None:
+    def __init__(self, connection: Connection, own: str) -> None:
         self._connection = connection
         self._own = own
-        self._home = host or own
         # The records that others have shared with the organisation, and the first block in which there may be more.
         self._shared: set[str] = set()
         self._next_shares = 0
@@ -51,19 +50,15 @@ class Reader:
             _drop_contents([found["transaction"]])
         return found
 
-    def search(
-        self, query: Query, *, complete: bool = False, on_gaps: GapHandler | None = None
-    ) -> Iterator[api.FoundTransaction]:
+    def search(self, query: Query, gaps: GapReport) -> Iterator[api.FoundTransaction]:
         """Yield the transactions that are asked for."""
-        gaps = GapReport(on_gaps)
-        for page, source in self._pages(query, reports_gaps=complete or bool(on_gaps)):
-            if source == self._own:
-                gaps.add(page)
-            if complete:
-                gaps.require_complete()
-            is_accepted = source == self._own and "gaps" in page and (on_gaps or not page["gaps"]["missing"])
-            if not is_accepted:
-                self.complete([one["transaction"] for one in page["transactions"]], source)
+        for page, source in self._pages([*query, *gaps.query.items()]):
+            gaps.add(page)
+            transactions = [one["transaction"] for one in page["transactions"]]
+            if source != self._own and gaps.query:
+                _drop_contents(transactions)
+            elif source != self._own:
+                self.complete(transactions, source)
             for one in page["transactions"]:
                 yield one
 
@@ -144,69 +139,40 @@ class Reader:
             following = page["to"] + 1
         self._next_shares = following
 
-    def _may_be_private(self, query: Query) -> bool:
-        """Whether the organisation holds private records that could be an answer."""
-        if dict(query).get("operation", "private") not in {"private", "batch"}:
-            return False
-        nodes: api.Nodes = self._connection.json("/v1/nodes")
-        if all(node["organisation"] != self._home for node in nodes["nodes"]):
-            return False
-        others = [(name, value) for name, value in query if name not in {"where", "operation"}]
-        for page, _ in self._pages([*others, ("operation", "private")]):
-            if self._held([one["transaction"] for one in page["transactions"]]):
-                return True
-        return False
-
-    def _pages(
-        self, query: Query, *, reports_gaps: bool = False
-    ) -> Iterator[tuple[api.FoundTransactions, str]]:
+    def _pages(self, query: Query) -> Iterator[tuple[api.FoundTransactions, str]]:
         """Yield what is found, page by page, each with the organisation whose node gave it."""
-        is_any_good = not reports_gaps and all(name != "where" for name, _ in query)
-        only: list[str] | None = None
         after: str | None = None
-        may_lack = reports_gaps
         reached = 0
         while True:
-            asked = [*query, *([("after", after)] if after else [])]
-            page, source = self._page(asked, only, may_lack, reached)
-            if not is_any_good and source != self._own:
-                # This node cannot tell which private records meet the conditions.
-                if self._may_be_private(query):
-                    only = [self._own]
-                    continue
-                is_any_good = True
-            if page.get("lacking") and not may_lack:
-                may_lack = True
-                why = "the answer is incomplete: the node still lacks private records, and cannot search them"
-                warnings.warn(why, RuntimeWarning, stacklevel=4)
+            page, source = self._page([*query, *([("after", after)] if after else [])], reached)
             yield page, source
             # A page may be empty and still have a next one.
             after, reached = page["next"], page["to"]
             if after is None:
                 return
 
-    def _page(
-        self, query: Query, only: Collection[str] | None, may_lack: bool, reached: int
-    ) -> tuple[api.FoundTransactions, str]:
-        """Ask until the node can answer in full: else the answer would lack some, and nobody would notice.
+    def _page(self, query: Query, reached: int) -> tuple[api.FoundTransactions, str]:
+        """Ask until a node has searched all blocks, unless the query is partial.
 
-        Private records may be lost for good. They are waited for in vain only once: then the answer `may_lack` them.
         The page before covers the blocks up to `reached`: if its node fails, another one may have fewer.
         """
         end = time.monotonic() + self._connection.patience
         page: api.FoundTransactions
         while True:
-            page, source, node = self._ask(_PATH, only=only, params=query)
-            is_late = time.monotonic() > end
+            page, source, node = self._ask(_PATH, params=query)
+            if source != self._own and "gaps" in page and page["gaps"]["hidden"]:
+                with suppress(LedgerError):
+                    page, source, node = self._ask(_PATH, only=[self._own], params=query)
+
             is_whole = not page["partial"] and (page["to"] >= reached or ("order", "desc") in query)
-            if is_whole and (may_lack or is_late or not page.get("lacking")):
+            if is_whole or ("partial", "true") in query:
                 return page, source
-            if is_late:
+            if time.monotonic() > end:
                 why = f"the node knows only the blocks up to {page['to']}"
                 raise LedgerError(f"the answer would be incomplete: {why}")
-            if not is_whole:
-                # Another node may have the blocks that this one lacks.
-                self._connection.leave(node)
+
+            # Another node may have the blocks that this one lacks.
+            self._connection.leave(node)
             sleep(_PAUSE)
 
     def _ask[Answer](

@@ -310,8 +310,9 @@ class KeyedRecords:
     ) -> Iterator[api.KeyedRecord]:
         """Yield the records that meet all conditions, such as ``("kg", "ge", 500)``, all as of one moment.
 
-        With `cancelled`, also those that are. If private records are missing, fail at the end with an error that has
-        the `gaps`, unless `on_gaps` takes them or `partial` ignores them.
+        They are all that the user may read, public and private. With `cancelled`, also those that are. If the node
+        lacks private records, fail with an error that has the `gaps`, unless `on_gaps` takes them. `partial` accepts
+        them, and also a node that may be out of date.
         """
         scope = self._table.scope(private)
         query = {"where": [condition(*one) for one in where], "owner": plain(owner, "owner"), "cancelled": cancelled}
@@ -321,13 +322,15 @@ class KeyedRecords:
         ):
             yield self._typed(record)
 
-    def history(self, name: str, *, on_gaps: GapHandler | None = None) -> Iterator[api.HistoricRecord]:
+    def history(
+        self, name: str, *, partial: bool = False, on_gaps: GapHandler | None = None
+    ) -> Iterator[api.HistoricRecord]:
         """Yield the revisions of a record, the oldest first, with who signed each and what it changed.
 
-        A missing revision is an error, unless `on_gaps` takes it.
+        Gaps are as for `list`.
         """
-        query = {"complete": "false"} if on_gaps else {}
-        for revision in self._items(self._path(name, "history"), query, "revisions", on_gaps=on_gaps):
+        path = self._path(name, "history")
+        for revision in self._items(path, {}, "revisions", partial=partial, on_gaps=on_gaps):
             yield self._typed(revision)
 
     def links(
@@ -453,17 +456,15 @@ class KeyedRecords:
         on_gaps: GapHandler | None = None,
     ) -> Iterator[Any]:
         after = None
-        gaps = GapReport(on_gaps)
+        gaps = GapReport(partial, on_gaps)
         # A page may be empty and still have a next one.
         while True:
-            page: dict[str, Any] = self._table.read(path, {**query, "after": after}, scope)
+            page: dict[str, Any] = self._table.read(path, {**query, **gaps.query, "after": after}, scope)
             gaps.add(page)
             for item in page[member]:
                 yield item
             if (after := page["next"]) is None:
                 break
-        if not partial:
-            gaps.require_complete()
 
 
 def _revisions(

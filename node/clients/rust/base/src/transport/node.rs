@@ -211,7 +211,16 @@ impl NodeClient {
     ) -> Result<T, ClientError> {
         match (ask(self).await, &self.another) {
             (Err(error), Some(another)) if error.may_be_this_nodes() => {
-                ask(&Self { completeness: self.completeness, ..another().await? }).await
+                let other = Self { completeness: self.completeness, ..another().await? };
+                // Only a sibling can have the private records that this node lacks.
+                let is_sibling = other.identity().map(|node| node.organisation)
+                    == self.identity().map(|node| node.organisation);
+                if error.gaps().is_some_and(|gaps| !gaps.hidden)
+                    && (!is_sibling || other.url == self.url)
+                {
+                    return Err(error);
+                }
+                ask(&other).await
             }
             (asked, _) => asked,
         }

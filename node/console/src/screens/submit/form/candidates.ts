@@ -4,6 +4,7 @@ import type { api } from "minidlt/browser";
 
 import { beginningWith } from "../../../ledger/field-values.js";
 import { between, withQuery } from "../../../ledger/queries.js";
+import { WITH_GAPS } from "../../../ledger/gaps.js";
 import { get } from "../../../ledger/requests.js";
 import type { RecordType } from "../../../registry/record-types.js";
 
@@ -20,7 +21,7 @@ export async function candidatesOf(type: RecordType, text: string, signal: Abort
     // What follows an @ may be a part of the key, or its owner.
     for (const key of new Set([start, start.replace(/@[^@]*$/, "")])) {
       for (const where of searchesFor(type, key)) {
-        const path = withQuery(`/v1/records/${type.name}`, { where, private: true, limit: OFFERED + 1 });
+        const path = withQuery(`/v1/records/${type.name}`, { ...WITH_GAPS, where, private: true, limit: OFFERED + 1 });
         const { records } = await get<api.RecordPage>(path, signal);
         found.push(...records.filter(({ name }) => name.toUpperCase().startsWith(start.toUpperCase())));
         if (found.length > OFFERED) return found;

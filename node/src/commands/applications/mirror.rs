@@ -156,7 +156,11 @@ impl MirrorCommand {
                 }
                 Ok(()) => {}
             }
-            shown.send_replace((coverage, trouble.clone()));
+
+            let (before, _) = shown.send_replace((coverage, trouble.clone()));
+            if coverage.leaves_out_private && !before.leaves_out_private {
+                say::warn(format_args!("not ready: {}", MirrorFailure::LeftOut));
+            }
         }
     }
 

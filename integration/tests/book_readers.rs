@@ -47,7 +47,13 @@ fn reader_is_told_of_a_type_that_it_does_not_read_and_gets_the_book_back() {
 
     cluster.wait_agreed();
     type_in(&cluster, "minidlt submit fees.csv --type fee --as network/users/admin-Org02");
-    eventually(&cluster, READER, "book check", "warning: this reader checks only its own accounts");
+    eventually(
+        &cluster,
+        READER,
+        "book check --partial",
+        "this reader checks only its own accounts",
+    );
+    expect(&cluster, READER, "book check", 1, &["checked only in part", "--partial"]);
     let said = type_in(&cluster, SQL);
     assert!(said.contains("has only the accounts of Org03") && said.contains("exit 1"), "{said}");
     let mirror = "minidlt mirror --to copy.sqlite --once --private --as network/users/admin-Org03";
@@ -55,7 +61,7 @@ fn reader_is_told_of_a_type_that_it_does_not_read_and_gets_the_book_back() {
     let said = type_in(&cluster, &SQL.replace("--private", "--offline"));
     assert!(said.contains("has only the accounts of Org03") && said.contains("exit 1"), "{said}");
 
-    let report = expect(&cluster, READER, "book check --json", 0, &[]);
+    let report = expect(&cluster, READER, "book check --json --partial", 0, &[]);
     let report: Value = serde_json::from_str(&report).expect("JSON");
     let missed = report["gaps"]["missed"][0].as_str().expect("an id");
     expect(&cluster, "admin", &format!("private share {missed} --with Org03"), 0, &[]);

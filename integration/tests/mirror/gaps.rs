@@ -92,7 +92,7 @@ impl Seller {
         cluster.wait_ready(1);
     }
 
-    /// Runs all commands that take `--complete`.
+    /// Runs all commands that list or query records.
     fn reads(&self, flags: &[&str], code: i32, part: &str) {
         let commands = [
             &["record", "list", "invoice"][..],
@@ -125,7 +125,7 @@ impl Seller {
 
 #[test]
 #[ignore = "full"]
-fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
+fn answers_are_refused_for_a_lost_record_until_it_is_written_off_or_arrives() {
     let mut seller = Seller::start();
     seller.load("A,Org03,a C,Org03,a", 0, "2 new");
     let [lost, earlier] = ["A", "C"].map(|key| seller.private_id(key));
@@ -147,26 +147,32 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
     seller.load("B,Org01,b", 0, "1 amended");
     seller.lose_disk();
     until("only two are missing", || {
-        let (_, page) = seller.get(1, "records/invoice");
+        let (_, page) = seller.get(1, "records/invoice?partial=true");
         page["gaps"]["missing"] == 2 && page["records"][0]["revision"] == 2
     });
 
-    seller.reads(&[], 0, &earlier);
-    seller.reads(&["--complete"], 1, &earlier);
-    seller.run("record list invoice --json", 0, r#"{"gaps":{"#);
+    seller.reads(&[], 1, &earlier);
+    seller.reads(&["--partial"], 0, &earlier);
+    seller.run("record list invoice --out refused.csv", 1, "--partial");
+    assert!(!seller.0.cluster.directory.path().join("refused.csv").exists());
+    seller.run("record list invoice --json", 1, r#"{"gaps":{"#);
+    seller.run("record list invoice --json --partial", 0, r#"{"gaps":{"#);
     seller.run("proposals list --complete", 1, &lost);
-    for path in
-        ["records/invoice?complete=true", "transactions?complete=true", "records/invoice/C/history"]
-    {
+    seller.run("inbox --partial", 0, "waiting for you");
+    for path in ["records/invoice?complete=true", "transactions", "records/invoice/C/history"] {
         let (status, problem) = seller.get(1, path);
         assert!(
             status == 503 && problem["errors"].to_string().contains(&earlier),
             "{path}: {problem}"
         );
     }
-    assert_eq!(seller.get(0, "transactions?where=note:eq:a").1["gaps"]["hidden"], true);
-    assert_eq!(seller.get(0, "proposals?complete=true").0, 403);
-    assert_eq!(seller.get(1, "records/invoice?complete=yes").0, 400);
+    for path in ["transactions?where=note:eq:a", "proposals?limit=1"] {
+        let (status, problem) = seller.get(0, path);
+        assert!(status == 403 && problem["gaps"]["hidden"] == true, "{path}: {problem}");
+        assert_eq!(seller.get(0, &format!("{path}&partial=true")).1["gaps"]["hidden"], true);
+    }
+    assert_eq!(seller.get(0, "transactions?operation=record").0, 200);
+    assert_eq!(seller.get(1, "records/invoice?partial=yes").0, 400);
     let mirror = format!("mirror --to {POSTGRES} --private --once --complete");
     seller.run(&mirror, 1, "lacks 2 private records");
     seller.delivers_without(&lost, "impatient", "1ms");
@@ -197,7 +203,7 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
     );
     seller.0.cluster.start_node(1);
     seller.0.cluster.wait_ready(1);
-    seller.reads(&["--complete"], 0, "written off, and left out");
+    seller.reads(&[], 0, "written off, and left out");
     assert_eq!(
         seller.run("private missing", 1, "lacks 1 item").matches("; written off").count(),
         2

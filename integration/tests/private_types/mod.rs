@@ -155,7 +155,7 @@ impl Market {
             let (status, answer) = self.get(who, "/v1/records/invoice?limit=1000");
             assert!([200, 503].contains(&status), "{answer}");
             page = answer;
-            status == 200 && page["lacking"].as_u64().unwrap_or(0) == 0
+            status == 200 && page["undelivered"].is_null()
         });
         let records = page["records"].as_array().expect("records");
         let found: Vec<_> = records

@@ -63,7 +63,13 @@ fn reader_reports_what_it_lacks_until_a_holder_is_back() {
     market.0.kill_node(BUYER);
     market.0.start_node(READER);
     market.0.wait_answers(READER);
-    until("it lacks both", || market.get(READER, "/v1/records/invoice").1["lacking"] == 2);
+    until("it lacks both", || {
+        market.get(READER, "/v1/records/invoice").1["undelivered"]["missing"] == 2
+    });
+    // Anybody can name a reader and withhold the content, so that must not make its reads fail.
+    for line in ["record list invoice", "transactions --type invoice"] {
+        market.run(READER, line, &["not delivered to your organisation as a reader: 2"]);
+    }
     let (status, problem) = market.get(READER, "/v1/records/invoice/A");
     assert!(status == 404 && problem.to_string().contains("still getting (2)"), "{problem}");
     market.0.start_node(BUYER);

@@ -67,7 +67,9 @@ pub async fn list(
     let TransactionQuery { to, until, .. } = &asked.question;
     let goes_on =
         to.is_none_or(|to| to > head.height) && until.is_none_or(|until| until >= head.created);
-    let lacks_blocks = goes_on && matches!(*state.api.progress.borrow(), Progress::Behind { .. });
+    let is_behind = matches!(*state.api.progress.borrow(), Progress::Behind { .. });
+    // Other requests come this far only at a node that was current when they arrived.
+    let lacks_blocks = completeness == Completeness::Partial && goes_on && is_behind;
 
     // The query waits until the index has reached the current head, so it finds everything that was
     // reported as committed. The answer is complete without later blocks.

@@ -275,8 +275,8 @@ async fn answers_are_whole_while_blocks_come() {
     assert!(commits.join().unwrap() > 20);
 }
 
-/// A query does not wait for ever for an index that has stopped, and the answer says how far it
-/// goes.
+/// A query does not wait for ever for an index that has stopped. It is refused, or a partial answer
+/// says how far it goes.
 #[actix_web::test]
 async fn an_answer_that_lags_says_so() {
     let mut node = filled();
@@ -284,7 +284,10 @@ async fn an_answer_that_lags_says_so() {
     node.stop_indexing();
     let head = node.chain.commit(vec![records(&node, TRADER, 9, None, &[json!({"ISIN": "DE09"})])]);
     assert_eq!(head.height, Height::new(4));
-    let answer = asked(&node, "field=ISIN&value=DE09").await;
+    let refused = node.get(TRADER, &format!("{PATH}?field=ISIN&value=DE09")).await;
+    assert_eq!((refused.status.as_u16(), refused.problem().as_str()), (503, "not-ready"));
+    assert!(refused.text.contains("only up to block 3"), "{}", refused.text);
+    let answer = asked(&node, "field=ISIN&value=DE09&partial=true").await;
     assert_eq!((&answer["partial"], &answer["to"]), (&json!(true), &json!(3)), "{answer}");
     assert_eq!(answer["transactions"], json!([]));
     let earlier = asked(&node, "field=ISIN&value=DE01&to=3").await;

@@ -1,6 +1,8 @@
 //! What an audit reports in given histories, and what its proofs show. Bank keeps the book, Depot
 //! issues, and Mill reads.
 
+mod lists;
+
 use minidlt_protocol::{
     bookkeeping::{BookView, Finding, FindingError, FindingProof, SkipReason, Unprovable},
     types::{Hash, RulesVersion},

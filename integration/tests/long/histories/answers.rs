@@ -86,9 +86,12 @@ impl<'a> Comparison<'a> {
         for (name, _) in self.chain.registry.books.iter().filter(|(_, book)| book.keeper.is_some())
         {
             let verdict = self.network.run_as(admin, &format!("book check {name} --timeout 1ms"));
+            // A check also fails while it lacks records beside the decisions, and says so.
+            let is_stuck =
+                verdict.as_ref().is_err_and(|said| !said.contains("checked only in part, "));
             assert_eq!(
-                verdict.is_ok(),
-                unchecked_decisions(self.member, name, self.node, self.chain) == 0,
+                is_stuck,
+                unchecked_decisions(self.member, name, self.node, self.chain) > 0,
                 "{verdict:?}"
             );
             assert!(!verdict.unwrap_or_else(|printed| printed).contains("DIFFERENCE"));
@@ -105,17 +108,12 @@ impl<'a> Comparison<'a> {
     }
 
     fn check_list(&self, record_type: &str) {
-        let page =
-            self.get(&format!("/v1/records/{record_type}?private=true&cancelled=true&limit=1000"));
+        let page = self
+            .get(&format!("/v1/records/{record_type}?cancelled=true&limit=1000&complete=false"));
         let records =
             self.model.records.iter().filter(|record| record.name.record_type == record_type);
         let latest: Vec<_> = records.filter_map(|record| self.given(record).pop()).collect();
-        self.check_rows(
-            &format!("the list of {record_type}"),
-            &page["records"],
-            &page["gaps"],
-            &latest,
-        );
+        self.check_rows(&format!("the list of {record_type}"), &page["records"], &page, &latest);
     }
 
     fn check_history(&self, record: &Record) {
@@ -135,19 +133,17 @@ impl<'a> Comparison<'a> {
             );
         }
         let page = self.get(&path);
-        self.check_rows(
-            &format!("the history of {name}"),
-            &page["revisions"],
-            &page["gaps"],
-            &given,
-        );
+        self.check_rows(&format!("the history of {name}"), &page["revisions"], &page, &given);
     }
 
-    fn check_rows(&self, what: &str, rows: &Value, gaps: &Value, given: &[GivenRevision<'_>]) {
+    fn check_rows(&self, what: &str, rows: &Value, page: &Value, given: &[GivenRevision<'_>]) {
         let member = self.member;
         let mut surplus: Vec<_> = items(rows).map(summary).into_iter().collect();
-        let named: BTreeSet<_> =
-            items(&gaps["records"]).map(|gap| text(&gap["private_id"])).into_iter().collect();
+        let gaps = json!([page["gaps"], page["undelivered"]]);
+        let named: BTreeSet<_> = items(&gaps)
+            .flat_map(|some| items(&some["records"]))
+            .map(|gap| text(&gap["private_id"]))
+            .collect();
         for GivenRevision { summary, gap } in given {
             match (gap, surplus.iter().position(|row| row == summary)) {
                 (Some(id), _) => assert!(

@@ -161,6 +161,7 @@ fn export_from_a_lagging_node_keeps_what_it_has() {
         Ok(Selection {
             network: Hash::ZERO,
             lines: None,
+            private: Some(PrivateRecords::Included),
             what,
             format,
             fields,

@@ -112,6 +112,10 @@ fn documents_stay_with_a_record_that_has_a_key() {
     write(&cluster, "weighing.txt", "480 kg");
     let second = submit(&cluster, "submit lot.json --type lot --amend --attach weighing.txt");
 
+    write(&cluster, "bare.json", r#"{"number": "L-0"}"#);
+    let bare = submit(&cluster, "submit bare.json --type lot");
+    expect(&cluster, Some("admin"), &format!("documents {bare} --save got"), 1, "no documents");
+
     let of_first =
         format!("report.txt, {} bytes, SHA-256 {digest}, of transaction {first}", report.len());
     let shown = expect(&cluster, Some("admin"), "record show lot L-1", 0, &of_first);

@@ -34,9 +34,13 @@ impl Documents {
             let id = &self.id;
             let documents = session.documents(id).await?;
             if documents.is_empty() {
-                say::note(format_args!(
+                let lack = format!(
                     "transaction {id} has no documents; for a private record: minidlt private show"
-                ));
+                );
+                if self.save.is_some() {
+                    return Err(Failure::failed(ClientError::Usage(lack)));
+                }
+                say::note(lack);
             }
             for one in &documents {
                 writeln!(say::out(), "{}", lines::document(&one.name, one.bytes, &one.sha256))?;

@@ -8,6 +8,7 @@ mod bounds;
 mod cash;
 mod changes;
 mod contracts;
+mod currency;
 mod events;
 mod evidence;
 mod forms;

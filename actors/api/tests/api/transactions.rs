@@ -105,10 +105,11 @@ async fn node_that_is_behind_takes_transactions_once_it_has_caught_up() {
         );
     }
     let asked = async |to: &str| {
-        node.get(TRADER, &format!("/v1/transactions{to}")).await.json()["partial"].clone()
+        node.get(TRADER, &format!("/v1/transactions?partial=true{to}")).await.json()["partial"]
+            .clone()
     };
     assert_eq!(
-        [asked("").await, asked("?to=0").await],
+        [asked("").await, asked("&to=0").await],
         [true, false],
         "its answers lack the blocks that it fetches"
     );

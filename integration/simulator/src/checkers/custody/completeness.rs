@@ -101,10 +101,8 @@ impl Reading<'_> {
                     format!("{} at {member}", record.name),
                 )));
             }
-            let gaps = contents.gaps(&record_type).records;
-            let is_named = |position: usize| {
-                gaps.iter().any(|gap| gap.private_id == census.ids[position].record)
-            };
+            let awaited = contents.awaited(&record_type);
+            let is_named = |position: usize| awaited.contains(&census.ids[position].record);
             let omitted = revisions
                 .iter()
                 .find(|position| census.is_for(**position, member) && !is_named(**position));

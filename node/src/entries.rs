@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use crate::{
     failure::Failure,
-    flags::connect::ConnectNode,
+    flags::connect::ReadNode,
     lines::{value_text, word},
     say,
 };
@@ -48,13 +48,13 @@ pub enum EntryAction {
 #[derive(Debug, clap::Args)]
 pub struct List {
     #[command(flatten)]
-    connect: ConnectNode,
+    connect: ReadNode,
 }
 
 #[derive(Debug, clap::Args)]
 pub struct OfOne {
     #[command(flatten)]
-    pub connect: ConnectNode,
+    pub connect: ReadNode,
     /// The entry's name; NAME@ORGANISATION for a user or node
     #[arg(value_name = "NAME")]
     pub name: String,

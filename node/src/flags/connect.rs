@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use minidlt_client::{ClientError, NodeClient, Session};
 
-use super::user::UserFlag;
+use super::{completeness::Completeness, user::UserFlag};
 use crate::say;
 
 #[derive(Debug, Clone, clap::Args)]
@@ -32,6 +32,15 @@ pub struct ConnectNode {
     pub node: Option<String>,
 }
 
+// The connection of a command that only reads, and so may accept an old answer.
+#[derive(Debug, Clone, clap::Args)]
+pub struct ReadNode {
+    #[command(flatten)]
+    connect: ConnectNode,
+    #[command(flatten)]
+    completeness: Completeness,
+}
+
 impl Connect {
     /// A session with just these nodes, or with the user's own if none are given.
     pub fn session(&self, urls: &[String]) -> Result<Session, ClientError> {
@@ -46,6 +55,16 @@ impl ConnectNode {
 
     /// The given node, or the first of the user's own that answers. If it fails later, another one
     /// is asked.
+    pub async fn node(&self) -> Result<NodeClient, ClientError> {
+        self.session()?.into_node().await
+    }
+}
+
+impl ReadNode {
+    pub fn session(&self) -> Result<Session, ClientError> {
+        Ok(self.completeness.apply(self.connect.session()?))
+    }
+
     pub async fn node(&self) -> Result<NodeClient, ClientError> {
         self.session()?.into_node().await
     }

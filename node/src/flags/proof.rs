@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use minidlt_client::{ClientError, NodeClient, block_on};
 use minidlt_protocol::genesis::Genesis;
 
-use super::connect::ConnectNode;
+use super::connect::ReadNode;
 use crate::{
     failure::Failure,
     output::{write_file, write_private_proof},
@@ -15,7 +15,7 @@ use crate::{
 #[derive(Debug, clap::Args)]
 pub struct ProofFlags {
     #[command(flatten)]
-    pub connect: ConnectNode,
+    pub connect: ReadNode,
     /// Write to this file [default: standard output]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,

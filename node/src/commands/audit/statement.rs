@@ -13,7 +13,7 @@ use minidlt_wire::{ProblemKind, RecordStatementQuery, StatementQuery};
 use crate::{
     commands::records::record,
     failure::Failure,
-    flags::{connect::ConnectNode, printable::Printable, time::refuse_day},
+    flags::{connect::ReadNode, printable::Printable, time::refuse_day},
     progress::Meter,
     say::{self, one_line},
 };
@@ -27,7 +27,7 @@ use crate::{
 #[derive(Debug, clap::Args)]
 pub struct StatementCommand {
     #[command(flatten)]
-    connect: ConnectNode,
+    connect: ReadNode,
     /// The record type
     #[arg(long = "type", value_name = "NAME")]
     record_type: Name,

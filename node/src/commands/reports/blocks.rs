@@ -10,7 +10,7 @@ use thiserror::Error;
 
 use crate::{
     failure::Failure,
-    flags::{connect::ConnectNode, values::count},
+    flags::{connect::ReadNode, values::count},
     say,
 };
 
@@ -18,7 +18,7 @@ use crate::{
 #[derive(Debug, clap::Args)]
 pub struct Blocks {
     #[command(flatten)]
-    connect: ConnectNode,
+    connect: ReadNode,
     /// Start at this height [default: 0, the genesis]
     #[arg(long, value_name = "HEIGHT", conflicts_with = "block")]
     from: Option<u64>,

@@ -15,7 +15,7 @@ use thiserror::Error;
 use crate::{
     failure::Failure,
     flags::{
-        connect::ConnectNode,
+        connect::ReadNode,
         export,
         names::{Names, trimmed},
         private_records::PrivateFlags,
@@ -34,7 +34,7 @@ pub struct ExportCommand {
     #[arg(value_name = "WHAT", value_parser = export::what())]
     what: What,
     #[command(flatten)]
-    connect: ConnectNode,
+    connect: ReadNode,
     /// The output file, which must not exist; an incomplete export is kept in FILE.part and
     /// FILE.part.json
     #[arg(long, value_name = "FILE")]

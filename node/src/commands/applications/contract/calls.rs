@@ -22,7 +22,7 @@ use serde_json::Value;
 use crate::{
     change::author::Author,
     failure::Failure,
-    flags::{connect::ConnectNode, policy},
+    flags::{connect::ReadNode, policy},
     lines::value_text,
     say::{self, one_line},
 };
@@ -55,7 +55,7 @@ pub struct Invoke {
 #[derive(Debug, clap::Args)]
 pub struct Query {
     #[command(flatten)]
-    connect: ConnectNode,
+    connect: ReadNode,
     #[command(flatten)]
     call: Call,
 }

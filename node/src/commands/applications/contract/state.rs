@@ -7,14 +7,14 @@ use minidlt_protocol::types::{Height, Name};
 use minidlt_wire::{StateEntry, StateQuery};
 
 use crate::{
-    entries::print_history, failure::Failure, flags::connect::ConnectNode, lines::value_text, say,
+    entries::print_history, failure::Failure, flags::connect::ReadNode, lines::value_text, say,
 };
 
 /// Show a contract's state, one key per line
 #[derive(Debug, clap::Args)]
 pub struct State {
     #[command(flatten)]
-    connect: ConnectNode,
+    connect: ReadNode,
     /// The contract's name
     #[arg(value_name = "NAME")]
     name: Name,

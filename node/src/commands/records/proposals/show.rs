@@ -25,7 +25,7 @@ use crate::{
     change::{amendments, commit::NotCommitted, comparison, impact, overview},
     commands::{administration::policy, records::endorse},
     failure::{Failure, Interruption},
-    flags::connect::ConnectNode,
+    flags::connect::ReadNode,
     output::write_private_proof,
     say,
 };
@@ -34,7 +34,7 @@ use crate::{
 #[derive(Debug, clap::Args)]
 pub struct Show {
     #[command(flatten)]
-    connect: ConnectNode,
+    connect: ReadNode,
     /// The proposal's id, or a prefix of it
     #[arg(value_name = "ID", value_parser = id)]
     id: String,

@@ -23,7 +23,7 @@ use crate::{
     failure::Failure,
     flags::{
         completeness::Completeness,
-        connect::ConnectNode,
+        connect::{ConnectNode, ReadNode},
         printable::Printable,
         proof::{ProofFlags, Shows},
         time::{end_of, exact_moment},
@@ -36,7 +36,7 @@ use crate::{
 #[derive(Debug, clap::Args)]
 pub struct Show {
     #[command(flatten)]
-    connect: ConnectNode,
+    connect: ReadNode,
     #[command(flatten)]
     target: Target,
     #[command(flatten)]

@@ -27,7 +27,7 @@ use self::{
 use crate::{
     failure::Failure,
     flags::{
-        connect::ConnectNode,
+        connect::ReadNode,
         table::TableFlags,
         time::{Given, given_time, moment},
     },
@@ -109,7 +109,7 @@ struct History {
 #[derive(Debug, clap::Args)]
 struct Report {
     #[command(flatten)]
-    connect: ConnectNode,
+    connect: ReadNode,
     /// The book's name
     book: Name,
     #[command(flatten)]

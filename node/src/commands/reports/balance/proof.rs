@@ -18,7 +18,7 @@ use super::period::{Through, warn_of_booking_time};
 use crate::{
     commands::audit::statement::{bound, told},
     failure::Failure,
-    flags::{connect::ConnectNode, printable::Printable, time::end_of},
+    flags::{connect::ReadNode, printable::Printable, time::end_of},
     say::{self, one_line},
 };
 
@@ -29,7 +29,7 @@ use crate::{
 #[derive(Debug, clap::Args)]
 pub struct ProofCommand {
     #[command(flatten)]
-    connect: ConnectNode,
+    connect: ReadNode,
     /// The book
     book: Name,
     /// The account, without its sub-accounts [default: your organisation]

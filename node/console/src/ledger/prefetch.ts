@@ -7,7 +7,8 @@ const KEPT_MS = 4000;
 export const INBOX_PAGE = 50;
 
 const paths = ["/v1/me", "/v1/status", "/v1/nodes"];
-if (globalThis.location?.hash === "#/inbox") paths.push(`/v1/proposals?folder=asks_you&limit=${INBOX_PAGE}&complete=false`);
+if (globalThis.location?.hash === "#/inbox")
+  paths.push(`/v1/proposals?folder=asks_you&limit=${INBOX_PAGE}&complete=false`);
 
 const signal = AbortSignal.timeout(KEPT_MS);
 const asked = new Map(paths.map((path) => [path, fetch(path, { signal })]));

@@ -20,7 +20,7 @@ const ENDED = 200;
 const LONGEST_REASON = 140;
 
 export function OwnProposals() {
-  const { ledger, me } = useSession();
+  const { me } = useSession();
   const [own, again] = useProposalResource(async (signal) => {
     const [waiting, ended] = await Promise.all([
       proposalPage({ folder: "yours", limit: SHOWN }, signal),

@@ -3,7 +3,6 @@
 import { href } from "../../browser/router.js";
 import { useInbox, useWaitingSteps } from "../../ledger/inbox.js";
 import { proposalPage, useProposalResource } from "../../ledger/proposals.js";
-import { useSession } from "../../ledger/session.js";
 import { Mark, ResourceView } from "../../ui/notice.js";
 import { usePage } from "../../ui/pager.js";
 import { InboxLimits, StepItem } from "../inbox/step-item.js";
@@ -15,12 +14,8 @@ const PAGE = 8;
 
 /** With `isQuiet`, it is left out while nothing waits. */
 export function Waiting({ isQuiet }: { readonly isQuiet: boolean }) {
-  const { ledger } = useSession();
   const { inbox, count } = useInbox();
-  const [asked, again] = useProposalResource(
-    (end) => proposalPage({ folder: "asks_you", limit: SHOWN }, end),
-    [],
-  );
+  const [asked, again] = useProposalResource((end) => proposalPage({ folder: "asks_you", limit: SHOWN }, end), []);
   const [steps, pager] = usePage(useWaitingSteps(), PAGE);
   const acceptances = inbox.state === "ready" ? (inbox.value.acceptances ?? []) : [];
   const isEmpty = inbox.state === "ready" && !inbox.value.more && acceptances.length === 0;

@@ -7,7 +7,6 @@ import { useInbox } from "../../ledger/inbox.js";
 import { INBOX_PAGE } from "../../ledger/prefetch.js";
 import { proposalPage, useProposalResource } from "../../ledger/proposals.js";
 import { get } from "../../ledger/requests.js";
-import { useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
 import { GapNotice } from "../../ui/gap-notice.js";
 import { ResourceView } from "../../ui/notice.js";
@@ -106,7 +105,6 @@ interface ChoiceProps extends Selection {
 
 /** What can be done with those that are selected. */
 function Choice({ selected, select, count, report }: ChoiceProps) {
-  const { ledger } = useSession();
   const [review, setReview] = useState<{ readonly ids: readonly string[]; readonly verb: Report["verb"] }>();
   // Those of this moment: what comes later is not selected.
   const selectAll = async () => {

@@ -3,7 +3,6 @@ import type { KeyedRecord } from "minidlt/browser";
 import { href } from "../../browser/router.js";
 import { withContents } from "../../formats/operation.js";
 import { proposalPage, useProposalResource } from "../../ledger/proposals.js";
-import { useSession } from "../../ledger/session.js";
 import { useEditedRecords } from "../../operations/edited-records.js";
 import { Notice } from "../../ui/notice.js";
 import { Member } from "../../ui/values.js";
@@ -13,7 +12,6 @@ const LOOKED_AT = 100;
 
 /** The proposals about a record that concern this person, so that nobody proposes the same twice. */
 export function Proposals({ record }: { readonly record: KeyedRecord }) {
-  const { ledger } = useSession();
   const recordsOf = useEditedRecords();
   const [pages] = useProposalResource((signal) => {
     const folders = ["asks_you", "yours"] as const;

@@ -9,7 +9,8 @@ import { Time } from "../../ui/time.js";
 export function BlockTime({ height }: { readonly height: number }) {
   const head = useBlockFeed().height;
   const [page] = useResource(
-    (signal) => get<api.FoundTransactions>(`/v1/transactions?from=${height}&to=${height}&limit=1&complete=false`, signal),
+    (signal) =>
+      get<api.FoundTransactions>(`/v1/transactions?from=${height}&to=${height}&limit=1&complete=false`, signal),
     [height, head < height],
   );
   const created = page.state === "ready" ? page.value.transactions[0]?.created : undefined;

@@ -85,7 +85,7 @@ fn peers_that_see_only_each_other_give_no_old_answer() {
         assert!(answer.status == 503 && answer.body.contains(STALE), "{path}: {answer:?}");
     }
     expect(&cluster, SHOP, "balance list cash --account Shop", 1, &[STALE, "--partial"]);
-    expect(&cluster, SHOP, "export records", 1, &[STALE]);
+    expect(&cluster, SHOP, "export records --out all.jsonl", 1, &[STALE]);
     expect(&cluster, SHOP, "archive shop", 1, &[STALE]);
     expect(&cluster, SHOP, "mirror --to shop.db --once", 1, &[STALE]);
 
@@ -99,7 +99,7 @@ fn peers_that_see_only_each_other_give_no_old_answer() {
     assert!(partial.body.contains("777"), "{partial:?}");
     assert!(partial.header("minidlt-stale").is_some_and(|reason| reason.contains(STALE)));
     expect(&cluster, SHOP, "balance list cash --account Shop --partial", 0, &["777", STALE]);
-    expect(&cluster, SHOP, "export records --partial", 0, &["D-1", STALE]);
+    expect(&cluster, SHOP, "export records --out old.jsonl --partial", 0, &[STALE]);
     expect(&cluster, SHOP, "sql --copy shop.db --partial select(1)", 0, &[STALE]);
 
     // What cannot change is served, and so is what a repair needs.

@@ -6,8 +6,8 @@ use minidlt_protocol::{
     advice::may_have_private,
     custody::LedgerHistory as _,
     inventory::Gap,
-    keyed::{Edit, RecordId, keyed_type},
-    private::{ContentId, PrivateRefused},
+    keyed::{RecordId, keyed_type},
+    private::PrivateRefused,
     private_keyed::{HoldingsError, Standing},
     rows::Record,
     transaction::Refusal,
@@ -106,10 +106,9 @@ fn bad_condition(ConditionError { part, why }: ConditionError) -> Error {
     Error::refusal("bad-request", format!("where={part}: {why}"))
 }
 
-/// Returns the keys, without owners, of the type's committed contents that a node has.
+/// Returns the keys, without owners, of the type's records that a node knows.
 fn keys(network: &Network, node: &Node, member: &Name, name: &Name) -> Result<BTreeSet<RecordId>> {
     let (_, rules) = keyed_type(name, &network.chain.registry).map_err(Refusal::from)?;
-    let vault = &node.vault;
     let mut ids = Vec::new();
     for transaction in network.chain.blocks.iter().flat_map(|block| &block.transactions) {
         if transaction
@@ -121,16 +120,10 @@ fn keys(network: &Network, node: &Node, member: &Name, name: &Name) -> Result<BT
             let edits = operation.edits().iter().filter(|edit| edit.record_type == *name);
             ids.extend(edits.map(|edit| edit.id(rules, member)));
         }
-        let private = transaction
-            .private_ids()
-            .filter(|(_, private)| private.record_type.as_ref() == Some(name));
-        let contents = private
-            .filter_map(|(record, private)| vault.get(&ContentId { record, root: private.root }));
-        ids.extend(
-            contents.map(|content| {
-                Edit::create(name.clone(), content.record.clone()).id(rules, member)
-            }),
-        );
     }
+
+    // As in a real index, a key stays known when its content is damaged.
+    let private = node.vault.view(member).keys(name).into_iter();
+    ids.extend(private.map(|key| Ok(RecordId::new(name, rules, key, member))));
     Ok(ids.into_iter().flatten().map(|id| RecordId { owner: None, ..id }).collect())
 }

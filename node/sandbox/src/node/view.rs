@@ -30,6 +30,13 @@ impl VaultView<'_> {
         awaited.map(|revision| revision.id.record).collect()
     }
 
+    /// The keys of a type's revisions that have arrived.
+    pub fn keys(&self, record_type: &Name) -> Vec<String> {
+        let known = self.vault.index.known.iter();
+        let of_type = known.filter(|(_, all)| self.select(all, record_type).next().is_some());
+        of_type.map(|(key, _)| key.clone()).collect()
+    }
+
     fn select<'r>(
         &self,
         revisions: &'r [Arc<IndexedRevision>],

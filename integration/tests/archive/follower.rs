@@ -16,7 +16,7 @@ use minidlt_client::{
 use minidlt_config::load_genesis;
 use minidlt_integration::{
     Cluster, Mode,
-    commands::{done, keygen, refused},
+    commands::{done, keygen, minidlt},
     free_base_port,
 };
 use minidlt_protocol::{
@@ -243,7 +243,8 @@ fn follower_leaves_a_node_that_lags_and_does_not_call_it_complete() {
 
     let [archive, nodes @ ..] = [place(&cluster, "archive"), cluster.api(3), cluster.api(0)];
     let words = ["archive", &archive, "--node", &nodes[0], "--node", &nodes[1]];
-    let said = refused(&cluster, "trader", &words);
-    assert!(said.contains("may lack the latest blocks"), "{said}");
+    let (code, said) = minidlt(&cluster, "trader", &words);
+    let error = said.lines().last().unwrap_or_default();
+    assert!(code == 1 && error.contains("may lack the latest blocks"), "{said}");
     assert_eq!((cluster.height(3), read_all(archive.as_ref())), (0, height));
 }

@@ -35,7 +35,7 @@ use crate::{
     change::{amendments, comparison, impact, overview},
     failure::Failure,
     flags::{
-        keys::{public_key, signature, signing_key},
+        keys::{public_key, signature},
         user::UserFlag,
     },
     lines::payments,
@@ -115,7 +115,12 @@ impl Endorse {
                 self.check(&given, &draft, &user)?;
                 given
             }
-            None => signing_key(&user)?.try_sign(&draft.statement()).map_err(Failure::failed)?,
+            None => {
+                // Offline, a replaced key looks like a wrong one, and only `send` can tell.
+                let (key, doubt) = user.signing_key()?;
+                doubt.iter().for_each(say::warn);
+                key.try_sign(&draft.statement()).map_err(Failure::failed)?
+            }
         };
         endorse(&mut draft, &user.identity, signature).map_err(bad)?;
 

@@ -447,8 +447,8 @@ impl Member {
         path.into()
     }
 
-    /// Warns if the certificate does not fit the genesis, provided that the rest of the directory
-    /// can be read.
+    /// Warns if the certificate does not fit the genesis, or the rest of the directory cannot be
+    /// read. The renewal stands all the same.
     fn say_warnings(&self, path: &Path) {
         let warnings = if self.is_node {
             minidlt_config::load(path, NodeFlags::default().into())
@@ -458,7 +458,7 @@ impl Member {
                 user.former_issuer().into_iter().chain(user.warnings).collect::<Vec<_>>()
             })
         };
-        warnings.unwrap_or_default().iter().for_each(say::warn);
+        warnings.unwrap_or_else(|error| vec![error.to_string()]).iter().for_each(say::warn);
     }
 }
 

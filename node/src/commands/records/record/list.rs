@@ -155,21 +155,20 @@ impl Pages {
 /// Returns the error for conditions that have selected nothing, if one may be misspelt. They are not
 /// refused beforehand, because records may have fields that their schema does not list.
 pub fn unknown_field(conditions: &[String], fields: &Fields) -> Option<ClientError> {
-    let known = fields.names();
     let mut of_content = conditions.iter().filter(|condition| !condition.starts_with(OWNER));
-    let doubt = of_content.find_map(|condition| doubt(condition, &known))?;
+    let doubt = of_content.find_map(|condition| doubt(condition, fields))?;
     Some(ClientError::Usage(format!("--where selects nothing, and {doubt}")))
 }
 
-fn doubt(condition: &str, known: &[String]) -> Option<String> {
-    let field = condition.split(':').next()?;
-    let is_known = |name: &String| {
-        condition.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '.']))
-    };
-    if known.is_empty() || known.iter().any(is_known) {
+fn doubt(condition: &str, fields: &Fields) -> Option<String> {
+    // A field's own name may contain these signs.
+    let mut ends = condition.match_indices([':', '.']);
+    if ends.any(|(end, _)| fields.expects(&condition[..end])) {
         return None;
     }
-    Some(format!("the schema has no field {field:?}; it has {}", known.join(", ")))
+
+    let field = condition.split(':').next()?;
+    Some(format!("the schema has no field {field:?}; it has {}", fields.names().join(", ")))
 }
 
 impl List {

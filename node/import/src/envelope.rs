@@ -28,7 +28,7 @@ pub fn opened(mut line: Value) -> Value {
 
 /// Why the export of a cancelled record is refused.
 pub const CANCELLED: &str = "it is an export of a cancelled record, and would be loaded as an \
-                             active one; remove it from the file";
+                             active one; remove all rows of that record, or export with record list";
 
 /// Refuses the export of a cancelled record.
 pub fn check_live(Record { place, value }: &Record, file: &str) -> Result<(), RecordError> {

@@ -133,11 +133,7 @@ pub fn check(
     wanted: &Requirements,
     of: Option<&RecordType>,
 ) -> Result<Survey, ClientError> {
-    let seen = look_through(records, file.name(), wanted, of).map_err(list_faults)?;
-    if seen.count == 0 {
-        say::warn(format_args!("{}: the file contains no records", file.name()));
-    }
-    Ok(seen)
+    look_through(records, file.name(), wanted, of).map_err(list_faults)
 }
 
 /// The records of a file that shows by itself how it is read. A pipe of JSON lines is not checked.

@@ -112,7 +112,8 @@ fn verify_records(
     if let Some(height) = first_unsaved {
         writeln!(
             say::out(),
-            "the private records of {organisation} from block {height} on are not saved"
+            "the private records of {organisation} from block {height} on are not saved; run \
+             minidlt archive"
         )?;
         return Ok(false);
     }

@@ -24,6 +24,8 @@ use crate::{
 /// The pauses after which an answer that lacks private records is read again. They add up to about
 /// [`ARRIVAL_MILLIS`].
 const PAUSES_MILLIS: [u64; 6] = [50, 100, 200, 400, 800, 1_500];
+/// The same if it lacks only undelivered records. Any member can cause those, so the wait is short.
+const READER_PAUSES_MILLIS: [u64; 1] = [250];
 
 /// An answer as the node has read it, with what the reading did not find.
 pub struct Reading<T> {
@@ -49,8 +51,8 @@ impl<T> Reading<T> {
 struct Attempt<T> {
     answer: T,
     missing: MissingRecords,
-    /// Whether it is worth reading again in a moment.
-    may_improve: bool,
+    /// The pauses after which it is worth reading again, counted from the first attempt.
+    pauses_millis: &'static [u64],
 }
 
 /// Reads an answer on a blocking thread, again if it lacks records that may be about to arrive.
@@ -63,19 +65,20 @@ pub async fn answer<T: Send + 'static>(
     read: impl Fn(&State) -> Result<Reading<T>, Problem> + Send + Sync + 'static,
 ) -> Result<WithGaps<T>, Problem> {
     let read = Arc::new(read);
-    let mut pauses = PAUSES_MILLIS.into_iter();
+    let mut retries = 0;
     loop {
         let node = state.clone();
         let user = caller.clone();
         let read = read.clone();
         let attempt = move || sort(&node, &user, completeness, read(&node)?);
-        let Attempt { answer, missing, may_improve } = made_in_turn(turns, caller, attempt).await?;
+        let Attempt { answer, missing, pauses_millis } =
+            made_in_turn(turns, caller, attempt).await?;
 
         if completeness == Completeness::Whole
-            && may_improve
-            && let Some(millis) = pauses.next()
+            && let Some(millis) = pauses_millis.get(retries)
         {
-            sleep(Duration::from_millis(millis)).await;
+            sleep(Duration::from_millis(*millis)).await;
+            retries += 1;
             continue;
         }
         return Ok(completeness.admit(answer, missing)?);
@@ -114,8 +117,14 @@ fn sort<T>(
     missing.gaps.hidden =
         hidden && (completeness == Completeness::WithGaps || is_served_elsewhere(state, caller));
 
-    let may_improve = missing.gaps.missing > 0 || is_recent(state, newest)?;
-    Ok(Attempt { answer, missing, may_improve })
+    let pauses_millis: &[u64] = if missing.gaps.missing > 0 {
+        &PAUSES_MILLIS
+    } else if is_recent(state, newest)? {
+        &READER_PAUSES_MILLIS
+    } else {
+        &[]
+    };
+    Ok(Attempt { answer, missing, pauses_millis })
 }
 
 /// Whether other nodes than this one show private records to the caller's organisation.

@@ -14,7 +14,7 @@ use minidlt_protocol::{
 
 use super::{
     IndexedContents, MemberView, VaultError,
-    index::{AWAITED, AWAITED_AS_HOLDER, PRIVATE_INDEX_WAIT, location},
+    index::{AWAITED, AWAITED_AS_HOLDER, AWAITED_AS_READER, PRIVATE_INDEX_WAIT, location},
 };
 
 /// For so long after its block, a missing content is probably just on its way from the node that
@@ -22,6 +22,9 @@ use super::{
 pub const ARRIVAL_MILLIS: u64 = 3_000;
 /// Up to this number, the missing revisions of a type are counted.
 const MAX_COUNTED: usize = 10_000;
+/// The same for those of which the organisation is only a reader. Any member can cause these, and
+/// each list of the type pays for those that it counts.
+const MAX_UNDELIVERED: usize = 1_000;
 
 /// A revision that the index waits for.
 struct AwaitedRevision {
@@ -98,14 +101,24 @@ impl IndexedContents<'_> {
     }
 
     pub(super) fn note_awaited(&self, record_type: &Name) -> Result<(), HoldingsError> {
+        self.note_list(record_type, AWAITED_AS_HOLDER, MAX_COUNTED)?;
+        self.note_list(record_type, AWAITED_AS_READER, MAX_UNDELIVERED)
+    }
+
+    fn note_list(
+        &self,
+        record_type: &Name,
+        list: &[u8],
+        limit: usize,
+    ) -> Result<(), HoldingsError> {
         let mut missing = 0;
-        for (at, awaited) in self.awaited(record_type, AWAITED).enumerate() {
+        for (at, awaited) in self.awaited(record_type, list).enumerate() {
             let gap = awaited?.gap;
             missing += usize::from(!gap.written_off);
-            if !gap.written_off || at < MAX_COUNTED {
+            if !gap.written_off || at < limit {
                 self.gaps.borrow_mut().insert(gap.private_id, gap);
             }
-            if missing == MAX_COUNTED {
+            if missing == limit {
                 break;
             }
         }

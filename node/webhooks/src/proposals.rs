@@ -49,7 +49,8 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
     loop {
         let list = async || {
             let node = &session.nodes[turn.get() % session.nodes.len()];
-            let asked = node.within(ANSWER_TIME, node.proposals(changes)).await;
+            // A lost private record must not hold up the events of other proposals.
+            let asked = node.within(ANSWER_TIME, node.accepting_gaps().proposals(changes)).await;
             Ok((asked.inspect_err(|_| turn.set(turn.get() + 1))?, node))
         };
         let (listed, node) = receiver.reporter.insist(Work::Proposals, list).await;

@@ -65,6 +65,9 @@ pub async fn find(digits: &str, node: &NodeClient) -> Result<Hash, ClientError> 
     if let Ok(id) = digits.parse() {
         return Ok(id);
     }
+
+    // The repair of a lost record may need a proposal.
+    let node = node.accepting_gaps();
     for folder in [None, Some(Folder::Ended)] {
         let all = node.proposals_in(folder, None).await?.proposals.into_iter().map(|one| one.id);
         match all.filter(|id| id.to_string().starts_with(digits)).collect::<Vec<_>>()[..] {

@@ -48,14 +48,14 @@ impl NodeClient {
         self.proposals_in(None, changes).await
     }
 
-    /// Returns the [proposals](Self::proposals) in one folder. A lost private record does not stop
-    /// this, because a repair may need a proposal.
+    /// Returns the [proposals](Self::proposals) in one folder. A list that may lack private
+    /// proposals is an error, unless the client [accepts gaps](Self::accepting_gaps).
     pub async fn proposals_in(
         &self,
         folder: Option<Folder>,
         changes: Option<u64>,
     ) -> Result<WaitingProposals<Proposal>, ClientError> {
-        Ok(self.accepting_gaps().proposals_with_gaps(folder, changes).await?.answer)
+        Ok(self.proposals_with_gaps(folder, changes).await?.answer)
     }
 
     /// Returns the proposals in one folder, and names the missing private records. Proposals that

@@ -128,10 +128,12 @@ async fn scan(
         }
     }
 
+    // The report itself says that records are missing.
+    let node = own.unwrap_or(any).accepting_gaps();
     let mut query =
         RecordsQuery { private: Some(true), limit: Some(PAGE_RECORDS), ..RecordsQuery::default() };
     loop {
-        let page = own.unwrap_or(any).records(name, &query).await?;
+        let page = node.records(name, &query).await?;
         let has_more = impact.add(&page.records, page.next.is_some(), page.lacking, now());
         let mut report = impact.report();
         if !has_more {

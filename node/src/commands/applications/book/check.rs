@@ -22,7 +22,7 @@ use minidlt_protocol::{
     },
     types::{Hash, Name},
 };
-use minidlt_wire::{BookFindings, BookGaps, InventoryItem, PrivateBook, ProblemKind};
+use minidlt_wire::{BookFindings, BookGaps, PrivateBook, ProblemKind, RecordsQuery};
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -195,7 +195,7 @@ async fn omission(
     }
 
     let skips_references = found.skipped.iter().any(|one| one.reason == SkipReason::References);
-    if skips_references && lacks_referenced_record(node).await? {
+    if skips_references && lacks_referenced_record(node, name).await? {
         return Ok(Some(format!(
             "book {name} is checked only in part, because this node lacks a record that a check \
              may read; see minidlt private missing"
@@ -204,17 +204,25 @@ async fn omission(
     Ok(None)
 }
 
-/// Whether the node awaits a record of a type that others refer to.
-async fn lacks_referenced_record(node: &NodeClient) -> Result<bool, ClientError> {
+/// Whether the node lacks a record that the organisation holds, of a type that the book's types
+/// refer to. An undelivered record does not count, because any member can cause one.
+async fn lacks_referenced_record(node: &NodeClient, book: &Name) -> Result<bool, ClientError> {
     let types = node.keyed_types().await?;
-    let referenced: BTreeSet<_> =
-        types.values().flat_map(|rules| rules.references.values()).collect();
+    let referenced: BTreeSet<_> = types
+        .values()
+        .filter(|rules| rules.moves.iter().any(|stated| stated.book == *book))
+        .flat_map(|rules| rules.references.values())
+        .collect();
 
-    let is_awaited = |item: &InventoryItem| {
-        let is_referenced = item.record_type.as_ref().is_some_and(|name| referenced.contains(name));
-        is_referenced && !item.written_off && !item.attachment
-    };
-    Ok(!node.select_missing(is_awaited).await?.items.is_empty())
+    // Each page names the gaps of its whole type.
+    let query = RecordsQuery { private: Some(true), limit: Some(1), ..RecordsQuery::default() };
+    let node = node.accepting_gaps();
+    for name in referenced {
+        if node.records_with_gaps(name, &query).await?.gaps.missing > 0 {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 async fn write_proof(

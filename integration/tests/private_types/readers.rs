@@ -70,6 +70,8 @@ fn reader_reports_what_it_lacks_until_a_holder_is_back() {
     for line in ["record list invoice", "transactions --type invoice"] {
         market.run(READER, line, &["not delivered to your organisation as a reader: 2"]);
     }
+    market.run(READER, "export records --private --out all.jsonl", &["is skipped"]);
+    market.fails(READER, "export records --out unstated.jsonl", 2, &["--public-only"]);
     let (status, problem) = market.get(READER, "/v1/records/invoice/A");
     assert!(status == 404 && problem.to_string().contains("still getting (2)"), "{problem}");
     market.0.start_node(BUYER);

@@ -5,7 +5,8 @@
 //! the next page while one is written, so two are in memory.
 //!
 //! A missing private record is *written off* if the node has given it up as lost. The export skips
-//! such records instead of waiting for them.
+//! such records instead of waiting for them. A missing record is *undelivered* if the organisation is
+//! only its reader. Any member can cause one, so the export asks twice, and then skips it, too.
 
 use std::{collections::BTreeMap, path::Path, time::Duration};
 
@@ -43,6 +44,19 @@ const TRIES: u32 = 10;
 const TRY_AFTER: Duration = Duration::from_secs(1);
 
 type Block = RawBlock<Transaction>;
+
+/// Which missing private records are skipped, besides those that are written off.
+#[derive(Clone, Copy)]
+struct Skips {
+    lost: bool,
+    undelivered: bool,
+}
+
+impl Skips {
+    fn includes(self, is_undelivered: bool) -> bool {
+        self.lost || (self.undelivered && is_undelivered)
+    }
+}
 
 /// What to export.
 pub struct Export<'a> {
@@ -145,7 +159,7 @@ impl Export<'_> {
             let writing = async {
                 // Writing holds this thread, so the request must leave first.
                 tokio::task::yield_now().await;
-                let blocks = self.read(&page, &mut waited).await?;
+                let blocks = self.read(&page, to, &mut waited).await?;
                 self.write(part, table, &page, blocks)?;
                 progress.update(
                     part.state.next.get() - from.get(),
@@ -192,25 +206,42 @@ impl Export<'_> {
         }
     }
 
-    /// Returns the blocks of a page, with the user's private records. `waited` is set once the
-    /// export has given up waiting for lost records, so that later pages wait only briefly.
-    async fn read(&self, page: &BlockPage, waited: &mut bool) -> Result<Vec<Block>, ExportError> {
+    /// Returns the blocks of a page up to `to`, with the private records that are exported. `waited`
+    /// is set once the export has given up waiting for lost records, so that later pages wait only
+    /// briefly.
+    async fn read(
+        &self,
+        page: &BlockPage,
+        to: Height,
+        waited: &mut bool,
+    ) -> Result<Vec<Block>, ExportError> {
         let Blocks::<Block> { mut blocks, .. } = self.node.json(&page.text)?;
+        blocks.retain(|block| block.height <= to);
 
-        // Another organisation's node is not trusted for the contents of private records.
-        let is_public = self.private == PrivateRecords::LeftOut;
-        if is_public || page.stranger.is_some() {
-            let transactions = blocks.iter_mut().flat_map(|block| &mut block.content);
-            transactions.for_each(Transaction::hide_private);
-        }
+        // Tables of blocks have only the number of transactions.
+        let is_public = self.private == PrivateRecords::LeftOut
+            || (self.what == What::Blocks && self.format != Format::Jsonl);
         if !is_public && let Some(stranger) = page.stranger.clone() {
             self.check_shown(&blocks, stranger)?;
         }
 
+        for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
+            // Another organisation's node is not trusted for the contents of private records.
+            if is_public || page.stranger.is_some() {
+                transaction.hide_private();
+            } else if self.what == What::Records {
+                transaction.hide_unlisted(self.record_type.as_ref().map(|(name, _)| name));
+            }
+            if transaction.lacks_private() {
+                self.private.admit()?;
+            }
+        }
+
         let patience = if *waited { 1 } else { TRIES };
         let completing = patiently(async |tries| {
-            let gives_up = self.without_lost && tries >= patience;
-            self.add_private(&mut blocks, gives_up).await.map(|()| gives_up)
+            let skips =
+                Skips { lost: self.without_lost && tries >= patience, undelivered: tries > 0 };
+            self.add_private(&mut blocks, skips).await.map(|()| skips.lost)
         });
         *waited |= completing.await?;
         Ok(blocks)
@@ -232,10 +263,9 @@ impl Export<'_> {
 
     /// Gets the private records that the node left out: there were too many, or it is still getting
     /// them.
-    async fn add_private(&self, blocks: &mut [Block], gives_up: bool) -> Result<(), ClientError> {
+    async fn add_private(&self, blocks: &mut [Block], skips: Skips) -> Result<(), ClientError> {
         for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
-            let omitted = transaction.omitted();
-            if omitted.is_empty() && transaction.content != Some(Value::Null) {
+            if !transaction.lacks_private() {
                 continue;
             }
 
@@ -245,7 +275,9 @@ impl Export<'_> {
                 .map_err(|_| self.node.unexpected("a transaction without its id"))?;
 
             // The transaction is a single private record.
+            let omitted = transaction.omitted();
             if omitted.is_empty() {
+                let gives_up = skips.includes(transaction.is_read_by(&self.own, None));
                 let mut found = self.content(&id, gives_up).await;
                 if found.as_ref().is_err_and(|error| error.is(ProblemKind::NotReady))
                     && let Ok(all) =
@@ -268,11 +300,12 @@ impl Export<'_> {
                 .node
                 .private_contents_with_gaps(&id, false, |id| omitted.get(id).map(|(_, root)| *root))
                 .await?;
-            let gives_up = gives_up || are_written_off(&all.gaps);
+            let skips = Skips { lost: skips.lost || are_written_off(&all.gaps), ..skips };
             let mut all: BTreeMap<_, _> =
                 all.answer.records.into_iter().map(|held| (held.private_id, held)).collect();
 
             for (id, (at, _)) in omitted {
+                let gives_up = skips.includes(transaction.is_read_by(&self.own, Some(at)));
                 // A request for the record alone tells why it is missing.
                 let found = match all.remove(&id) {
                     None => self.content(&id, gives_up).await?,
@@ -328,7 +361,6 @@ impl Export<'_> {
         let mut private = 0;
         let mut next = part.state.next;
         let mut last = part.state.last;
-        let to = part.state.asked.to;
 
         if part.state.bytes == 0 {
             put_heading(&mut text, table)?;
@@ -338,7 +370,7 @@ impl Export<'_> {
             What::Records => Vec::new().into_iter(),
             _ => self.node.json::<Blocks<RawBlock>>(&page.text)?.blocks.into_iter(),
         };
-        for block in blocks.into_iter().take_while(|block| block.height <= to) {
+        for block in blocks {
             check(&block, next, last)?;
             next = block.height.next();
             last = Some(block.hash);
@@ -408,10 +440,7 @@ impl Export<'_> {
             .for_each(|(one, whole)| one.put_private(whole));
 
         let (rows, private) = match self.what {
-            // Tables of blocks have only the number of transactions.
-            What::Blocks => {
-                (vec![whole(raw)], usize::from(private > 0 && self.format == Format::Jsonl))
-            }
+            What::Blocks => (vec![whole(raw)], usize::from(private > 0)),
             _ => (transactions(raw), private),
         };
         put_rows(text, table, &rows)?;

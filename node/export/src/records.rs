@@ -196,6 +196,35 @@ impl Transaction {
         }
     }
 
+    /// Removes the private records that give no row to an export of records, of one type or of all.
+    pub fn hide_unlisted(&mut self, record_type: Option<&Name>) {
+        let is_wanted =
+            |terms: &Value| record_type.is_none_or(|name| terms["type"] == name.as_str());
+        if !is_wanted(&self.operation.private) {
+            self.content = None;
+        }
+
+        let has_failed = self.result["status"] == "failed";
+        for (row, terms) in self.private.iter_mut().zip(&self.operation.batch.private) {
+            if has_failed || !is_wanted(terms) {
+                *row = json!({ "private_id": row["private_id"] });
+            }
+        }
+    }
+
+    /// Whether the node left out a private record that the user may read.
+    pub fn lacks_private(&self) -> bool {
+        self.content == Some(Value::Null) || !self.omitted().is_empty()
+    }
+
+    /// Whether a private record names this organisation as a reader. `at` is its position, if the
+    /// transaction is a batch.
+    pub fn is_read_by(&self, own: &Name, at: Option<usize>) -> bool {
+        let terms = at.map_or(&self.operation.private, |at| &self.operation.batch.private[at]);
+        let mut readers = terms["readers"].as_array().into_iter().flatten();
+        readers.any(|reader| *reader == own.as_str())
+    }
+
     pub fn shows_private(&self) -> bool {
         self.content
             .iter()

@@ -129,7 +129,7 @@ fn private_records_that_a_stranger_shows_are_not_exported() {
                 let Ok(Start::Part(mut part)) = Part::open(&out, |_| export.asked(None)) else {
                     panic!("it is new")
                 };
-                let blocks = export.read(&page, &mut false).await.unwrap();
+                let blocks = export.read(&page, export.head, &mut false).await.unwrap();
                 export.write(&mut part, &export.table(None).unwrap(), &page, blocks).unwrap();
                 part.finish(&[]).unwrap()
             });

@@ -182,9 +182,11 @@ fn export_reaches_only_its_holders(office: &Office) {
         for flags in ["", " --type memo", " --type lot --force", " --type lot --public-only"] {
             office.run(OUTSIDER, &format!("submit {file}{flags}"), 2, &["export of a private"]);
         }
-        let wider = format!("submit {file} --type lot --private-to Outsider");
+        let wider = format!("submit {file} --type memo --private-to Outsider");
         office.run(OFFICER, &wider, 2, &["that Outsider does not hold"]);
     }
+    let wider = "submit found.csv --type lot --private-to Outsider";
+    office.run(OFFICER, wider, 2, &["that Outsider does not hold"]);
     office.run(OFFICER, "submit listed.csv --type deal --amend", 0, &["0 new"]);
 
     let public = office.run(OFFICER, "record list deal --format csv --public-only", 0, &["D-2"]);

@@ -258,12 +258,14 @@ fn balance_in_sql_is_right_or_an_error() {
     let new_asset = "select count(*) from ledger_balances where asset = 'C@Org01'";
     for select in [&total("gold"), new_asset, "select count(*) from ledger_movements"] {
         site.expect(
-            &["sql", "--copy", SQLITE, "--offline", select],
+            &["sql", "--copy", SQLITE, "--offline", "--partial", select],
             2,
             "lacks an extract of book gold",
         );
         expect(site.server.psql().args(["-c", select]), 1, "lacks an extract of book gold");
     }
+    let held = "select count(*) from bar_private";
+    site.expect(&["sql", "--copy", SQLITE, held], 1, "the copy lacks private records");
     site.both_give(&total("mass"), "3");
     site.expect(&["sql", "--copy", SQLITE, &total("mass")], 0, "3");
     update();

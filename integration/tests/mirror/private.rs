@@ -181,11 +181,10 @@ fn private_batches_are_copied_with_keys_holders_and_links() {
             "bill": {"schema": schema, "keyed": bill},
         }),
     );
-    let _mirrors =
-        [POSTGRES, SQLITE].map(|to| site.follow(to, &["--private"])).map(|mut mirror| {
-            mirror.wait_for("has all blocks", PATIENCE);
-            mirror
-        });
+    let mirrors = [POSTGRES, SQLITE].map(|to| site.follow(to, &["--private"])).map(|mut mirror| {
+        mirror.wait_for("has all blocks", PATIENCE);
+        mirror
+    });
     let becomes = |select: &str, expected: &str| {
         for database in [POSTGRES, SQLITE] {
             until(select, || site.query(database, select) == expected);
@@ -215,14 +214,6 @@ fn private_batches_are_copied_with_keys_holders_and_links() {
     site.expect(&["sql", "--private", "--format", "csv", links], 0, "A,B,Org02");
     site.expect(&["sql", "select count(*) from bill"], 2, "query bill_private with --private");
 
-    // Earlier releases made this view, which was always empty.
-    for to in [POSTGRES, SQLITE] {
-        site.query(to, "create view bill as select 1 as one");
-        site.mirror(to, "--once --private", 0, "has all blocks");
-    }
-    assert_eq!(site.server.query("select to_regclass('bill')"), "");
-    assert_eq!(site.query(SQLITE, "select name from sqlite_schema where name = 'bill'"), "");
-
     let first = site
         .server
         .query("select _id from bill_private_history where _key = 'A' and _revision = 1");
@@ -231,6 +222,15 @@ fn private_batches_are_copied_with_keys_holders_and_links() {
     for to in [POSTGRES, SQLITE] {
         site.mirror(to, "--verify --private", 0, "are what the ledger says");
     }
+
+    // Earlier releases made this view, which was always empty.
+    drop(mirrors);
+    for to in [POSTGRES, SQLITE] {
+        site.query(to, "create view bill as select 1 as one");
+        site.mirror(to, "--once --private", 0, "has all blocks");
+    }
+    assert_eq!(site.server.query("select to_regclass('bill')"), "");
+    assert_eq!(site.query(SQLITE, "select name from sqlite_schema where name = 'bill'"), "");
 }
 
 /// A site with one public and one private record of the type `memo`.

@@ -109,6 +109,14 @@ impl SqlCommand {
                 ))));
             }
 
+            // Without --private, the copy has not asked any node for what it lacks.
+            if !self.private && !omissions.gaps.is_complete() && !self.completeness.partial {
+                return Err(Failure::failed(ClientError::Usage(format!(
+                    "the copy lacks private records that the query would read; fetch them with \
+                     --private; {ACCEPT_PARTIAL}"
+                ))));
+            }
+
             let mut report = self.completeness.report(self.table.format() == Some(Format::Jsonl));
             report.add(omissions.gaps)?;
             report.add_undelivered(omissions.undelivered);

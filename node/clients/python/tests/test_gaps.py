@@ -44,14 +44,19 @@ class Gaps(unittest.TestCase):
                 handled = []
                 self.assertEqual(len(read(on_gaps=handled.append)), 1)
                 self.assertEqual(handled, [gaps])
-                self.assertEqual(len(read(partial=True)), 1)
+                with self.assertLogs("minidlt") as logged:
+                    self.assertEqual(len(read(partial=True)), 1)
+                self.assertEqual(len(logged.output), 1)
 
     def test_written_off_and_undelivered_records_stop_nothing(self):
         for member, gaps in ("gaps", {**GAPS, "missing": 0, "written_off": 1}), ("undelivered", GAPS):
             for read in self.lists(**{member: gaps}):
-                self.assertEqual(len(read()), 1)
+                with self.assertLogs("minidlt") as logged:
+                    self.assertEqual(len(read()), 1)
+                self.assertIn("1 written off" if member == "gaps" else "1 not delivered", logged.output[0])
                 handled = []
-                read(on_gaps=handled.append)
+                with self.assertNoLogs("minidlt"):
+                    read(on_gaps=handled.append)
                 self.assertEqual(handled, [gaps])
 
     def test_only_a_sibling_is_asked_for_records_that_a_node_lacks(self):

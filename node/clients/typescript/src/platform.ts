@@ -22,7 +22,7 @@ export interface Platform {
   expectListeners(signals: readonly AbortSignal[]): void;
   /** Warns whoever runs the program. In web pages, nobody would see it: there it is thrown as a `LedgerError`. */
   warn(text: string): void;
-  /** Warns of something that a result also tells. It never throws. */
+  /** Warns of something that must not stop the program. It never throws. */
   log(text: string): void;
 }
 
@@ -80,10 +80,13 @@ export interface Answer {
   readonly retryAfterMs?: number;
   /** Of a receipt: how many of its revisions were replaced. */
   readonly superseded?: number;
+  /** Why the node is not current, if it answered all the same. */
+  readonly stale?: string | undefined;
   readonly body: Uint8Array;
 }
 
 export const SUPERSEDED_HEADER = "minidlt-superseded";
+export const STALE_HEADER = "minidlt-stale";
 export const CONNECT_TIMEOUT_MS = 5000;
 // A node waits for a commit for 20 s at most before it answers.
 export const ANSWER_TIMEOUT_MS = 35_000;

@@ -64,6 +64,32 @@ test("written-off and undelivered records stop nothing", async () => {
   }
 });
 
+test("without a handler, a warning says what an answer lacks", async (t) => {
+  const warn = t.mock.method(process, "emitWarning", () => undefined);
+  for (const read of await lists({ undelivered: GAPS })) {
+    await read({ onGaps: () => undefined });
+    assert.equal(warn.mock.callCount(), 0);
+
+    await read();
+    assert.equal(warn.mock.callCount(), 1);
+    assert.match(warn.mock.calls[0].arguments[0], /1 not delivered/);
+    warn.mock.resetCalls();
+  }
+});
+
+test("a node that is not current causes one warning", async (t) => {
+  const warn = t.mock.method(process, "emitWarning", () => undefined);
+  const answer = { body: page, headers: { "minidlt-stale": "it is behind" } };
+  const stale = await node(({ path }) => (path === "/v1/status" ? status() : answer), "Org01");
+  const ledger = open([stale]);
+  await ledger.proposals({ partial: true });
+  await ledger.proposals({ partial: true });
+  assert.deepEqual(
+    warn.mock.calls.map((call) => call.arguments[0]),
+    [`${stale.url}: it is behind`],
+  );
+});
+
 test("only a sibling is asked for records that a node lacks", async () => {
   const refusal = problem("not-ready", 503, { gaps: GAPS });
   const lacking = await node(({ path }) => (path === "/v1/status" ? status() : refusal), "Org01");

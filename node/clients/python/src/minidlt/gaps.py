@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -9,9 +10,14 @@ from . import api
 
 GapHandler = Callable[[api.Gaps], object]
 
+_LOG = logging.getLogger("minidlt")
+
 
 class GapReport:
-    """Follows the pages of one answer. A handler gets their gaps, unless they repeat those before."""
+    """Follows the pages of one answer.
+
+    A handler gets their gaps, unless they repeat those before. Without a handler, the first of each kind are logged.
+    """
 
     def __init__(self, partial: bool = False, handler: GapHandler | None = None) -> None:
         self.partial = partial
@@ -29,6 +35,20 @@ class GapReport:
         """Take the next page."""
         for member in "gaps", "undelivered":
             gaps: api.Gaps | None = page.get(member)
-            if self._handler and gaps is not None and gaps != self._last.get(member):
-                self._last[member] = gaps
+            if gaps is None or gaps == self._last.get(member):
+                continue
+
+            is_first = member not in self._last
+            self._last[member] = gaps
+            if self._handler:
                 self._handler(gaps)
+            elif is_first:
+                _LOG.warning("the answer may lack private records: %s; on_gaps gets the details", _cause(member, gaps))
+
+
+def _cause(member: str, gaps: api.Gaps) -> str:
+    if member == "undelivered":
+        return f"{gaps['missing']} not delivered to your organisation as a reader"
+    if gaps["hidden"]:
+        return "this node does not show them"
+    return f"{gaps['missing']} missing, {gaps['written_off']} written off"

@@ -1,5 +1,7 @@
 /** The private records that an answer lacks. A node refuses such an answer, unless its request accepts it. */
 
+import { platform } from "#platform";
+
 import type * as api from "../api.js";
 import type { Query } from "../transport/connection.js";
 
@@ -17,7 +19,10 @@ export interface PageWithGaps {
   readonly undelivered?: api.Gaps;
 }
 
-/** Follows the pages of one answer. A handler gets their gaps, unless they repeat those before. */
+/**
+ * Follows the pages of one answer. A handler gets their gaps, unless they repeat those before. Without a handler, the
+ * first of each kind are a warning.
+ */
 export class GapReport {
   readonly #last = new Map<keyof PageWithGaps, string>();
 
@@ -34,8 +39,19 @@ export class GapReport {
       const gaps = page[member];
       if (!gaps || JSON.stringify(gaps) === this.#last.get(member)) continue;
 
+      const isFirst = !this.#last.has(member);
       this.#last.set(member, JSON.stringify(gaps));
-      await this.options.onGaps?.(gaps);
+      if (this.options.onGaps) {
+        await this.options.onGaps(gaps);
+      } else if (isFirst) {
+        platform.log(`the answer may lack private records: ${causeOf(member, gaps)}; onGaps gets the details`);
+      }
     }
   }
+}
+
+function causeOf(member: keyof PageWithGaps, gaps: api.Gaps): string {
+  if (member === "undelivered") return `${gaps.missing} not delivered to your organisation as a reader`;
+  if (gaps.hidden) return "this node does not show them";
+  return `${gaps.missing} missing, ${gaps.written_off} written off`;
 }

@@ -1,6 +1,7 @@
 /** Requests to the user's nodes: repeated if they are lost, and sent to another node if one fails. */
 
 import { nodesOf } from "#nodes";
+import { platform } from "#platform";
 
 import { parseJson } from "../encoding/json.js";
 import { scalarOf } from "../encoding/values.js";
@@ -41,6 +42,8 @@ export class Connection {
   /** In the order in which they are asked. */
   #nodes: readonly Node[];
   readonly #closing = new AbortController();
+  /** The addresses of the nodes that have said that they are not current. */
+  readonly #stale = new Set<string>();
 
   constructor(
     user: User,
@@ -117,7 +120,9 @@ export class Connection {
 
           const { query = {}, type, body, file, receive } = request;
           const question = { method, path: this.pathWith(path, query), type, body, file, receive, signal };
-          return understood(accepted(await node.ask(question)), read);
+          const answer = accepted(await node.ask(question));
+          this.#warnIfStale(answer);
+          return understood(answer, read);
         } catch (error) {
           // Whoever ends the waiting does not learn what the node did.
           if (signal.aborted) request.onDoubt?.();
@@ -143,6 +148,13 @@ export class Connection {
       if (performance.now() + wait > latest) throw failure;
       await pause(wait, signal);
     }
+  }
+
+  #warnIfStale({ node, stale }: Answer): void {
+    if (stale === undefined || this.#stale.has(node)) return;
+
+    this.#stale.add(node);
+    platform.log(`${node}: ${stale}`);
   }
 
   /** Adds parameters to a path, with those that all requests have. */

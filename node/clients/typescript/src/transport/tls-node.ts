@@ -24,6 +24,7 @@ import {
   answerTimeoutOf,
   type Answer,
   CONNECT_TIMEOUT_MS,
+  STALE_HEADER,
   SUPERSEDED_HEADER,
   type Node,
   type Question,
@@ -155,6 +156,7 @@ class TlsNode implements Node {
         status: answer.statusCode,
         ...(after > 0 && { retryAfterMs: after * 1000 }),
         superseded: Number(answer.headers[SUPERSEDED_HEADER] ?? 0),
+        stale: answer.headers[STALE_HEADER]?.toString(),
         body: await bodyOf(this.url, answer.body, answer.statusCode === 200 ? receive : undefined),
       };
     } catch (error) {

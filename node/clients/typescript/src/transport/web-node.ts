@@ -9,6 +9,7 @@ import {
   type Attachable,
   type Node,
   type Question,
+  STALE_HEADER,
   SUPERSEDED_HEADER,
   type User,
 } from "../platform.js";
@@ -56,6 +57,7 @@ class WebNode implements Node {
         status: response.status,
         ...(after > 0 && { retryAfterMs: after * 1000 }),
         superseded: Number(response.headers.get(SUPERSEDED_HEADER)),
+        stale: response.headers.get(STALE_HEADER) ?? undefined,
         body: await bodyOf(this.url, watched(response, watchdog), response.status === 200 ? receive : undefined),
       };
     } catch (error) {

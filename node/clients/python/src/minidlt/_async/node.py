@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import ssl
 from collections.abc import AsyncIterator, Callable, Collection, Mapping
 from contextlib import suppress
@@ -47,6 +48,7 @@ class AsyncNode:
     def __init__(self, url: str, user: User, patience: float, partial: bool = False) -> None:
         self.url = url
         self._partial = partial
+        self._was_stale = False
         self._user = user
         self._patience = max(_LEAST, patience)
         self._owner: str | None = None
@@ -100,6 +102,9 @@ class AsyncNode:
             if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout | ssl.SSLError):
                 pool.after_failed_handshake(tls)
             raise self._lost(error, Unreachable if isinstance(error, _NOT_SENT) else Unanswered) from error
+        if (reason := answer.headers.get("minidlt-stale")) and not self._was_stale:
+            self._was_stale = True
+            logging.getLogger("minidlt").warning("%s: %s", self.url, reason)
         if answer.is_success:
             return answer
         raise _refusal(answer.status_code, answer.content, answer.headers.get("retry-after"))

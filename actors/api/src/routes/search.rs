@@ -1,18 +1,19 @@
 //! Queries for transactions.
 
-use std::collections::BTreeSet;
-
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     private::CustodyChange,
     state::ExecutionResult,
-    transaction::Operation,
-    types::{Hash, Name},
+    transaction::{Body, Operation, open},
+    types::{Hash, Height, Name},
 };
 use minidlt_services::{messages::sync::Progress, private_records::Access};
-use minidlt_storage::index::{
-    Hit, SearchError,
-    query::{Attribute, TransactionQuery},
+use minidlt_storage::{
+    index::{
+        Hit, SearchError,
+        query::{Attribute, PRIVATE, TransactionQuery},
+    },
+    ledger::reader::ReadError,
 };
 use minidlt_wire::{
     ACCEPT_PARTIAL, CommittedTag, Completeness, FoundTransaction, FoundTransactions, ProblemKind,
@@ -165,45 +166,48 @@ fn page(
     Ok(Reading { gaps: page.gaps, hidden, ..Reading::new((transactions, found), page.to, None) })
 }
 
-/// Whether private records that meet the public parts of a query may be for the organisation `own`.
-/// It reads a page of them, and beyond that assumes so.
+/// Whether the organisation `own` has private records that meet the public parts of a query. It
+/// reads a page of the shares that `own` has received, and beyond that assumes so.
 fn may_have_private(
     state: &State,
     question: &TransactionQuery,
     own: &Name,
 ) -> Result<bool, Problem> {
+    let recipient = (Attribute::Recipient, own.to_string());
     let mut private = TransactionQuery { conditions: vec![], ..question.clone() };
-    private.traits.push((Attribute::Operation, "private".into()));
-    let page = state.api.index.search(&private, None, PAGE_TRANSACTIONS, None)?;
-    if page.next.is_some() {
+    private.traits.extend([recipient.clone(), (Attribute::Operation, PRIVATE.into())]);
+    let given = state.api.index.search(&private, None, 1, None)?;
+    if !given.hits.is_empty() || given.next.is_some() {
         return Ok(true);
     }
 
-    let mut ids = BTreeSet::new();
-    for Hit { transaction, .. } in &page.hits {
-        for (id, record) in transaction.body.operation.private_ids(transaction.id) {
-            if record.holders.contains(own) || record.readers.contains(own) {
-                return Ok(true);
-            }
-            ids.insert(id);
-        }
-    }
-    if ids.is_empty() {
-        return Ok(false);
-    }
-
     // A share may come in any later block.
-    let traits = vec![(Attribute::Operation, "custody.share".into())];
+    let traits = vec![recipient, (Attribute::Operation, "custody.share".into())];
     let shares = TransactionQuery { traits, to: None, until: None, ..private };
     let page = state.api.index.search(&shares, None, PAGE_TRANSACTIONS, None)?;
-    let is_for_own = |hit: &Hit| match &hit.transaction.body.operation {
-        Operation::Custody(change) => matches!(
-            &**change,
-            CustodyChange::Share(share) if share.with == *own && ids.contains(&share.record)
-        ),
-        _ => false,
+    for Hit { transaction, .. } in &page.hits {
+        if let Operation::Custody(change) = &transaction.body.operation
+            && let CustodyChange::Share(share) = &**change
+            && let Some((height, body)) = transaction_of(state, &share.record)?
+            && (given.from..=given.to).contains(&height)
+            && question.has_traits(&body)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(page.next.is_some())
+}
+
+/// The transaction that committed a private record, with its block.
+fn transaction_of(state: &State, record: &Hash) -> Result<Option<(Height, Body)>, ReadError> {
+    let ledger = &state.api.ledger;
+    let Some(committed) = ledger.private_record(record)? else { return Ok(None) };
+    let Some((inclusion, bytes)) = ledger.transaction(&committed.transaction)? else {
+        return Ok(None);
     };
-    Ok(page.next.is_some() || page.hits.iter().any(is_for_own))
+
+    let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
+    Ok(Some((inclusion.height, body)))
 }
 
 /// Converts a hit of the index into an item of the answer, with the status of its matching

@@ -20,7 +20,7 @@ use minidlt_wire::conditions::{Scalar, values_of};
 use thiserror::Error;
 
 use super::{
-    query::{Attribute, signer_name, traits},
+    query::{Attribute, recipients, signer_name, traits},
     scalar::{IndexKey as _, MANY},
     subject::{ALWAYS, Subject, may_link},
     table::{
@@ -104,17 +104,21 @@ impl<'a> Entries<'a> {
         }
     }
 
-    /// Adds a transaction by its author and kind.
+    /// Adds a transaction by its author, its kind, and the recipients of its private `records`.
     pub fn add_traits(
         &mut self,
         place: TransactionPosition,
         author: &Identity,
         kind: Kind<'_>,
+        records: &[PrivateRecord],
     ) -> Result<(), IndexError> {
         if let Some((_, standing)) =
             self.indexes.first_mut().filter(|(subject, _)| *subject == ALWAYS)
         {
-            for (attribute, name) in traits(author, kind) {
+            let recipients: BTreeSet<_> = recipients(&kind, records).collect();
+            let recipients =
+                recipients.into_iter().map(|name| (Attribute::Recipient, name.as_str().into()));
+            for (attribute, name) in traits(author, kind).into_iter().chain(recipients) {
                 self.pending.add(in_part(trait_key(attribute, &name), standing.part), place);
             }
             standing.places = standing.places.saturating_add(1);

@@ -442,7 +442,7 @@ fn add_recent(
             entries.add_verified(place, transaction)?;
         }
         entries.add_private_signers(place, transaction.private_records(), transaction.signed_by());
-        entries.add_traits(place, &transaction.author, kind)?;
+        entries.add_traits(place, &transaction.author, kind, transaction.private_records())?;
         bytes += transaction.size();
         place.position += 1;
     }
@@ -478,7 +478,7 @@ fn add_stored(
             let endorsers = signed.endorsements.iter().map(|endorsement| &endorsement.endorser);
             let signers = endorsers.chain([&body.author]);
             entries.add_private_signers(place, body.operation.private_records(), signers);
-            entries.add_traits(place, &body.author, kind)?;
+            entries.add_traits(place, &body.author, kind, body.operation.private_records())?;
             place.position += 1;
         }
     }

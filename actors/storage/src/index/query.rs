@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use minidlt_protocol::{
+    private::{CustodyChange, PrivateRecord},
     transaction::{Body, Content, Kind, Operation},
     types::{Height, Identity, Name, Timestamp},
 };
@@ -46,6 +47,8 @@ pub enum Attribute {
     Contract,
     /// An organisation whose user has signed a private record, with its type: see [`signer_name`].
     PrivateSigner,
+    /// An organisation to which the transaction gives a private record: see [`recipients`].
+    Recipient,
 }
 
 impl Attribute {
@@ -58,6 +61,7 @@ impl Attribute {
             Self::RecordType => b't',
             Self::Contract => b'c',
             Self::PrivateSigner => b's',
+            Self::Recipient => b'r',
         }
     }
 }
@@ -68,6 +72,22 @@ pub const PRIVATE: &str = "private";
 /// The name of an [`Attribute::PrivateSigner`].
 pub fn signer_name(organisation: &Name, record_type: Option<&Name>) -> String {
     format!("{organisation}/{}", record_type.map_or("", Name::as_str))
+}
+
+/// The holders and readers of a transaction's private records, or the organisation with which it
+/// shares one. They may repeat.
+pub fn recipients<'a>(
+    kind: &Kind<'a>,
+    records: &'a [PrivateRecord],
+) -> impl Iterator<Item = &'a Name> + use<'a> {
+    let shared_with = match *kind {
+        Kind::Custody(CustodyChange::Share(share)) => Some(&share.with),
+        _ => None,
+    };
+    records
+        .iter()
+        .flat_map(|record| record.holders.iter().chain(&record.readers))
+        .chain(shared_with)
 }
 
 /// All traits of a transaction that a query can name.
@@ -126,7 +146,11 @@ pub struct TransactionQuery {
 impl TransactionQuery {
     /// Whether a transaction has all traits that the query asks for.
     pub fn has_traits(&self, body: &Body) -> bool {
-        let known = traits(&body.author, body.operation.kind());
+        let kind = body.operation.kind();
+        let recipients = recipients(&kind, body.operation.private_records());
+        let mut known = traits(&body.author, kind);
+        known.extend(recipients.map(|name| (Attribute::Recipient, name.as_str().into())));
+
         let wanted =
             |(kind, name): &(Attribute, String)| known.iter().any(|(k, n)| k == kind && n == name);
         self.traits.iter().all(wanted)

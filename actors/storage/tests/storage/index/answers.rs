@@ -240,7 +240,7 @@ fn expected_with(
                 Operation::Private(_) => name == "private",
                 _ => name == "record",
             },
-            Attribute::RecordType | Attribute::PrivateSigner => false,
+            Attribute::RecordType | Attribute::PrivateSigner | Attribute::Recipient => false,
             Attribute::Contract => {
                 matches!(
                     &body.operation,

@@ -1,7 +1,5 @@
 /** The ledger as an application sees it. */
 
-import { platform } from "#platform";
-
 import type * as api from "./api.js";
 import { fromBase64, fromHex, toBase64, toHex } from "./encoding/bytes.js";
 import { Encoded, compareNames, encode } from "./encoding/cbor.js";
@@ -120,7 +118,6 @@ export class Ledger {
   // A node that does not know a committed transaction has only not seen its block yet.
   readonly #receipts = (transaction: string) => this.#receipt(transaction, [ReceiptNotReady, NotFound]);
   #signer: Promise<Signer> | undefined;
-  #hasWarned = false;
 
   constructor(
     readonly user: User,
@@ -839,14 +836,9 @@ export class Ledger {
     if (previous && start === undefined)
       throw new TypeError("previous is the hash of the block before start: give both");
     const filter = { type: recordType, where: conditionsOf(where) };
-    const frames = followChain(
-      this.#connection,
-      this.#from(start),
-      filter,
-      () => this.#network(),
-      previous,
-      this.#streamOptions(signal),
-    );
+    const frames = followChain(this.#connection, this.#from(start), filter, () => this.#network(), previous, {
+      signal,
+    });
     return map(frames, async ({ node, frame }) => {
       const lostAt = withoutLost ? frame.height : undefined;
       return [blockOf({ ...frame, content: await this.#contents.complete(node, frame.content, { signal, lostAt }) })];
@@ -886,23 +878,13 @@ export class Ledger {
       checkNetwork ??= networkCheck(await this.#network());
       await checkNetwork(node, next, end);
     };
-    const streamOptions = { ...this.#streamOptions(signal), check };
+    const streamOptions = { signal, check };
     return map(follow<Frame>(this.#connection, this.#from(start), query, streamOptions), ({ frame }) => [frame]);
   }
 
   /** Returns the id of the network, if there is a genesis file that tells. */
   async #network(): Promise<string | undefined> {
     return this.user.genesis ? toHex((await this.#theSigner()).network) : undefined;
-  }
-
-  #streamOptions(signal: AbortSignal | undefined): StreamOptions {
-    const warn = (text: string) => {
-      if (this.#hasWarned) return;
-      this.#hasWarned = true;
-      platform.warn(text);
-    };
-    // A page that comes from a node shows what this node knows.
-    return { signal, warn: this.user.nodes && warn };
   }
 
   #from(start: number | undefined): Promise<number> {

@@ -707,9 +707,8 @@ describe("a chain that was replaced", { timeout: 10_000 }, () => {
 describe("a stream without frames", { timeout: 20_000 }, () => {
   const SILENT_MS = 15_000;
   const turn = () => new Promise((resolve) => setImmediate(resolve));
-  const peers = (...states) => status({ height: 1, peers: states.map((state) => ({ state })) });
-  const cutOff = () => peers("disconnected", "disconnected");
-  const connected = () => peers("disconnected", "connected");
+  const connected = () => status({ height: 1, peers: [{ state: "connected" }] });
+  const cutOff = () => status({ height: 1, peers: [{ state: "connected" }], stale: "it hears no validator" });
 
   /** Reads the first block, and waits for the next one until this holds. */
   async function silence(context, nodes, isOver) {
@@ -746,19 +745,17 @@ describe("a stream without frames", { timeout: 20_000 }, () => {
     await assert.rejects(next, ChainReplaced);
   });
 
-  for (const [name, answers, isWarned] of [
-    ["warns once if the only node is cut off", [cutOff], true],
-    ["warns once if all nodes are cut off, or do not answer", [cutOff, cutOff, silent], true],
-    ["stays with a node that is connected", [connected, connected], false],
-    ["stays with the only node of a network", [() => peers()], false],
+  for (const [name, answers] of [
+    ["stays with the only node, although it is cut off", [cutOff]],
+    ["stays if all nodes are cut off, or do not answer", [cutOff, cutOff, silent]],
+    ["stays with a node that is current", [connected, connected]],
   ]) {
     test(name, async (context) => {
       const nodes = await Promise.all(answers.map((answer) => node(answer)));
       const starts = nodes.map((one) => stream(one, [block(1)]));
       const { texts } = await silence(context, nodes);
       assert.deepEqual(starts, [["1"], ...answers.slice(1).map(() => [])]);
-      const text = `${nodes[0].url} is connected with no other node, so it may not know the last blocks`;
-      assert.deepEqual(texts, isWarned ? [text] : []);
+      assert.deepEqual(texts, []);
     });
   }
 });

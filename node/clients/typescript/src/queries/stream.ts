@@ -7,7 +7,7 @@ import { pause } from "../support/pause.js";
 import { AnySignal } from "../support/signals.js";
 import { Watchdog } from "../support/watchdog.js";
 import { type Connection, type Query, isTransient, mayBeThisNodes } from "../transport/connection.js";
-import { isCutOff } from "../transport/status.js";
+import { isCurrent } from "../transport/status.js";
 
 const PAUSE_MS = 500;
 // A connection that held so long was sound, also if no frame came. But its node may be cut off from the others.
@@ -26,8 +26,6 @@ export interface StreamOptions {
   readonly check?: (node: Node, next: number, signal: AbortSignal) => Promise<void>;
   /** Throws if the next frame can never come. Is asked after each silence. */
   readonly checkSilence?: (node: Node, signal: AbortSignal) => Promise<void>;
-  /** Is told if the node may be behind for ever, and the user has no better one. */
-  readonly warn?: ((text: string) => void) | undefined;
 }
 
 /** Yields the frames from a height on, each once and in order, also across broken connections. */
@@ -77,27 +75,27 @@ export async function* follow<Frame extends { readonly height: number }>(
   }
 }
 
-/** Yields the frames of a node. Ends with an error if it is cut off, and another one of the user's nodes is not. */
+/** Yields the frames of a node. Ends with an error if it is not current, and another one of the user's nodes is. */
 async function* framesOf(
   node: Node,
   path: string,
   connection: Connection,
   signal: AbortSignal,
-  { warn, checkSilence }: StreamOptions,
+  { checkSilence }: StreamOptions,
 ): AsyncGenerator<string, void> {
   const leaving = new AbortController();
   using end = new AnySignal(signal, leaving.signal);
   const look = async () => {
     try {
       await checkSilence?.(node, end.signal);
-      await leaveIfCutOff(node, connection, end.signal, warn);
+      await leaveIfStale(node, connection, end.signal);
     } catch (error) {
       leaving.abort(error);
     }
     if (!end.signal.aborted) watchdog.expect(SILENT_MS);
   };
   const watchdog = new Watchdog(() => void look());
-  const isLookedAt = warn !== undefined || checkSilence !== undefined || connection.nodes.length > 1;
+  const isLookedAt = checkSilence !== undefined || connection.nodes.length > 1;
   try {
     if (isLookedAt) watchdog.expect(SILENT_MS);
     for await (const frame of node.frames(path, end.signal)) {
@@ -112,18 +110,12 @@ async function* framesOf(
   }
 }
 
-async function leaveIfCutOff(
-  node: Node,
-  connection: Connection,
-  signal: AbortSignal,
-  warn: StreamOptions["warn"],
-): Promise<void> {
-  if (!(await isCutOff(node, signal))) return;
-  const reason = `${node.url} is connected with no other node, so it may not know the last blocks`;
+async function leaveIfStale(node: Node, connection: Connection, signal: AbortSignal): Promise<void> {
+  if (connection.nodes.length === 1 || (await isCurrent(node, signal)) !== false) return;
+
   for (const other of connection.nodes) {
-    if (other === node || (await isCutOff(other, signal)) !== false) continue;
+    if (other === node || !(await isCurrent(other, signal))) continue;
     connection.leave(node.url);
-    throw new Unreachable(reason);
+    throw new Unreachable(`${node.url} may lack the latest blocks`);
   }
-  warn?.(reason);
 }

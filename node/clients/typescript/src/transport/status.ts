@@ -24,11 +24,11 @@ export async function statusOf(node: Node, signal: AbortSignal): Promise<api.Sta
   }
 }
 
-/** Whether there are other nodes, and this one is connected with none of them. `undefined` if it does not answer. */
-export async function isCutOff(node: Node, signal: AbortSignal): Promise<boolean | undefined> {
+/** Whether a node says that it is current. `undefined` if it does not answer. */
+export async function isCurrent(node: Node, signal: AbortSignal): Promise<boolean | undefined> {
   try {
-    const { peers } = await statusOf(node, signal);
-    return peers.length > 0 && !peers.some(({ state }) => state === "connected");
+    const { stale } = await statusOf(node, signal);
+    return stale === undefined;
   } catch {
     signal.throwIfAborted();
     return undefined;

@@ -55,6 +55,7 @@ export function summaryOf(
     const who = isAlone ? "This node is cut off, and the others may commit without it" : "The network cannot commit";
     return { tone: "bad", text: `${who}: ${missed}. ${count}` };
   }
+  if (status.stale !== undefined) return { tone: "bad", text: `Nothing can be read here: ${status.stale}.` };
   const stalled = undecidedSince(nodeState, samples);
   if (stalled !== undefined) {
     const { waits_for, missing, height } = status.consensus;

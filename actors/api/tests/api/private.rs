@@ -6,18 +6,19 @@ use awc::http::Method;
 use minidlt_api::limits::COMMITTED_WAIT;
 use minidlt_protocol::{
     codec,
-    private::{Attachment, ContentId, PrivateContent, PrivateRecord},
+    private::{Attachment, ContentId, CustodyChange, PrivateContent, PrivateRecord, Share},
     record_type::{RecordType, Schema},
     registry::{Entry, MemberStatus, Role, User},
     transaction::{Body, Content, Operation, SignedTransaction, id_of},
     types::{Hash, Height, Timestamp},
 };
 use minidlt_storage::vault::{Event, New};
+use minidlt_wire::limits::PAGE_TRANSACTIONS;
 use openssl::sha::sha256;
 use serde_json::json;
 
 use super::{
-    network::{ADMIN, TRADER, identity, key_of},
+    network::{ADMIN, ADMIN2, TRADER, identity, key_of},
     node::Node,
 };
 
@@ -157,4 +158,36 @@ async fn private_record_of_others_is_denied_only_when_the_last_block_is_searched
         "{}",
         answer.text
     );
+}
+
+#[actix_web::test]
+async fn search_at_a_foreign_node_is_refused_only_for_records_of_the_caller() {
+    let node = Node::start();
+    let sign = |nonce, operation| {
+        let body = Body { operation, ..node.network.body(TRADER, nonce) };
+        SignedTransaction::sign(&body, &key_of(TRADER))
+    };
+    let private = |nonce, holders: &[&str]| {
+        let holders = holders.iter().map(|name| name.parse().unwrap()).collect();
+        sign(nonce, Operation::Private(PrivateRecord::new(Hash::ZERO, holders).into()))
+    };
+    let search = async |blocks: &str| {
+        node.get(ADMIN2, &format!("/v1/transactions?{blocks}")).await.status.as_u16()
+    };
+
+    let others: Vec<_> =
+        (0..=PAGE_TRANSACTIONS as u64).map(|nonce| private(nonce, &["Org01"])).collect();
+    let first = node.chain.commit(others.iter().map(Into::into).collect()).height;
+    assert_eq!(search("from=1").await, 200);
+
+    let second = node.chain.commit(vec![(&private(0, &["Org01", "Org02"])).into()]).height;
+    assert_eq!(search("from=1").await, 403);
+    assert_eq!(search(&format!("to={first}")).await, 200);
+
+    let record = id_of(&node.network.genesis.id(), &others[0].body);
+    let share = Share { record, root: Hash::ZERO, with: identity(ADMIN2).organisation };
+    let share = sign(0, Operation::Custody(CustodyChange::Share(share).into()));
+    node.chain.commit(vec![(&share).into()]);
+    assert_eq!(search(&format!("from={}", second.next())).await, 200);
+    assert_eq!(search(&format!("to={first}")).await, 403);
 }

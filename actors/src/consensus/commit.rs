@@ -53,6 +53,7 @@ impl Consensus {
     /// Ends the height, and has the Store execute and write its block.
     fn commit(&mut self, block: DecidedBlock, ctx: &mut Context<Self>) {
         self.is_committing = true;
+        self.publish_commit();
         self.stop_core(ctx);
 
         let agreement_time = self.end_turn();

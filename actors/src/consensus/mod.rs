@@ -21,6 +21,7 @@
 mod block_times;
 mod bodies;
 mod commit;
+mod currency;
 mod delays;
 mod next_height;
 mod outputs;
@@ -62,11 +63,12 @@ use minidlt_services::{
         network::FromPeer,
         signer::HeldKeys,
         store::Commit,
+        sync::Currency,
     },
     metrics::{Metrics, count},
 };
 use minidlt_storage::{fatal, ledger::reader::Reader};
-use tokio::sync::watch::Receiver;
+use tokio::sync::watch::{Receiver, Sender};
 
 pub use self::signer_link::SignerLinks;
 use self::{
@@ -103,6 +105,8 @@ pub struct Links {
     pub members: Members,
     /// The validators that are away, as Sync sees them.
     pub absences: Receiver<Absences>,
+    /// Where this actor publishes which block is about to be committed.
+    pub currency: Sender<Currency>,
 }
 
 /// The vote log that was on disk when the node started.
@@ -142,6 +146,8 @@ pub struct Consensus {
     timers: BTreeMap<Timer, SpawnHandle>,
     bodies: Bodies,
     early_messages: EarlyMessages,
+    /// The last height at which each validator has precommitted a block.
+    precommits: BTreeMap<Identity, Height>,
 
     /// Begins a height after [`SEAL_AFTER`], unless something else does so first.
     seal_timer: Option<SpawnHandle>,
@@ -211,6 +217,7 @@ impl Consensus {
             timers: BTreeMap::new(),
             bodies: Bodies::default(),
             early_messages: EarlyMessages::default(),
+            precommits: BTreeMap::new(),
 
             seal_timer: None,
             empty_block: None,
@@ -393,7 +400,7 @@ impl Handler<Work> for Consensus {
 }
 
 impl Consensus {
-    /// Tells Sync that a peer votes on a height in which this node takes no part yet.
+    /// Tells Sync that a peer votes on a height that this node has not reached.
     fn tell_sync(&self, peer: Identity, voted_on: Height) {
         let (Some(sync), Some(height)) = (&self.sync, voted_on.previous()) else { return };
         // If the mailbox is full, Sync has been told already.
@@ -410,6 +417,7 @@ impl Handler<FromPeer<CheckedConsensus>> for Consensus {
         let is_signed = matches!(content, CheckedConsensus::Message(_));
         if let CheckedConsensus::Message(message) = &content {
             self.attendance.heard(&peer, message.get());
+            self.publish_precommit(message.get());
         }
 
         if height <= self.head.height {
@@ -424,9 +432,6 @@ impl Handler<FromPeer<CheckedConsensus>> for Consensus {
             // A block alone does not begin a height: no validator has signed a proposal for it.
             if is_signed {
                 self.start_height(ctx);
-            }
-            if is_signed && !self.can_vote() {
-                self.tell_sync(peer.clone(), height);
             }
             self.receive(peer, content, ctx);
             return;

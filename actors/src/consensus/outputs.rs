@@ -79,6 +79,8 @@ impl Consensus {
     }
 
     fn broadcast(&mut self, message: ConsensusMessage) {
+        self.publish_precommit(&message);
+
         let class = match message {
             ConsensusMessage::Proposal(_) => Class::Proposal,
             _ => Class::Vote,

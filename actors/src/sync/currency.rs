@@ -30,15 +30,24 @@ pub struct Knowledge {
     pub has_left: bool,
 }
 
+impl Knowledge {
+    /// How many witnesses the node needs.
+    pub fn witnesses(&self) -> usize {
+        if self.has_left {
+            return 0;
+        }
+
+        // Nodes that have lost their disks would confirm to each other that the chain is empty.
+        let may_be_wiped = self.head == Height::GENESIS && !self.is_witness;
+        if may_be_wiped { self.quorum } else { self.validators - self.quorum + 1 }
+    }
+}
+
 pub fn requirement(mut knowledge: Knowledge) -> Requirement {
-    if knowledge.has_left {
+    let needed = knowledge.witnesses();
+    if needed == 0 {
         return Requirement::Block(Height::GENESIS);
     }
-
-    // Nodes that have lost their disks would confirm to each other that the chain is empty.
-    let may_be_wiped = knowledge.head == Height::GENESIS && !knowledge.is_witness;
-    let needed =
-        if may_be_wiped { knowledge.quorum } else { knowledge.validators - knowledge.quorum + 1 };
 
     if knowledge.is_witness {
         knowledge.claims.push(Height::GENESIS);

@@ -163,8 +163,6 @@ pub struct Sync {
     polls: Polls,
     /// The connected peers, each with the highest block that it has claimed in this session.
     claims: BTreeMap<Identity, Option<Height>>,
-    /// The last height on which a validator was seen to vote without this node.
-    voted_on: Height,
     /// The header that is being processed. It is verified, and has only the signatures of a quorum.
     showing: Option<CertifiedHeader>,
     /// Each peer's highest header that this node has not reached yet. All are verified, and have
@@ -228,7 +226,6 @@ impl Sync {
             asked: BTreeSet::new(),
             polls: Polls::default(),
             claims: BTreeMap::new(),
-            voted_on: Height::GENESIS,
             showing: None,
             shown: BTreeMap::new(),
             below: BTreeMap::new(),
@@ -303,21 +300,30 @@ impl Sync {
     }
 
     fn publish_currency(&self) {
-        let registry = self.members.registry();
-        let own = registry.organisations.get(&self.me.organisation);
+        let requirement = currency::requirement(self.knowledge());
+        self.links.currency.send_if_modified(|currency| {
+            replace(&mut currency.requirement, requirement) != requirement
+        });
+    }
+
+    fn knowledge(&self) -> Knowledge {
         let claims = self.connected_validators().filter_map(|peer| self.claims[peer]);
-        let requirement = currency::requirement(Knowledge {
+        Knowledge {
             validators: self.validators.as_slice().len(),
             quorum: self.validators.quorum(),
             head: self.head,
             is_witness: self.is_witness(),
             claims: claims.collect(),
             proven: self.proven(),
-            has_left: own.is_some_and(|own| own.standing == MemberStatus::Revoked),
-        });
+            has_left: self.has_left(&self.me),
+        }
+    }
 
-        let currency = Currency { requirement, voted_on: self.voted_on };
-        self.links.currency.send_if_modified(|before| replace(before, currency) != currency);
+    /// Whether a node's organisation was removed.
+    fn has_left(&self, node: &Identity) -> bool {
+        let registry = self.members.registry();
+        let organisation = registry.organisations.get(&node.organisation);
+        organisation.is_some_and(|organisation| organisation.standing == MemberStatus::Revoked)
     }
 
     fn connected_validators(&self) -> impl Iterator<Item = &Identity> {
@@ -527,9 +533,9 @@ impl Sync {
     ) {
         if self.asked.remove(&peer) {
             self.check_standing(peer, shown, ctx);
-        } else if self.polls.unanswered.remove(&peer) {
-            self.check_standing(peer, shown, ctx);
-            self.count_poll_answer(ctx);
+        } else if self.polls.is_owed_by(&peer) {
+            self.check_standing(peer.clone(), shown, ctx);
+            self.on_poll_answer(&peer, ctx);
         } else {
             count(&self.metrics.messages_refused, UNASKED_STANDING);
         }
@@ -604,7 +610,7 @@ impl Sync {
         let at = self.members.validators_known_after(self.head);
         self.below.insert(peer.clone(), place.height);
         // Only one answer may follow. A second lower header would pass for the peer's last one.
-        self.polls.unanswered.remove(&peer);
+        self.polls.forget(&peer);
         self.asked.insert(peer.clone());
         self.tell(To::One(peer), SyncContent::Synchronise { at: Some(at) });
     }
@@ -688,7 +694,7 @@ impl Handler<PeerChanged> for Sync {
 
     fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, ctx: &mut Self::Context) {
         self.asked.remove(&peer);
-        self.polls.unanswered.remove(&peer);
+        self.polls.forget(&peer);
         if connected {
             self.claims.insert(peer.clone(), None);
         } else {
@@ -696,6 +702,7 @@ impl Handler<PeerChanged> for Sync {
         }
 
         self.step(if connected { Input::Connected(peer) } else { Input::Gone(peer) }, ctx);
+        self.review_poll(ctx);
     }
 }
 
@@ -740,10 +747,7 @@ impl Handler<Behind> for Sync {
     fn handle(&mut self, Behind { peer, height }: Behind, ctx: &mut Self::Context) {
         self.look_at_head(ctx);
         self.note_claim(&peer, height);
-        if height == self.head {
-            self.voted_on = height.next();
-            self.publish_currency();
-        } else if height > self.head {
+        if height > self.head {
             // The peer's votes show that it has reached this height, but not which block it has
             // there.
             self.feed(Input::Claim { peer, place: BlockId { height, block: Hash::ZERO } }, ctx);

@@ -94,18 +94,18 @@ pub async fn start(
     let reporter = Reporter::start_in_arbiter(&arbiters.mempool.handle(), |_| reporter);
 
     let (absences, told_absences) = watch::channel(Absences::new());
+    let (currency, told_currency) = watch::channel(Currency::UNKNOWN);
     let consensus = start_consensus(
         node,
         arbiters,
         network,
         (&mempool, store, reporter),
-        told_absences,
+        (told_absences, currency.clone()),
         skip_slow_validators,
     )
     .await?;
     mempool.send(Wake(consensus.clone().recipient())).await?;
 
-    let (currency, told_currency) = watch::channel(Currency::UNKNOWN);
     let sync = start_sync(node, arbiters, network, (&consensus, progress, currency, absences));
     consensus.send(Follow(sync.clone().recipient())).await?;
 
@@ -221,7 +221,7 @@ async fn start_consensus(
     arbiters: &Arbiters,
     network: &Network,
     (mempool, store, reporter): (&Addr<Mempool>, Addr<Store>, Addr<Reporter>),
-    absences: watch::Receiver<Absences>,
+    (absences, currency): (watch::Receiver<Absences>, watch::Sender<Currency>),
     skip_slow_validators: bool,
 ) -> Result<Addr<Consensus>, StartError> {
     let signer = &network.signer;
@@ -237,6 +237,7 @@ async fn start_consensus(
         reader: node.reader.clone(),
         members: node.members.clone(),
         absences,
+        currency,
     };
     let signer_links = SignerLinks {
         vote: signer.clone().recipient(),

@@ -15,6 +15,7 @@ use minidlt_actors::{
         },
         network::{FromPeer, OutgoingFrame},
         store::{Commit, CommittedBlock},
+        sync::Currency,
     },
     metrics::{Metrics, Reason},
     reporter::{self, Reporter},
@@ -204,6 +205,7 @@ impl Node {
             reporter: self.reporter.clone().recipient(),
             reader: self.reader.clone(),
             members: Members::of(&self.reader),
+            currency: tokio::sync::watch::channel(Currency::UNKNOWN).0,
             absences: tokio::sync::watch::channel(Default::default()).1,
         };
         let signer = SignerLinks {

@@ -185,9 +185,11 @@ async fn answer(
 
     // Another node may have told the caller of a commit that this one has not seen yet.
     if is_not_found(&response) && staleness.is_none() {
-        staleness = staleness_after_wait(state, accepts_stale).await;
+        if accepts_stale {
+            staleness = currency::staleness(state);
+        }
         if staleness.is_none() {
-            currency::fetch_latest(state).await;
+            staleness = currency::fetch_latest(state).await.err();
         }
         if state.api.ledger.head().height > head {
             let (request, _) = response.into_parts();

@@ -1,5 +1,5 @@
 //! Whether this node is current, and how a request waits until it is. Sync decides which block the
-//! node needs for that.
+//! node needs for that, and Consensus tells which one is about to be committed.
 
 use std::time::Duration;
 
@@ -40,21 +40,54 @@ pub fn staleness(state: &State) -> Option<Staleness> {
 /// Waits briefly until the node has the blocks that its witnesses had when this was called. Later
 /// ones do not count, or a busy node would never be current.
 pub async fn until_current(state: &State) -> Result<(), Staleness> {
-    let Currency { requirement, voted_on } = with_witnesses(state).await;
-    let Requirement::Block(required) = requirement else { return check(state, requirement) };
+    let currency = with_witnesses(state).await;
+    let head = state.api.ledger.head().height;
 
-    if required.max(voted_on) > state.api.ledger.head().height {
-        let proven = poll(state).await;
-        reach(state, required.max(proven)).await;
+    let lacks_claimed_block = match currency.requirement {
+        Requirement::Block(claimed) => claimed > head.max(currency.committing),
+        Requirement::Witnesses { .. } => false,
+    };
+    if lacks_claimed_block || currency.unannounced() > Some(head) {
+        return poll_and_catch_up(state, currency).await;
     }
-    check(state, requirement)
+    catch_up(state, currency, head).await
 }
 
-/// Fetches what the validators have committed a moment ago. Call it before a refusal that a new
-/// block could turn into an answer.
-pub async fn fetch_latest(state: &State) {
-    let proven = poll(state).await;
-    reach(state, proven).await;
+/// The same, but it always asks the validators. Call it before a refusal that a new block could turn
+/// into an answer.
+pub async fn fetch_latest(state: &State) -> Result<(), Staleness> {
+    poll_and_catch_up(state, with_witnesses(state).await).await
+}
+
+/// Sync also begins to fetch the blocks that the validators prove.
+async fn poll_and_catch_up(state: &State, currency: Currency) -> Result<(), Staleness> {
+    let polled = state.ask("sync", &state.api.poll, PollValidators).await;
+    match polled.unwrap_or(Currency::UNKNOWN.requirement) {
+        Requirement::Block(proven) => {
+            catch_up(state, currency, proven).await?;
+            // A validator can show its last block and withhold it, but not the one before.
+            check(state, Requirement::Block(proven.previous().unwrap_or_default()))
+        }
+        Requirement::Witnesses { heard, needed } => {
+            check(state, currency.requirement)?;
+            Err(Staleness::Unconfirmed { heard, needed })
+        }
+    }
+}
+
+/// Waits for the blocks that the node needs, for `proven`, and for the one that it has voted for.
+async fn catch_up(state: &State, currency: Currency, proven: Height) -> Result<(), Staleness> {
+    let Requirement::Block(claimed) = currency.requirement else {
+        return check(state, currency.requirement);
+    };
+    let required = claimed.max(currency.committing);
+
+    // The time runs from the vote, so that a stalled round delays only the first reads.
+    if let Some(own) = currency.own_precommit {
+        reach(state, own.height, CURRENT_WAIT.saturating_sub(own.seen.elapsed())).await;
+    }
+    reach(state, required.max(proven), CURRENT_WAIT).await;
+    check(state, Requirement::Block(required))
 }
 
 fn check(state: &State, requirement: Requirement) -> Result<(), Staleness> {
@@ -76,14 +109,9 @@ async fn with_witnesses(state: &State) -> Currency {
     *state.api.currency.borrow()
 }
 
-/// Returns the highest block that a validator proves. Sync also begins to fetch it.
-async fn poll(state: &State) -> Height {
-    state.ask("sync", &state.api.poll, PollValidators).await.unwrap_or_default()
-}
-
-async fn reach(state: &State, height: Height) {
+async fn reach(state: &State, height: Height, time: Duration) {
     let mut heads = state.api.ledger.heads();
-    wait_at_most(CURRENT_WAIT, heads.wait_for(|head| head.height >= height)).await;
+    wait_at_most(time, heads.wait_for(|head| head.height >= height)).await;
 }
 
 async fn wait_at_most(time: Duration, event: impl Future) {

@@ -35,8 +35,7 @@ pub async fn get(
     Query(query): Query<StatusQuery>,
 ) -> Result<HttpResponse, Problem> {
     let staleness = if query.catch_up {
-        currency::fetch_latest(&state).await;
-        currency::until_current(&state).await.err()
+        currency::fetch_latest(&state).await.err()
     } else {
         currency::staleness(&state)
     };

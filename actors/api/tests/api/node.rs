@@ -77,6 +77,8 @@ pub struct Fake {
     pub voting: VotingStatus,
     pub progress: watch::Sender<Progress>,
     pub currency: watch::Sender<Currency>,
+    /// The result of each poll.
+    pub polled: Requirement,
     /// The other nodes close each connection with this one.
     pub turned_away: bool,
     /// Since when the current height is being decided.
@@ -268,7 +270,7 @@ impl Handler<PollValidators> for Fake {
     type Result = MessageResult<PollValidators>;
 
     fn handle(&mut self, _: PollValidators, _: &mut Context<Self>) -> Self::Result {
-        MessageResult(Height::GENESIS)
+        MessageResult(self.polled)
     }
 }
 
@@ -393,7 +395,7 @@ impl Node {
         let (progress, told_progress) = watch::channel(Progress::CaughtUp);
         let (currency, told_currency) = watch::channel(Currency {
             requirement: Requirement::Block(Height::GENESIS),
-            voted_on: Height::GENESIS,
+            ..Currency::UNKNOWN
         });
         let fake = Fake {
             network: network.genesis.id(),
@@ -412,6 +414,7 @@ impl Node {
             },
             progress,
             currency,
+            polled: Requirement::Block(Height::GENESIS),
             turned_away: false,
             began: None,
             to_sign: to_sign.clone(),

@@ -43,7 +43,7 @@ pub struct Rebroadcast {
 #[rtype(result = "()")]
 pub struct Halt;
 
-/// From Consensus to Sync: a peer has committed this height, and votes on the next without this node.
+/// From Consensus to Sync: a peer has committed this height, which this node may lack.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "()")]
 pub struct Behind {

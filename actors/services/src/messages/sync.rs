@@ -1,9 +1,15 @@
 //! Messages to Sync, which knows whether this node takes part in consensus.
 
+use std::time::{Duration, Instant};
+
 use actix::Message;
 use minidlt_protocol::types::Height;
 use minidlt_storage::fork::Fork;
 pub use minidlt_wire::{VotingState, VotingStatus};
+
+/// Limit: how long after a validator's precommit reads ask whether its block was committed. A round
+/// that takes longer has stalled.
+const PRECOMMIT_TIME: Duration = Duration::from_secs(10);
 
 /// How far this node's ledger is, compared with those of the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,26 +33,45 @@ pub enum Requirement {
     Witnesses { heard: usize, needed: usize },
 }
 
-/// What Sync knows about the end of the chain.
+/// A validator's last vote for a block. The block may be committed at any moment after it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Precommit {
+    pub height: Height,
+    pub seen: Instant,
+}
+
+/// What a node knows about the end of the chain. Sync publishes the requirement, and Consensus the
+/// rest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Currency {
     pub requirement: Requirement,
-    /// The last height on which validators have voted without this node. If it is above the head,
-    /// they may have committed a block that they have not announced yet.
-    pub voted_on: Height,
+    /// The last block that this node has begun to commit, and that others may have finished.
+    pub committing: Height,
+    pub own_precommit: Option<Precommit>,
+    pub others_precommit: Option<Precommit>,
 }
 
 impl Currency {
     /// That of a node that has just started.
     pub const UNKNOWN: Self = Self {
         requirement: Requirement::Witnesses { heard: 0, needed: 1 },
-        voted_on: Height::GENESIS,
+        committing: Height::GENESIS,
+        own_precommit: None,
+        others_precommit: None,
     };
+
+    /// The block that the others may have committed without this node, and not announced yet.
+    pub fn unannounced(&self) -> Option<Height> {
+        let Precommit { height, seen } = self.others_precommit?;
+        let own = self.own_precommit.map_or(Height::GENESIS, |own| own.height);
+        (height > own.max(self.committing) && seen.elapsed() < PRECOMMIT_TIME).then_some(height)
+    }
 }
 
-/// Asks the validators for their last blocks now. The answer is the highest proven block.
+/// Asks the validators for their last blocks now. The answer is the highest proven block, unless too
+/// few of them reply.
 #[derive(Debug, Clone, Copy, Message)]
-#[rtype(result = "Height")]
+#[rtype(result = "Requirement")]
 pub struct PollValidators;
 
 #[derive(Debug, Clone)]

@@ -10,7 +10,10 @@ use minidlt_actors::{
         consensus::{FetchedBlock, Halt, NotTaken, Rebroadcast, StartVoting},
         network::{FromPeer, PeerChanged},
         signer::{SignMessage, SignPrepared, VoteFrom},
-        sync::{Currency, GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
+        sync::{
+            Currency, GetSyncStatus, PollValidators, Progress, Requirement, SyncStatus,
+            VotingState, VotingStatus,
+        },
     },
     metrics::{Metrics, Reason},
     store::{Writer, reader::Reader},
@@ -390,6 +393,33 @@ async fn node_is_behind_until_it_has_the_blocks_of_a_quorum() {
         assert_eq!(world.status().await.progress, expected, "a few blocks do no harm");
     }
     assert_eq!((world.metrics.blocks_behind.get(), world.metrics.validator.get()), (201, 1));
+}
+
+#[actix_rt::test]
+async fn poll_ends_with_enough_answers_to_its_own_questions() {
+    const QUESTION: SyncContent = SyncContent::Synchronise { at: None };
+    let chain = chain(3);
+    let mut world = World::start(tempdir().unwrap(), &chain, 1, KEPT);
+    let too_few = Requirement::Witnesses { heard: 1, needed: 2 };
+    assert_eq!(world.sync.send(PollValidators).await.unwrap(), too_few);
+    for node in [1, 2] {
+        world.connect(node).await;
+        world.tell(node, standing(&chain[0])).await;
+    }
+
+    let poll = world.sync.send(PollValidators);
+    world.hear_said(2, &QUESTION).await;
+    world.tell(1, standing(&chain[0])).await;
+    assert_eq!(poll.await.unwrap(), Requirement::Block(Height::new(1)));
+
+    // The late answer of the second validator does not end the next poll.
+    let poll = world.sync.send(PollValidators);
+    world.hear_said(1, &QUESTION).await;
+    world.tell(2, standing(&chain[0])).await;
+    world.hear_said(2, &QUESTION).await;
+    world.tell(2, standing(&chain[1])).await;
+    assert_eq!(poll.await.unwrap(), Requirement::Block(Height::new(2)));
+    assert_eq!(world.counted("unasked-standing"), 0);
 }
 
 /// As after the ledger was lost and the vote log was not.

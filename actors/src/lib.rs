@@ -24,6 +24,7 @@ pub mod custody;
 pub mod display_names;
 pub mod endorsement;
 mod fair_queue;
+mod farewell;
 pub mod frame;
 pub mod listen;
 pub mod listener;

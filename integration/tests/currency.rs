@@ -2,7 +2,11 @@
 
 use std::fs;
 
-use minidlt_integration::{Author, CBOR, Cluster, Mode, commands::expect, until};
+use minidlt_integration::{
+    Author, CBOR, Cluster, Mode,
+    commands::{agree, expect},
+    until,
+};
 use serde_json::json;
 
 const NETWORK: &str = "
@@ -133,4 +137,23 @@ fn peer_catches_up_before_it_answers_or_refuses() {
         let found = cluster.ask(2, SHOP, "/v1/transactions?limit=100", &[]);
         assert!(found.body.contains(&author.id(&body).to_string()), "{found:?}");
     }
+}
+
+#[test]
+#[ignore = "full"]
+fn peers_of_a_removed_member_answer_as_of_the_removal() {
+    let mut cluster = Cluster::init_from(NETWORK, 3, Mode::Bft);
+    cluster.start_all();
+    cluster.wait_agreed();
+
+    let removal = agree(&cluster, VALIDATOR, &["organisation", "remove", "Shop"], BANK, &[SHOP]);
+    for peer in [1, 2] {
+        until("it has its removal", || {
+            cluster.ask(peer, SHOP, "/v1/organisations/Shop", &[]).body.contains("revoked")
+        });
+        assert_eq!(cluster.ask(peer, SHOP, "/v1/users", &[]).status, 200);
+        let later_block = format!("/v1/blocks/{}", removal + 1);
+        assert_eq!(cluster.ask(peer, SHOP, &later_block, &[]).status, 404);
+    }
+    expect(&cluster, SHOP, "export records --out all.jsonl", 0, &[]);
 }

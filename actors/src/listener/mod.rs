@@ -45,14 +45,17 @@ use minidlt_services::{
     quota::{Budget, Full},
     tls::Live,
 };
-use minidlt_storage::{fatal, panics};
+use minidlt_storage::{fatal, ledger::reader::Reader, panics};
 use tokio::{net::TcpListener, sync::watch, task::JoinHandle};
 
-use crate::session::{
-    Rank, Session, SessionContext, SessionEnded,
-    disconnect::DisconnectReason,
-    handshake::{Connection, Handshaker},
-    queue::Part,
+use crate::{
+    farewell,
+    session::{
+        Rank, Session, SessionContext, SessionEnded,
+        disconnect::DisconnectReason,
+        handshake::{Connection, Handshaker},
+        queue::Part,
+    },
 };
 use accept::{AcceptResult, Places};
 use addresses::AddressBook;
@@ -74,6 +77,8 @@ pub struct Settings {
     /// The hash of the genesis.
     pub network: Hash,
     pub members: Members,
+    /// Has the last blocks for the nodes of a removed organisation. Without it, they get none.
+    pub ledger: Option<Reader>,
     pub tls: Arc<Live>,
     pub metrics: Arc<Metrics>,
     pub limits: Limits,
@@ -270,8 +275,22 @@ impl Listener {
 
     /// Ends the connection with a node that is not in good standing any more.
     fn forget(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
-        if let Some(session) = self.others.remove(peer).and_then(|mut other| other.take()) {
-            self.close(peer, session, DisconnectReason::NotEnrolled, ctx);
+        let Some(session) = self.others.remove(peer).and_then(|mut other| other.take()) else {
+            return;
+        };
+        self.note_closed(peer, &DisconnectReason::NotEnrolled, ctx);
+
+        let Settings { me, members, ledger, .. } = &self.settings;
+        if !members.peers().is_active(&peer.organisation)
+            && members.validators().get(me).is_some()
+            && let Some(ledger) = ledger
+            && let Some(handshaker) = self.handshaker()
+        {
+            let signer = handshaker.routes.sign_message.clone();
+            session.ignore_peer();
+            actix_rt::spawn(farewell::send(session, peer.clone(), ledger.clone(), signer));
+        } else {
+            session.close(DisconnectReason::NotEnrolled);
         }
     }
 
@@ -304,8 +323,12 @@ impl Listener {
         why: DisconnectReason,
         ctx: &mut Context<Self>,
     ) {
-        log::info!(peer:%, reason = why.kind(); "the connection with {peer} is closed: {why}");
+        self.note_closed(peer, &why, ctx);
         session.close(why);
+    }
+
+    fn note_closed(&mut self, peer: &Identity, why: &DisconnectReason, ctx: &mut Context<Self>) {
+        log::info!(peer:%, reason = why.kind(); "the connection with {peer} is closed: {why}");
         self.settings.members.programs().forget(peer);
         self.settings.metrics.peers_connected.dec();
         self.measure();

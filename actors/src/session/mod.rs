@@ -16,7 +16,7 @@ pub mod queue;
 use std::{
     sync::{
         Arc,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
     time::Duration,
 };
@@ -82,6 +82,7 @@ pub struct Session {
     rank: Rank,
     queue: Arc<Queue>,
     height: Arc<AtomicU64>,
+    is_ignored: Arc<AtomicBool>,
     /// What the peer showed in the handshake.
     pub chain: Chain,
     validity: watch::Receiver<Option<Validity>>,
@@ -122,6 +123,7 @@ impl Session {
         let Connection { peer, certificate, alive, reader, writer, .. } = established;
         let queue = Arc::new(Queue::new(surroundings.bounds));
         let height = Arc::new(AtomicU64::new(alive.height.get()));
+        let is_ignored = Arc::new(AtomicBool::new(false));
         let (close, closed) = oneshot::channel();
         let ended = surroundings.ended.clone();
         let metrics = surroundings.metrics.clone();
@@ -130,6 +132,7 @@ impl Session {
             renewed,
             peer: peer.clone(),
             height: height.clone(),
+            is_ignored: is_ignored.clone(),
             surroundings,
             refused: 0,
             refusals: LogLimit::default(),
@@ -149,7 +152,17 @@ impl Session {
                 log::debug!("a session ended after the listener");
             }
         });
-        Self { id, rank, queue, height, chain: certificate, validity, told: None, close }
+        Self {
+            id,
+            rank,
+            queue,
+            height,
+            is_ignored,
+            chain: certificate,
+            validity,
+            told: None,
+            close,
+        }
     }
 
     /// The validity of the peer's newest certificate.
@@ -170,6 +183,11 @@ impl Session {
     /// The height that the peer told last.
     pub fn height(&self) -> Height {
         Height::new(self.height.load(Ordering::Relaxed))
+    }
+
+    /// Drops all that the peer sends from now on.
+    pub fn ignore_peer(&self) {
+        self.is_ignored.store(true, Ordering::Relaxed);
     }
 
     /// Ends the session for this reason, if it has not ended already.
@@ -205,6 +223,7 @@ struct ReadLoop {
     renewed: watch::Sender<Option<Validity>>,
     peer: Identity,
     height: Arc<AtomicU64>,
+    is_ignored: Arc<AtomicBool>,
     surroundings: SessionContext,
     refused: u32,
     refusals: LogLimit,
@@ -238,6 +257,10 @@ impl ReadLoop {
         reader: &mut FrameReader<R>,
     ) -> Result<(), DisconnectReason> {
         let frame = reader.next().await?;
+        if self.is_ignored.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+
         let routes = &self.surroundings.routes;
         let verifier =
             if frame.len() <= URGENT_FRAME_BYTES { &routes.urgent } else { &routes.bulk };

@@ -77,6 +77,7 @@ use self::{
     poll::Polls,
     server::{PeerRequest, Server},
 };
+use crate::farewell;
 
 /// Limit: a node that lacks more blocks than this is not ready, until it lacks no more than
 /// [`NEARLY_THERE`].
@@ -176,6 +177,8 @@ pub struct Sync {
     /// Accepted blocks that are not committed yet, with the peers that sent them.
     fetched: VecDeque<(Identity, CertifiedBlock)>,
     committing: bool,
+    /// The blocks of a [`farewell`] are being committed.
+    is_leaving: bool,
     serving: Server,
     fork: Option<Fork>,
 }
@@ -232,6 +235,7 @@ impl Sync {
             responder: None,
             fetched: VecDeque::new(),
             committing: false,
+            is_leaving: false,
             fork,
         }
     }
@@ -315,14 +319,14 @@ impl Sync {
             is_witness: self.is_witness(),
             claims: claims.collect(),
             proven: self.proven(),
-            has_left: self.has_left(&self.me),
+            has_left: self.has_left(),
         }
     }
 
-    /// Whether a node's organisation was removed.
-    fn has_left(&self, node: &Identity) -> bool {
+    /// Whether this node's organisation was removed.
+    fn has_left(&self) -> bool {
         let registry = self.members.registry();
-        let organisation = registry.organisations.get(&node.organisation);
+        let organisation = registry.organisations.get(&self.me.organisation);
         organisation.is_some_and(|organisation| organisation.standing == MemberStatus::Revoked)
     }
 
@@ -637,9 +641,36 @@ impl Sync {
 
         if outputs.contains(&Output::Accept) {
             self.fetched.extend(blocks.into_iter().map(|block| (peer.clone(), block)));
+        } else if self.is_farewell(&peer, &blocks) {
+            self.commit_farewell(blocks, ctx);
         }
         outputs.into_iter().for_each(|output| self.carry_out(output, ctx));
         self.commit_next(ctx);
+    }
+
+    fn is_farewell(&self, peer: &Identity, blocks: &[CertifiedBlock]) -> bool {
+        if self.is_leaving || self.validators.get(peer).is_none() {
+            return false;
+        }
+        let network = self.links.reader.network();
+        blocks.last().is_some_and(|last| farewell::removes(last, &self.me.organisation, &network))
+    }
+
+    /// Commits the blocks up to this node's removal. They bypass the accepted blocks, so that forged
+    /// ones cannot disturb catching up.
+    fn commit_farewell(&mut self, blocks: Vec<CertifiedBlock>, ctx: &mut Context<Self>) {
+        self.is_leaving = true;
+
+        let consensus = self.links.fetched.clone();
+        let commit = async move {
+            for block in blocks {
+                let Ok(Ok(())) = consensus.send(FetchedBlock(block)).await else { return };
+            }
+        };
+        ctx.spawn(commit.into_actor(self).map(|(), actor, ctx| {
+            actor.is_leaving = false;
+            actor.look_at_head(ctx);
+        }));
     }
 
     /// Commits the accepted blocks, one at a time.

@@ -59,6 +59,7 @@ pub fn start(node: &Node, arbiters: &Arbiters, settings: Settings) -> Result<Net
         me: node.me.clone(),
         network: node.network,
         members: node.members.clone(),
+        ledger: Some(node.reader.clone()),
         tls,
         metrics: node.metrics.clone(),
         limits: listener::Limits { connections: sessions, ..listener::Limits::default() },

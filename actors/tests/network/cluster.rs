@@ -283,6 +283,7 @@ impl Network {
             me: identity(n),
             network,
             members: members.clone(),
+            ledger: None,
             tls: tls.clone(),
             metrics: metrics.clone(),
             limits,

@@ -9,6 +9,7 @@ import { ErrorBoundary } from "./frame/error-boundary.js";
 import { InterruptionNotice } from "./frame/interruption.js";
 import { LagNotice } from "./frame/lag.js";
 import { Menu, type Section } from "./frame/menu.js";
+import { StaleNotice } from "./frame/stale.js";
 import { TabTitle } from "./frame/tab-title.js";
 import { DisplayNamesProvider } from "./ledger/display-names.js";
 import { BlockFeedContext, useBlockStream } from "./ledger/feed.js";
@@ -163,6 +164,7 @@ function Frame({ session, isByLink }: { readonly session: Session; readonly isBy
               <SearchField text={name === "search" ? path.join("/") : ""} />
               {/* The overview tells it itself. */}
               {Component !== Overview && <Connection />}
+              {Component !== Overview && <StaleNotice />}
               <ForeignNodeNotice />
               <LagNotice />
               <InterruptionNotice />

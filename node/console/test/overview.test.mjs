@@ -151,6 +151,13 @@ describe("the overview", { skip }, () => {
     });
   }
 
+  test("says on other screens, too, that the node is not current", async () => {
+    const page = await people.reset("admin", "overview");
+    await showWith(page, (status) => (status.stale = "this node is catching up"));
+    await page.evaluate(() => (location.hash = "#/blocks"));
+    await page.getByText(/^This node is not current\..* Reason: this node is catching up\./).waitFor();
+  });
+
   test("keeps its form on a phone when nodes are gone", async () => {
     const page = await people.reset("admin", "overview");
     await showWith(page, ({ peers }) => peers.slice(1).forEach(lost));

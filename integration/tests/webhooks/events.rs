@@ -158,7 +158,8 @@ fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
     let cluster = Cluster::start(2, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
     let propose = |user, name| {
-        done(&cluster, user, &["policy", "set", name, r#"{"majority": "admin"}"#, "--propose"])
+        let policy = r#"{"any": [{"majority": "admin"}]}"#;
+        done(&cluster, user, &["policy", "set", name, policy, "--propose"])
     };
     configure(&cluster, &[("inbox", receiver.port, "events: [{event: proposal}]")]);
     propose("admin", "hosted-members");

@@ -218,6 +218,13 @@ fn membership_proof_readmits_a_node_after_all_cas_changed() {
         );
     }
 
+    // The genesis file still has the dropped CA.
+    let [node, dropped] = [cluster.node(0), cluster.network().join("organisations/Org01")]
+        .map(|path| path.display().to_string());
+    let renewal = cluster.minidlt(&["renew", &node, "--ca", &dropped]);
+    let said = String::from_utf8_lossy(&renewal.stderr);
+    assert!(renewal.status.code() == Some(2) && said.contains("replaced on the ledger"), "{said}");
+
     cluster.start_node(3);
     until("it refuses the others", || cluster.log(3).contains("was refused"));
     assert_eq!(cluster.stop_node(3), 0);

@@ -348,8 +348,8 @@ fn only_holders_see_private_values(market: &Market) {
     for node in [SUPPLIER, BANK] {
         for path in [
             "blocks?from=1&limit=100",
-            "transactions",
-            "records/invoice",
+            "transactions?partial=true",
+            "records/invoice?partial=true",
             "records/invoice/INV-1@Supplier",
         ] {
             let (_, answer) = cluster.request(node, USERS[BANK], &format!("/v1/{path}"), &[]);

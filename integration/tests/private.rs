@@ -252,7 +252,7 @@ fn private_record_is_found_and_exported_by_members_of_its_holders() {
     for path in [
         "/v1/blocks?limit=100".to_owned(),
         format!("/v1/transactions/{id}"),
-        "/v1/transactions".to_owned(),
+        "/v1/transactions?partial=true".to_owned(),
     ] {
         let seen = |node, user| cluster.request(node, user, &path, &[]).1;
         assert!(seen(2, holder).contains(SECRET), "{path}");

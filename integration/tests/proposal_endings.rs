@@ -183,7 +183,7 @@ fn private_proposal_is_with_its_holders_and_destroyed_if_it_fails() {
         [1, 2, 3].map(|number| office.private_order(number));
     assert_eq!(office.seen((2, BUYER), &signed)["content"]["record"], json!({"kg": 1}));
     for (node, outsider) in [(2, "admin-Org04"), (3, "admin-Org04"), (3, BUYER)] {
-        let listed = office.0.ask(node, outsider, "/v1/proposals", &[]).json();
+        let listed = office.0.ask(node, outsider, "/v1/proposals?partial=true", &[]).json();
         assert_eq!((&listed["changes"], &listed["proposals"]), (&json!(0), &json!([])));
         assert_eq!(
             office.0.ask(node, outsider, &format!("/v1/proposals/{signed}"), &[]).status,

@@ -196,7 +196,8 @@ impl Model {
     fn answers(&self, node: usize, who: usize) -> String {
         let height = self.market.0.height(node);
         let mut get = self.market.client(node, who);
-        let lists = ["records/invoice", "transactions", "proposals?folder=ended"].map(String::from);
+        let lists = ["records/invoice?", "transactions?", "proposals?folder=ended&"]
+            .map(|list| format!("{list}partial=true"));
         let paths = (1..=height).map(|height| format!("blocks/{height}")).chain(lists);
         let mut text: String =
             paths.map(|path| get(&format!("/v1/{path}")).1.to_string()).collect();

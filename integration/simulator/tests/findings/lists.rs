@@ -11,7 +11,9 @@ impl Market {
         self.0.world.network.list_records(&member.name(), &"deposit".parse().unwrap(), query)
     }
 
+    /// Depot is the other holder of each deposit, so it is stopped.
     fn withhold(&mut self) {
+        self.perform(json!({"Stop": "Depot"}));
         self.perform(json!({"Custody": {"Withhold": {"node": "Bank", "withholds": true}}}));
     }
 }
@@ -20,8 +22,10 @@ impl Market {
 fn stranger_cannot_make_the_lists_of_a_reader_fail() {
     let mut market = Market::new(&["Bank"]);
     market.commit("Bank", deposit("D1", "Bank"));
-    market.withhold();
+    market.perform(json!({"Stop": "Mill"}));
     market.commit("Bank", deposit("D2", "Bank"));
+    market.withhold();
+    market.perform(json!({"Start": "Mill"}));
 
     let page = market.deposits(Org::Mill, "").unwrap();
     assert_eq!(page["records"].as_array().unwrap().len(), 1, "{page}");

@@ -533,7 +533,7 @@ fn types_are_replaced_with_care(chain: &Chain) {
     chain.write("silo.json", json!({"id": "B", "note": ""}));
     chain.run("farmer", "submit ./silo.json --type silo", 0, &["1 new"]);
     chain.run("farmer", "record list silo --where id:eq:B --out ./silos.csv", 0, &[]);
-    assert!(!chain.read("silos.csv").contains('"'), "{}", chain.read("silos.csv"));
+    assert!(chain.read("silos.csv").contains("\nB,,,1,"), "{}", chain.read("silos.csv"));
     chain.run("farmer", "submit ./silos.csv --type silo", 0, &["0 new, 1 unchanged"]);
 
     chain.write_type("silo.yaml", json!({"schema": {"required": ["id"]}, "key": ["id"]}));

@@ -152,12 +152,13 @@ pub fn check(method: &Method, path: &str, (kind, body): (&str, &[u8]), answer: &
             .unwrap_or_else(|reason| failed("the body", reason));
     }
     let known = DOCUMENT.json.pointer(&format!("{operation}/parameters")).and_then(Value::as_array);
+    let shared = DOCUMENT.json.pointer("/components/parameters").and_then(Value::as_object);
     for name in
         query.split('&').filter_map(|pair| pair.split('=').next()).filter(|name| !name.is_empty())
     {
-        let is_known = known.is_some_and(|known| {
-            known.iter().any(|one| one["in"] == "query" && one["name"] == name)
-        });
+        let mut all =
+            known.into_iter().flatten().chain(shared.into_iter().flat_map(|it| it.values()));
+        let is_known = all.any(|one| one["in"] == "query" && one["name"] == name);
         assert!(is_known, "{method} {path} takes {name}, which the document does not have");
     }
 }

@@ -44,6 +44,7 @@ pub fn document() -> Value {
             path["parameters"] = json!([
                 { "$ref": "#/components/parameters/Integers" },
                 { "$ref": "#/components/parameters/Partial" },
+                { "$ref": "#/components/parameters/Complete" },
             ]);
         }
         if !tags.contains(&json!({ "name": endpoint.tag })) {
@@ -92,6 +93,12 @@ pub fn document() -> Value {
                 "in": "query",
                 "required": false,
                 "description": "Accept an answer that is incomplete or may be out of date.",
+                "schema": { "type": "boolean" },
+            }, "Complete": {
+                "name": "complete",
+                "in": "query",
+                "required": false,
+                "description": "With `false`, accept an incomplete answer from a node that is current.",
                 "schema": { "type": "boolean" },
             } },
             "responses": {

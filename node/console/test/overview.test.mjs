@@ -154,7 +154,7 @@ describe("the overview", { skip }, () => {
   test("says on other screens, too, that the node is not current", async () => {
     const page = await people.reset("admin", "overview");
     await showWith(page, (status) => (status.stale = "this node is catching up"));
-    await page.evaluate(() => (location.hash = "#/blocks"));
+    await page.evaluate(() => (location.hash = "#/ledger"));
     await page.getByText(/^This node is not current\..* Reason: this node is catching up\./).waitFor();
   });
 

@@ -156,7 +156,7 @@ impl Listener {
             fatal::stop(format_args!("the peers' port cannot be listened on: {error}"));
         });
 
-        let Settings { me, network, members, tls, limits, metrics } = &self.settings;
+        let Settings { me, network, members, tls, limits, metrics, .. } = &self.settings;
         let handshaker = Arc::new(Handshaker {
             me: me.clone(),
             network: *network,

@@ -18,17 +18,6 @@ PACKAGE = HERE / "src" / "minidlt"
 DESCRIPTION = "actors/wire/openapi.json"
 ROOT = HERE.parents[2]
 
-# The client core refuses edits with these, and the API's description does not list them.
-CORE_KINDS = {
-    "consent-required": [
-        "An edit would agree to a payment that its user has not stated.",
-        "Give `consent` to agree, or `no_consent` to change the record without agreeing.",
-    ],
-    "may-be-private": [
-        "A record would be public where private ones are in use, and its user has not said that it is meant to be.",
-        "Name its holders with `private_to`, or give `public_only`.",
-    ],
-}
 # What becomes of asynchronous code, in this order.
 WORDS = [
     (r"\basync (def|for|with) ", r"\1 "),
@@ -63,7 +52,6 @@ def refusals(description: str) -> str:
     """Return `refusals.py`: a class for each kind of problem."""
     code = '"""The refusals of nodes, each with an error of its own."""\n\nfrom .errors import Expired, Refused\n'
     problems = {one["kind"]: [one["meaning"], one["advice"]] for one in json.loads(description)["x-problems"]}
-    problems |= {kind: paragraphs for kind, paragraphs in CORE_KINDS.items() if kind not in problems}
     for kind, paragraphs in problems.items():
         bases = "Refused, Expired" if kind == "expired-transaction" else "Refused"
         text = "\n\n".join(fill(one, 110, break_on_hyphens=False, break_long_words=False) for one in paragraphs if one)

@@ -6,6 +6,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -26,6 +28,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -49,6 +53,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -72,6 +78,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -93,6 +101,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -113,6 +123,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -133,6 +145,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -207,6 +221,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -227,6 +243,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -250,6 +268,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -270,6 +290,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -290,6 +312,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -310,6 +334,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -330,6 +356,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -350,6 +378,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -370,6 +400,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -390,6 +422,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -427,6 +461,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -467,6 +503,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -487,6 +525,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -507,6 +547,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -544,6 +586,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -567,6 +611,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -590,6 +636,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -613,6 +661,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -633,6 +683,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -653,6 +705,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -676,6 +730,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -699,6 +755,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -719,6 +777,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -742,6 +802,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -766,6 +828,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -789,6 +853,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -830,6 +896,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -871,6 +939,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -891,6 +961,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -911,6 +983,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -931,6 +1005,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -951,6 +1027,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -971,6 +1049,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -991,6 +1071,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1011,6 +1093,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1031,6 +1115,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1051,6 +1137,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1071,6 +1159,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1091,6 +1181,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1114,6 +1206,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1137,6 +1231,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1160,6 +1256,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1187,6 +1285,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1227,6 +1327,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1250,6 +1352,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1273,6 +1377,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1293,6 +1399,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1333,6 +1441,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1353,6 +1463,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1373,6 +1485,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1396,6 +1510,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1419,6 +1535,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1439,6 +1557,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1459,6 +1579,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1482,6 +1604,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1519,6 +1643,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1542,6 +1668,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1562,6 +1690,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1619,6 +1749,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1639,6 +1771,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1659,6 +1793,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1696,6 +1832,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1716,6 +1854,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1743,6 +1883,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1766,6 +1908,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1789,6 +1933,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1833,6 +1979,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1853,6 +2001,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1873,6 +2023,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1893,6 +2045,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1936,6 +2090,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1956,6 +2112,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1976,6 +2134,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -1999,6 +2159,8 @@ export interface paths {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -2963,19 +3125,21 @@ export interface components {
         FoundTransactions: {
             /** @description The first of the blocks that earlier pages have not covered. */
             from: number;
-            /** @description Left out if there are none. Pages may repeat them. */
+            /** @description Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off. */
             gaps?: components["schemas"]["Gaps"];
-            /** @description Private records that this node is still getting, so that it cannot tell whether they match. */
+            /** @description With `partial=true`: private records that this node lacks, so that it cannot tell whether they match. */
             lacking?: number;
             /** @description Transactions that were read for this page. */
             looked_at: number;
             /** @description The `after` of the next page; null on the last one. An empty page may have one, too. */
             next: string | null;
-            /** @description Whether later blocks were asked about, which this node does not have or has not indexed yet. */
+            /** @description With `partial=true`: whether later blocks were asked about, which this node does not have or has not indexed yet. */
             partial: boolean;
             /** @description The last one. */
             to: number;
             transactions: components["schemas"]["FoundTransaction"][];
+            /** @description Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail. */
+            undelivered?: components["schemas"]["Gaps"];
         };
         /** @description What an account has available, and what a row would change of that. If the account needs more than it loses, because it pays itself, two entries follow each other: what it needs, and what comes back. */
         Funds: {
@@ -3106,13 +3270,15 @@ export interface components {
         };
         /** @description The private records of a transaction, except purged ones and those of other organisations. */
         HeldContents: {
-            /** @description Left out if there are none. Pages may repeat them. */
+            /** @description Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off. */
             gaps?: components["schemas"]["Gaps"];
             /** @description How many are left out because this node is still fetching them. */
             lacking: number;
             /** @description Where the next page begins. */
             next: number | null;
             records: components["schemas"]["HeldContent"][];
+            /** @description Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail. */
+            undelivered?: components["schemas"]["Gaps"];
             /** @description With `before`: the former version of each record that is upgraded, by its private id. */
             upgraded_from?: {
                 [key: string]: number;
@@ -3206,7 +3372,7 @@ export interface components {
             acceptances?: components["schemas"]["TypeAcceptance"][];
             /** @description Proposals, breaks and records together. */
             count: number;
-            /** @description Left out if there are none. Pages may repeat them. */
+            /** @description Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off. */
             gaps?: components["schemas"]["Gaps"];
             /** @description Whether further records may wait, because the search has reached its limit. */
             more: boolean;
@@ -3215,6 +3381,8 @@ export interface components {
             /** @description The records among them. */
             step_count: number;
             steps: components["schemas"]["WaitingStep"][];
+            /** @description Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail. */
+            undelivered?: components["schemas"]["Gaps"];
         };
         /** @description The proof that a leaf is in a Merkle tree. */
         Inclusion: {
@@ -3940,6 +4108,8 @@ export interface components {
             fields?: string[];
             /** @description With `contract-failed`: the fuel that the function used. */
             fuel?: number;
+            /** @description If an answer is refused because it would lack private records: which ones. */
+            gaps?: components["schemas"]["Gaps"];
             /** @description With `not-found`: as of which block it is not there. With `receipt-not-ready`: the transaction's block. */
             height?: number;
             /** @description With `payload-too-large`: the most that is accepted. */
@@ -4069,11 +4239,13 @@ export interface components {
         };
         /** @description A page of a record's history. */
         RecordHistory: {
-            /** @description Left out if there are none. Pages may repeat them. */
+            /** @description Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off. */
             gaps?: components["schemas"]["Gaps"];
             /** @description The `after` of the next page; null on the last one. */
             next: number | null;
             revisions: components["schemas"]["HistoricRecord"][];
+            /** @description Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail. */
+            undelivered?: components["schemas"]["Gaps"];
         };
         /** @description What tells a record from all others. */
         RecordId: {
@@ -4096,17 +4268,19 @@ export interface components {
         };
         /** @description A page of the records that the links of one lead to. */
         RecordLinks: {
-            /** @description Left out if there are none. Pages may repeat them. */
+            /** @description Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off. */
             gaps?: components["schemas"]["Gaps"];
             /** @description No later block counts. */
             height: number;
-            /** @description Private revisions that this node is still getting. The answer may lack their records. */
+            /** @description With `partial=true`: private revisions that this node lacks. The answer may lack their records. */
             lacking?: number;
             links: components["schemas"]["RecordLink"][];
             /** @description The `after` of the next page; null on the last one. An empty page may have one, too. */
             next: string | null;
             /** @description The one that was asked about. It is never among `links`. */
             record: components["schemas"]["KeyedRecord"];
+            /** @description Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail. */
+            undelivered?: components["schemas"]["Gaps"];
         };
         RecordOperation: {
             /** @description One hour if it is left out. */
@@ -4115,17 +4289,19 @@ export interface components {
         };
         /** @description A page of the records of a type. */
         RecordPage: {
-            /** @description Left out if there are none. Pages may repeat them. */
+            /** @description Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off. */
             gaps?: components["schemas"]["Gaps"];
             /** @description No later block counts. */
             height: number;
-            /** @description Private revisions that this node is still getting. The answer may lack their records. */
+            /** @description With `partial=true`: private revisions that this node lacks. The answer may lack their records. */
             lacking?: number;
             /** @description The `after` of the next page; null on the last one. An empty page may have one, too. */
             next: string | null;
             /** @description With `private=false`: whether your organisation may have private records of this type. */
             private_omitted?: boolean;
             records: components["schemas"]["KeyedRecord"][];
+            /** @description Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail. */
+            undelivered?: components["schemas"]["Gaps"];
         };
         /** @description The proof of one record, or of its absence, as a file. */
         RecordProof: {
@@ -4689,6 +4865,8 @@ export interface components {
             /** @description Where this chain continued under another id, the oldest first. */
             recoveries?: components["schemas"]["Recovery"][];
             rules: components["schemas"]["RulesStatus"];
+            /** @description Why the node is not current, and refuses reads without `partial`. Left out if it is current, or only a moment behind. */
+            stale?: string;
             uptime_s: number;
             /** @description The version of its program. */
             version: string;
@@ -4990,11 +5168,13 @@ export interface components {
             /** @description How often the list has changed since the node started. */
             changes: number;
             counts: components["schemas"]["FolderCounts"];
-            /** @description Left out if there are none. Pages may repeat them. */
+            /** @description Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off. */
             gaps?: components["schemas"]["Gaps"];
             /** @description If there are more: give this as `after`. */
             next?: string;
             proposals: components["schemas"]["WaitingProposal"][];
+            /** @description Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail. */
+            undelivered?: components["schemas"]["Gaps"];
         };
         /** @description A record for which the user can take or propose a step that no check forbids at present. Balances are judged only when it is taken. */
         WaitingStep: {
@@ -5124,6 +5304,8 @@ export interface components {
     parameters: {
         /** @description Write integers beyond 2^53 - 1 as strings. */
         Integers: "text";
+        /** @description Accept an answer that is incomplete or may be out of date. */
+        Partial: boolean;
     };
     requestBodies: never;
     headers: never;
@@ -5419,6 +5601,7 @@ export type WriteOff = components['schemas']['WriteOff'];
 export type ResponseBusy = components['responses']['Busy'];
 export type ResponseProblem = components['responses']['Problem'];
 export type ParameterIntegers = components['parameters']['Integers'];
+export type ParameterPartial = components['parameters']['Partial'];
 export type $defs = Record<string, never>;
 export interface operations {
     getActivity: {
@@ -5426,6 +5609,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -5451,6 +5636,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -5491,6 +5678,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -5520,6 +5709,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -5545,6 +5736,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -5574,6 +5767,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -5603,6 +5798,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -5628,6 +5825,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -5786,6 +5985,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The first height; 0 is the genesis. */
                 from?: number;
                 /** @description Most blocks of a page. */
@@ -5817,6 +6018,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Add the certificate that decided it. */
                 certificate?: boolean;
             };
@@ -5861,6 +6064,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -5886,6 +6091,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -5934,6 +6141,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Only this account. An organisation includes its sub-accounts. */
                 account?: string;
                 /** @description `next` of the previous page. */
@@ -6018,6 +6227,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path: {
@@ -6084,6 +6295,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path: {
@@ -6152,6 +6365,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path: {
@@ -6218,6 +6433,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -6259,6 +6476,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Exactly this account. If left out, the amount outstanding. */
                 account?: string;
                 /** @description `next` of the previous page. */
@@ -6408,6 +6627,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Whose accounts are restated. */
                 organisation?: components["schemas"]["Name"];
                 /** @description Instead of replacing extracts, release what this purged record reserves: the private id of its last revision. */
@@ -6505,6 +6726,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -6530,6 +6753,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -6578,6 +6803,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -6656,6 +6883,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path: {
@@ -6717,6 +6946,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description As if these had endorsed it: `NAME@ORGANISATION,…`. */
                 endorsers?: string;
                 /** @description The fuel that it would declare. Its memory depends on that, too. */
@@ -6791,6 +7022,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The first key, or less. */
                 from?: string;
                 /** @description As it was after this block, and not after the last one. */
@@ -6836,6 +7069,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description As it was after this block, and not after the last one. */
                 height?: number;
                 /** @description Answer with the proof of it, or that there is none, as the last header certifies it. Not with `height`. */
@@ -6888,6 +7123,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -6931,6 +7168,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -6956,6 +7195,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Only the events of this contract, as `ContractEvents`. */
                 contract?: components["schemas"]["Name"];
                 /** @description Only its events of this name. */
@@ -7008,6 +7249,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: {
                 /** @description The ETag of an answer that the caller has kept. */
@@ -7047,8 +7290,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
-                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
-                complete?: boolean;
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Most entries of each list. The counts do not depend on it. */
                 limit?: number;
             };
@@ -7076,6 +7319,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7101,6 +7346,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7139,6 +7386,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7173,6 +7422,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7207,6 +7458,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7295,6 +7548,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7329,6 +7584,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7415,6 +7672,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7440,6 +7699,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7465,6 +7726,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -7513,6 +7776,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -7554,6 +7819,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7581,6 +7848,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7606,6 +7875,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -7654,6 +7925,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -7695,6 +7968,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7720,6 +7995,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -7768,6 +8045,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -7809,6 +8088,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description `next` of the previous page. */
                 after?: string;
             };
@@ -7845,6 +8126,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description `next` of the previous page. */
                 after?: string;
             };
@@ -7881,6 +8164,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -7939,12 +8224,12 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of an earlier answer. */
                 after?: string;
                 /** @description The `changes` of an earlier answer: wait up to 20 s until there are others. */
                 changes?: number;
-                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
-                complete?: boolean;
                 /** @description Only those in this folder. Default: all that wait. */
                 folder?: "asks_you" | "yours" | "others" | "ended";
                 /** @description Most proposals in the answer. */
@@ -7974,6 +8259,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -8040,6 +8327,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Answer also if it has ended. Without this, one that has ended is not found. */
                 ended?: boolean;
             };
@@ -8106,6 +8395,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path: {
@@ -8167,6 +8458,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path: {
@@ -8195,6 +8488,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -8220,6 +8515,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Whether to refuse suspicious keys that the body does not allow. Default: true. */
                 check_keys?: boolean;
                 /** @description The version of the type under which new rows are created, and to which existing records are upgraded. By default new rows get the current one, and records keep theirs. */
@@ -8344,6 +8641,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -8392,6 +8691,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -8433,6 +8734,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -8483,12 +8786,12 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before, with the same query. All pages are of the moment of the first. */
                 after?: string;
                 /** @description Also those that are cancelled. */
                 cancelled?: boolean;
-                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
-                complete?: boolean;
                 /** @description As they were after this block. */
                 height?: number;
                 /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
@@ -8497,7 +8800,7 @@ export interface operations {
                 limit?: number;
                 /** @description Only the records that this organisation created. */
                 owner?: components["schemas"]["Name"];
-                /** @description Whether private records count, too. By default only in a type that has always been private. */
+                /** @description Whether private records count, too. By default, all that the caller may read do. */
                 private?: boolean;
                 /** @description As they were at this time. Not with `height`. */
                 time?: components["schemas"]["Time"];
@@ -8569,6 +8872,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description As it was after this block. */
                 height?: number;
                 /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
@@ -8654,10 +8959,10 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Only revisions after this one. */
                 after?: number;
-                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
-                complete?: boolean;
                 /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
                 holders?: string;
                 /** @description Most revisions of a page. */
@@ -8741,10 +9046,10 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before, with the same query. All pages are of the moment of the first. */
                 after?: string;
-                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
-                complete?: boolean;
                 /** @description Most steps. Without it, any number. */
                 depth?: number;
                 /** @description A walk keeps its direction: `both` is one of each. */
@@ -8755,7 +9060,7 @@ export interface operations {
                 holders?: string;
                 /** @description Most links of a page. */
                 limit?: number;
-                /** @description Whether private records count, too. By default only in a type that has always been private. */
+                /** @description Whether private records count, too. By default, all that the caller may read do. */
                 private?: boolean;
                 /** @description As they were at this time. Not with `height`. */
                 time?: components["schemas"]["Time"];
@@ -8836,6 +9141,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description For a private record: the fields and attachments to show besides its key, as for a statement. */
                 disclose?: string;
                 /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
@@ -8980,6 +9287,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -9005,6 +9314,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -9052,6 +9363,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -9157,6 +9470,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -9204,6 +9519,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -9251,6 +9568,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -9336,6 +9655,10 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
+                /** @description Whether the node first fetches the latest blocks. If `stale` is then left out, `height` includes all that was committed before the request. */
+                catch_up?: boolean;
             };
             header?: never;
             path?: never;
@@ -9361,12 +9684,12 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before, with the same query. It stays good while blocks come. */
                 after?: string;
                 /** @description `NAME@ORGANISATION` of who made it. */
                 author?: string;
-                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
-                complete?: boolean;
                 /** @description The contract that it calls or changes. */
                 contract?: components["schemas"]["Name"];
                 /** @description With `value`: the same as `where=FIELD:eq:VALUE`. */
@@ -9418,6 +9741,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Such as `not-indexed`. */
             409: {
                 headers: {
@@ -9447,6 +9779,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Submit nothing, and report what this signed invocation would do. Not with `wait`. */
                 simulate?: boolean;
                 /** @description With `wait`: how long, like `5s` (the default) or `500ms`. Endorsements of peers are collected no longer. */
@@ -9502,7 +9836,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `key-replaced`, `signature-withdrawn`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `held-privately`, `suspicious-key`, `bad-reference`, `shortfall`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `type-is-private`, `wrong-holders`, `wrong-readers`, `duplicate-key`, `bad-custody`, `attachment-missing`. */
+            /** @description Such as `key-replaced`, `signature-withdrawn`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `held-privately`, `may-be-private`, `consent-required`, `suspicious-key`, `bad-reference`, `shortfall`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `type-is-private`, `wrong-holders`, `wrong-readers`, `duplicate-key`, `bad-custody`, `attachment-missing`. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -9561,6 +9895,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -9599,6 +9935,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -9637,6 +9975,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path: {
@@ -9767,6 +10107,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Include the content that each amendment replaced. */
                 before?: boolean;
                 /** @description The number of private records to skip: `next` of the previous page. */
@@ -9808,6 +10150,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The first revision to look at: `next` of the previous page. */
                 from?: number;
             };
@@ -9847,6 +10191,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path: {
@@ -9884,6 +10230,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path: {
@@ -9969,6 +10317,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path?: never;
@@ -9994,6 +10344,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -10042,6 +10394,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
             };
             header?: never;
             path: {
@@ -10083,6 +10437,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Accept an answer that is incomplete or may be out of date. */
+                partial?: components["parameters"]["Partial"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */

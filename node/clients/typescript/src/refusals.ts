@@ -122,7 +122,7 @@ export class Internal extends Refused {
   static override readonly kind = "internal";
 }
 
-/** The node is catching up, is stopping, is overloaded, or is still fetching a private record. Try another node, or try again later. See `/readyz` and `minidlt status`. */
+/** The node is catching up, is stopping, is overloaded, or lacks a private record. With `gaps`, it has already waited for those records. Try another node, or try again later. See `/readyz` and `minidlt status`. */
 export class NotReady extends Refused {
   static override readonly kind = "not-ready";
 }
@@ -310,6 +310,16 @@ export class EarlierRevision extends Refused {
 /** A row would be public, and its organisation holds a private record or proposal with its key. Name the holders. To publish it permanently, force the load as public only. */
 export class HeldPrivately extends Refused {
   static override readonly kind = "held-privately";
+}
+
+/** A record would be public where private ones are in use, and its user has not said that it is meant to be. Name its holders, or say that it is public only (`--private-to`, `--public-only`). */
+export class MayBePrivate extends Refused {
+  static override readonly kind = "may-be-private";
+}
+
+/** An edit would agree to a payment that its user has not stated. Give consent, or change the record without agreeing (`--consent`, `--no-consent`). */
+export class ConsentRequired extends Refused {
+  static override readonly kind = "consent-required";
 }
 
 /** A row's new key looks like another key, or like one that a spreadsheet has damaged. Correct the key. If it is intended, set accept_keys. */

@@ -1555,16 +1555,18 @@ class RecordLinks(TypedDict):
     """A page of the records that the links of one lead to."""
 
     gaps: NotRequired[Gaps]
-    """Left out if there are none. Pages may repeat them."""
+    """Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off."""
     height: int
     """No later block counts."""
     lacking: NotRequired[int]
-    """Private revisions that this node is still getting. The answer may lack their records."""
+    """With `partial=true`: private revisions that this node lacks. The answer may lack their records."""
     links: list[RecordLink]
     next: str | None
     """The `after` of the next page; null on the last one. An empty page may have one, too."""
     record: KeyedRecord
     """The one that was asked about. It is never among `links`."""
+    undelivered: NotRequired[Gaps]
+    """Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail."""
 
 
 class RecordOperation(TypedDict):
@@ -1577,16 +1579,18 @@ class RecordPage(TypedDict):
     """A page of the records of a type."""
 
     gaps: NotRequired[Gaps]
-    """Left out if there are none. Pages may repeat them."""
+    """Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off."""
     height: int
     """No later block counts."""
     lacking: NotRequired[int]
-    """Private revisions that this node is still getting. The answer may lack their records."""
+    """With `partial=true`: private revisions that this node lacks. The answer may lack their records."""
     next: str | None
     """The `after` of the next page; null on the last one. An empty page may have one, too."""
     private_omitted: NotRequired[bool]
     """With `private=false`: whether your organisation may have private records of this type."""
     records: list[KeyedRecord]
+    undelivered: NotRequired[Gaps]
+    """Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail."""
 
 
 class RecordedEvidence(TypedDict):
@@ -2480,12 +2484,14 @@ class HeldContents(TypedDict):
     """The private records of a transaction, except purged ones and those of other organisations."""
 
     gaps: NotRequired[Gaps]
-    """Left out if there are none. Pages may repeat them."""
+    """Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off."""
     lacking: int
     """How many are left out because this node is still fetching them."""
     next: int | None
     """Where the next page begins."""
     records: list[HeldContent]
+    undelivered: NotRequired[Gaps]
+    """Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail."""
     upgraded_from: NotRequired[dict[str, int]]
     """With `before`: the former version of each record that is upgraded, by its private id."""
 
@@ -2539,7 +2545,7 @@ class Inbox(TypedDict):
     count: int
     """Proposals, breaks and records together."""
     gaps: NotRequired[Gaps]
-    """Left out if there are none. Pages may repeat them."""
+    """Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off."""
     more: bool
     """Whether further records may wait, because the search has reached its limit."""
     proposals: list[Hash]
@@ -2547,6 +2553,8 @@ class Inbox(TypedDict):
     step_count: int
     """The records among them."""
     steps: list[WaitingStep]
+    undelivered: NotRequired[Gaps]
+    """Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail."""
 
 
 class Invocation(TypedDict):
@@ -2666,10 +2674,12 @@ class RecordHistory(TypedDict):
     """A page of a record's history."""
 
     gaps: NotRequired[Gaps]
-    """Left out if there are none. Pages may repeat them."""
+    """Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off."""
     next: int | None
     """The `after` of the next page; null on the last one."""
     revisions: list[HistoricRecord]
+    undelivered: NotRequired[Gaps]
+    """Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail."""
 
 
 class ReplaceAdmin(TypedDict):
@@ -2929,6 +2939,8 @@ class Status(TypedDict):
     recoveries: NotRequired[list[Recovery]]
     """Where this chain continued under another id, the oldest first."""
     rules: RulesStatus
+    stale: NotRequired[str]
+    """Why the node is not current, and refuses reads without `partial`. Left out if it is current, or only a moment behind."""
     uptime_s: int
     version: str
     """The version of its program."""
@@ -3278,10 +3290,12 @@ class WaitingProposals(TypedDict):
     """How often the list has changed since the node started."""
     counts: FolderCounts
     gaps: NotRequired[Gaps]
-    """Left out if there are none. Pages may repeat them."""
+    """Left out if there are none. Pages may repeat them. Without `partial=true`, all are written off."""
     next: NotRequired[str]
     """If there are more: give this as `after`."""
     proposals: list[WaitingProposal]
+    undelivered: NotRequired[Gaps]
+    """Records that name your organisation as a reader, and that their holders have not delivered. Anybody can name a reader, so these never make a request fail."""
 
 
 class WholeProposal(TypedDict):
@@ -3385,6 +3399,7 @@ FoundTransactions = TypedDict(
         "partial": bool,
         "to": int,
         "transactions": list[FoundTransaction],
+        "undelivered": NotRequired[Gaps],
     },
 )
 
@@ -3464,6 +3479,8 @@ class Problem(TypedDict):
     """With `not-indexed`: the fields of which one must be indexed."""
     fuel: NotRequired[int]
     """With `contract-failed`: the fuel that the function used."""
+    gaps: NotRequired[Gaps]
+    """If an answer is refused because it would lack private records: which ones."""
     height: NotRequired[int]
     """With `not-found`: as of which block it is not there. With `receipt-not-ready`: the transaction's block."""
     limit_bytes: NotRequired[int]

@@ -176,7 +176,8 @@ class Internal(Refused, kind="internal"):
 
 
 class NotReady(Refused, kind="not-ready"):
-    """The node is catching up, is stopping, is overloaded, or is still fetching a private record.
+    """The node is catching up, is stopping, is overloaded, or lacks a private record. With `gaps`, it has already
+    waited for those records.
 
     Try another node, or try again later. See `/readyz` and `minidlt status`.
     """
@@ -439,6 +440,20 @@ class HeldPrivately(Refused, kind="held-privately"):
     """A row would be public, and its organisation holds a private record or proposal with its key.
 
     Name the holders. To publish it permanently, force the load as public only.
+    """
+
+
+class MayBePrivate(Refused, kind="may-be-private"):
+    """A record would be public where private ones are in use, and its user has not said that it is meant to be.
+
+    Name its holders, or say that it is public only (`--private-to`, `--public-only`).
+    """
+
+
+class ConsentRequired(Refused, kind="consent-required"):
+    """An edit would agree to a payment that its user has not stated.
+
+    Give consent, or change the record without agreeing (`--consent`, `--no-consent`).
     """
 
 
@@ -805,18 +820,4 @@ class AttachmentTooLarge(Refused, kind="attachment-too-large"):
     """An attachment, or the total of a record's attachments, exceeds this node's limit.
 
     Raise `limits.private.attachment_bytes`, or send less.
-    """
-
-
-class ConsentRequired(Refused, kind="consent-required"):
-    """An edit would agree to a payment that its user has not stated.
-
-    Give `consent` to agree, or `no_consent` to change the record without agreeing.
-    """
-
-
-class MayBePrivate(Refused, kind="may-be-private"):
-    """A record would be public where private ones are in use, and its user has not said that it is meant to be.
-
-    Name its holders with `private_to`, or give `public_only`.
     """

@@ -8,6 +8,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -30,6 +32,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -55,6 +59,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -80,6 +86,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -103,6 +111,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -125,6 +135,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -147,6 +159,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -223,6 +237,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -245,6 +261,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -270,6 +288,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -292,6 +312,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -314,6 +336,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -336,6 +360,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -358,6 +384,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -380,6 +408,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -402,6 +432,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -424,6 +456,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -463,6 +497,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -505,6 +541,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -527,6 +565,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -549,6 +589,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -588,6 +630,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -613,6 +657,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -638,6 +684,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -663,6 +711,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -685,6 +735,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -707,6 +759,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -732,6 +786,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -757,6 +813,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -779,6 +837,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -804,6 +864,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -830,6 +892,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -855,6 +919,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -898,6 +964,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -941,6 +1009,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -963,6 +1033,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -985,6 +1057,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1007,6 +1081,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1029,6 +1105,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1051,6 +1129,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1073,6 +1153,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1095,6 +1177,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1117,6 +1201,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1139,6 +1225,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1161,6 +1249,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1183,6 +1273,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1208,6 +1300,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1233,6 +1327,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1258,6 +1354,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1287,6 +1385,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1329,6 +1429,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1354,6 +1456,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1379,6 +1483,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1401,6 +1507,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1443,6 +1551,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1465,6 +1575,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1487,6 +1599,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1512,6 +1626,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1537,6 +1653,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1559,6 +1677,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1581,6 +1701,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1606,6 +1728,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1645,6 +1769,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1670,6 +1796,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1692,6 +1820,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1751,6 +1881,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1773,6 +1905,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1795,6 +1929,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1834,6 +1970,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1856,6 +1994,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1885,6 +2025,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1910,6 +2052,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1935,6 +2079,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -1981,6 +2127,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -2003,6 +2151,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -2025,6 +2175,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -2047,6 +2199,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -2092,6 +2246,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -2114,6 +2270,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -2136,6 +2294,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -2161,6 +2321,8 @@ export interface paths {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -5302,6 +5464,8 @@ export interface components {
         };
     };
     parameters: {
+        /** @description With `false`, accept an incomplete answer from a node that is current. */
+        Complete: boolean;
         /** @description Write integers beyond 2^53 - 1 as strings. */
         Integers: "text";
         /** @description Accept an answer that is incomplete or may be out of date. */
@@ -5600,6 +5764,7 @@ export type Worksheet = components['schemas']['Worksheet'];
 export type WriteOff = components['schemas']['WriteOff'];
 export type ResponseBusy = components['responses']['Busy'];
 export type ResponseProblem = components['responses']['Problem'];
+export type ParameterComplete = components['parameters']['Complete'];
 export type ParameterIntegers = components['parameters']['Integers'];
 export type ParameterPartial = components['parameters']['Partial'];
 export type $defs = Record<string, never>;
@@ -5611,6 +5776,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -5638,6 +5805,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -5680,6 +5849,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -5711,6 +5882,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -5738,6 +5911,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -5769,6 +5944,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -5800,6 +5977,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -5827,6 +6006,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -5987,6 +6168,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The first height; 0 is the genesis. */
                 from?: number;
                 /** @description Most blocks of a page. */
@@ -6020,6 +6203,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Add the certificate that decided it. */
                 certificate?: boolean;
             };
@@ -6066,6 +6251,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -6093,6 +6280,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -6143,6 +6332,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Only this account. An organisation includes its sub-accounts. */
                 account?: string;
                 /** @description `next` of the previous page. */
@@ -6229,6 +6420,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path: {
@@ -6297,6 +6490,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path: {
@@ -6367,6 +6562,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path: {
@@ -6435,6 +6632,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -6478,6 +6677,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Exactly this account. If left out, the amount outstanding. */
                 account?: string;
                 /** @description `next` of the previous page. */
@@ -6629,6 +6830,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Whose accounts are restated. */
                 organisation?: components["schemas"]["Name"];
                 /** @description Instead of replacing extracts, release what this purged record reserves: the private id of its last revision. */
@@ -6728,6 +6931,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -6755,6 +6960,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -6805,6 +7012,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -6885,6 +7094,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path: {
@@ -6948,6 +7159,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description As if these had endorsed it: `NAME@ORGANISATION,…`. */
                 endorsers?: string;
                 /** @description The fuel that it would declare. Its memory depends on that, too. */
@@ -7024,6 +7237,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The first key, or less. */
                 from?: string;
                 /** @description As it was after this block, and not after the last one. */
@@ -7071,6 +7286,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description As it was after this block, and not after the last one. */
                 height?: number;
                 /** @description Answer with the proof of it, or that there is none, as the last header certifies it. Not with `height`. */
@@ -7125,6 +7342,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -7170,6 +7389,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7197,6 +7418,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Only the events of this contract, as `ContractEvents`. */
                 contract?: components["schemas"]["Name"];
                 /** @description Only its events of this name. */
@@ -7251,6 +7474,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: {
                 /** @description The ETag of an answer that the caller has kept. */
@@ -7292,6 +7517,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Most entries of each list. The counts do not depend on it. */
                 limit?: number;
             };
@@ -7321,6 +7548,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7348,6 +7577,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7388,6 +7619,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7424,6 +7657,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7460,6 +7695,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7550,6 +7787,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7586,6 +7825,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7674,6 +7915,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7701,6 +7944,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7728,6 +7973,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -7778,6 +8025,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -7821,6 +8070,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7850,6 +8101,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7877,6 +8130,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -7927,6 +8182,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -7970,6 +8227,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -7997,6 +8256,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -8047,6 +8308,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -8090,6 +8353,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description `next` of the previous page. */
                 after?: string;
             };
@@ -8128,6 +8393,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description `next` of the previous page. */
                 after?: string;
             };
@@ -8166,6 +8433,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -8226,6 +8495,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of an earlier answer. */
                 after?: string;
                 /** @description The `changes` of an earlier answer: wait up to 20 s until there are others. */
@@ -8261,6 +8532,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -8329,6 +8602,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Answer also if it has ended. Without this, one that has ended is not found. */
                 ended?: boolean;
             };
@@ -8397,6 +8672,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path: {
@@ -8460,6 +8737,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path: {
@@ -8490,6 +8769,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -8517,6 +8798,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Whether to refuse suspicious keys that the body does not allow. Default: true. */
                 check_keys?: boolean;
                 /** @description The version of the type under which new rows are created, and to which existing records are upgraded. By default new rows get the current one, and records keep theirs. */
@@ -8643,6 +8926,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -8693,6 +8978,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */
@@ -8736,6 +9023,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -8788,6 +9077,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before, with the same query. All pages are of the moment of the first. */
                 after?: string;
                 /** @description Also those that are cancelled. */
@@ -8874,6 +9165,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description As it was after this block. */
                 height?: number;
                 /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
@@ -8961,6 +9254,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Only revisions after this one. */
                 after?: number;
                 /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
@@ -9048,6 +9343,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before, with the same query. All pages are of the moment of the first. */
                 after?: string;
                 /** @description Most steps. Without it, any number. */
@@ -9143,6 +9440,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description For a private record: the fields and attachments to show besides its key, as for a statement. */
                 disclose?: string;
                 /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
@@ -9289,6 +9588,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -9316,6 +9617,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -9365,6 +9668,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -9472,6 +9777,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -9521,6 +9828,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -9570,6 +9879,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -9657,6 +9968,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Whether the node first fetches the latest blocks. If `stale` is then left out, `height` includes all that was committed before the request. */
                 catch_up?: boolean;
             };
@@ -9686,6 +9999,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before, with the same query. It stays good while blocks come. */
                 after?: string;
                 /** @description `NAME@ORGANISATION` of who made it. */
@@ -9781,6 +10096,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Submit nothing, and report what this signed invocation would do. Not with `wait`. */
                 simulate?: boolean;
                 /** @description With `wait`: how long, like `5s` (the default) or `500ms`. Endorsements of peers are collected no longer. */
@@ -9897,6 +10214,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -9937,6 +10256,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -9977,6 +10298,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path: {
@@ -10109,6 +10432,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Include the content that each amendment replaced. */
                 before?: boolean;
                 /** @description The number of private records to skip: `next` of the previous page. */
@@ -10152,6 +10477,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The first revision to look at: `next` of the previous page. */
                 from?: number;
             };
@@ -10193,6 +10520,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path: {
@@ -10232,6 +10561,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path: {
@@ -10319,6 +10650,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path?: never;
@@ -10346,6 +10679,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description Answer with the proof of it, or that there is none. */
                 proof?: boolean;
             };
@@ -10396,6 +10731,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
             };
             header?: never;
             path: {
@@ -10439,6 +10776,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Accept an answer that is incomplete or may be out of date. */
                 partial?: components["parameters"]["Partial"];
+                /** @description With `false`, accept an incomplete answer from a node that is current. */
+                complete?: components["parameters"]["Complete"];
                 /** @description The `next` of the page before. */
                 after?: string;
                 /** @description Most changes of a page. */

@@ -55,16 +55,18 @@ fn operations(api: &Value) -> BTreeMap<String, Operation> {
     let mut all = BTreeMap::new();
     for (path, methods) in object(&api["paths"]) {
         for (method, operation) in object(&methods) {
-            all.insert(format!("{method} {path}"), Operation::of(api, &operation));
+            if method != "parameters" {
+                all.insert(format!("{method} {path}"), Operation::of(api, &methods, &operation));
+            }
         }
     }
     all
 }
 
 impl Operation {
-    fn of(api: &Value, operation: &Value) -> Self {
+    fn of(api: &Value, path: &Value, operation: &Value) -> Self {
         let mut asked = content(api, resolve(api, &operation["requestBody"]), "body");
-        for parameter in list(&operation["parameters"]) {
+        for parameter in [path, operation].into_iter().flat_map(|it| list(&it["parameters"])) {
             let parameter = resolve(api, parameter);
             let at = format!("{} parameter {}", text(&parameter["in"]), text(&parameter["name"]));
             asked.extend(fields(

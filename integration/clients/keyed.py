@@ -421,7 +421,9 @@ class Keyed(unittest.TestCase):
         told = [(one["content"]["kg"], one["cancelled"]) for one in history]
         self.assertEqual(told, [(1, False), (3, False), (3, True)])
         self.assertEqual(self.shipments.get("Q-1")["holders"], ["Org01", "Org03"])
-        self.assertEqual(list(self.shipments.list(("number", "eq", "Q-2"))), [])
+        [listed] = self.shipments.list(("number", "eq", "Q-2"))
+        self.assertEqual((listed["content"]["kg"], listed["holders"]), (77, ["Org01", "Org03"]))
+        self.assertEqual(list(self.shipments.list(("number", "eq", "Q-2"), private=False)), [])
 
     def test_public_only_reaches_no_private_record(self) -> None:
         own = self.ledger.records(FEE, private_to=["Org03"])

@@ -412,7 +412,13 @@ describe("records with a key", () => {
       ],
     );
     assert.deepEqual((await shipments.get("P-1")).holders, ["Org01", "Org03"]);
-    assert.deepEqual(await all(shipments.list({ where: [["number", "eq", "P-2"]] })), []);
+    const where = [["number", "eq", "P-2"]];
+    const listed = await all(shipments.list({ where }));
+    assert.deepEqual(
+      listed.map(({ content, holders }) => [content.kg, holders]),
+      [[77, ["Org01", "Org03"]]],
+    );
+    assert.deepEqual(await all(shipments.list({ where, private: false })), []);
   });
 
   test("that are private are out of reach with publicOnly", async () => {

@@ -282,6 +282,11 @@ fn repair_replaces_a_private_record_only_once_a_node_has_sent_it() {
         site.mirror(to, "--once --private --complete --redo-from 0", 0, "has all blocks");
     }
     site.both_give(select, "private");
+
+    site.mirror(SQLITE, "--verify --private", 1, "not compared: 1 private record");
+    let lost = site.query(SQLITE, "select id from ledger_private");
+    expect(&mut site.command("admin", &["private", "write-off", &lost]), 0, "1 private record");
+    site.mirror(SQLITE, "--verify --private", 0, "written off, not compared: 1 private record");
 }
 
 #[test]

@@ -186,27 +186,33 @@ pub async fn close(database: &Database, ids: &[Hash]) -> Result<(), MirrorError>
 /// Marks the records that a node of the organisation has written off. An extract is needed until it
 /// is restated.
 pub async fn note_write_offs(database: &Database, session: &Session) -> Result<(), MirrorError> {
-    for node in &session.nodes {
-        let rows = database
-            .query(&format!("select id from {GAPS} where not written_off and book is null"))
+    let select = format!("select id from {GAPS} where not written_off and book is null");
+    let awaited: Vec<Hash> = column(database, &select).await?;
+    let lost = Vec::from_iter(written_off(session, &BTreeSet::from_iter(awaited)).await);
+
+    for ids in lost.chunks(PAGE) {
+        database
+            .execute(&format!("update {GAPS} set written_off = true where {}", is_among(ids)))
             .await?;
-        let awaited: BTreeSet<Hash> =
-            rows.iter().map(|row| database.cell(row, 0)).collect::<Result<_, _>>()?;
-        if awaited.is_empty() || !node.is_own().await.unwrap_or(false) {
+    }
+    Ok(())
+}
+
+/// Returns those of these records that a node of the organisation has written off.
+pub async fn written_off(session: &Session, records: &BTreeSet<Hash>) -> BTreeSet<Hash> {
+    let mut lost = BTreeSet::new();
+    for node in &session.nodes {
+        if lost.len() == records.len() || !node.is_own().await.unwrap_or(false) {
             continue;
         }
         let found = node.select_missing(|item| {
-            item.written_off && !item.attachment && awaited.contains(&item.id)
+            item.written_off && !item.attachment && records.contains(&item.id)
         });
         // Without an answer, they still count as missing.
         let Ok(found) = found.await else { continue };
-        for ids in found.items.iter().map(|item| item.id).collect::<Vec<_>>().chunks(PAGE) {
-            database
-                .execute(&format!("update {GAPS} set written_off = true where {}", is_among(ids)))
-                .await?;
-        }
+        lost.extend(found.items.iter().map(|item| item.id));
     }
-    Ok(())
+    lost
 }
 
 pub fn is_among(ids: &[Hash]) -> String {

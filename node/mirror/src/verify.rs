@@ -1,7 +1,7 @@
 //! Checks a copy: reads the chain again from the genesis, and compares the resulting rows with the
 //! stored ones. It writes nothing, and a mirror may run meanwhile.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_client_base::{Progress, Session, time::now};
 use minidlt_protocol::{
@@ -12,9 +12,10 @@ use minidlt_protocol::{
 use crate::{
     database::{Access, Database, Dialect, Target, literal},
     error::{Fault, MirrorError},
-    extracts::{self, Extracts},
+    extracts::{self, Accounts, Extracts},
     feed::{Delivery, Feed, FeedEvent},
     gaps,
+    holding::Holding,
     layout::{self, BLOCKS, CHAIN, GAPS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_POSTINGS},
     private::{holdings, rows},
     purges::is_held,
@@ -44,6 +45,9 @@ pub struct Verdict {
     /// The number of private records and extracts (a keeper's lists of movements) that were not
     /// compared, because that was not requested, or because the copy or the nodes lack them.
     pub unchecked: u64,
+    /// The number of further records that were not compared, because the nodes have written them
+    /// off.
+    pub written_off: u64,
 }
 
 /// Compares a copy with the ledger. With `private`, it also fetches and compares the contents of
@@ -201,6 +205,7 @@ impl Check<'_> {
         self.verdict.unchecked =
             database.value(&format!("select count(*) from ({awaited}) m")).await?.unwrap_or(0);
 
+        let mut absent = BTreeSet::new();
         while self.verdict.differences.len() < MOST_NAMED {
             let page = holdings(database, session, after, &is_expected).await?;
             let Some(last) = page.last() else { break };
@@ -208,8 +213,7 @@ impl Check<'_> {
 
             let (rows, failure) = rows(session, &page).await;
             failure.map_or(Ok(()), Err)?;
-            self.verdict.unchecked +=
-                page.iter().filter(|holding| !rows.contains_key(&holding.id)).count() as u64;
+            absent.extend(page.iter().map(|one| one.id).filter(|id| !rows.contains_key(id)));
 
             let ids: Vec<String> =
                 rows.keys().map(|id| literal(&id.to_string())).chain(["null".into()]).collect();
@@ -220,6 +224,10 @@ impl Check<'_> {
             )
             .await?;
         }
+
+        let written_off = gaps::written_off(session, &absent).await.len();
+        self.verdict.written_off = written_off as u64;
+        self.verdict.unchecked += (absent.len() - written_off) as u64;
         Ok(())
     }
 
@@ -250,7 +258,9 @@ impl Check<'_> {
             extracts.fetch(session, (&page, &accounts), &mut found).await?;
             for extract @ (holding, _) in page.iter().zip(&accounts) {
                 let Some(content) = found.get(&holding.id) else {
-                    self.verdict.unchecked += 1;
+                    if !is_rightly_empty(database, extract).await? {
+                        self.verdict.unchecked += 1;
+                    }
                     continue;
                 };
                 let rows = extracts::rows(database, extract, content).await?.unwrap_or_default();
@@ -339,6 +349,20 @@ impl Check<'_> {
             differences.push(format!("{}, {}: {what}", table.name, place.join(", ")));
         }
     }
+}
+
+/// Whether the copy has no postings of an extract that its decision marks as empty. No node needs to
+/// have such an extract.
+async fn is_rightly_empty(
+    database: &Database,
+    (holding, accounts): (&Holding, &Accounts),
+) -> Result<bool, MirrorError> {
+    if !extracts::is_marked(database, holding.place, accounts).await? {
+        return Ok(false);
+    }
+    let postings = PRIVATE_POSTINGS.name;
+    let select = format!("select 1 from {postings} where extract_id = '{}' limit 1", holding.id);
+    Ok(database.query(&select).await?.is_empty())
 }
 
 /// Returns the SQL condition for the rows after `after`, up to and including `last`. A block's own

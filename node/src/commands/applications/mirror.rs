@@ -182,7 +182,7 @@ impl MirrorCommand {
         let verdict = verify(session, target, self.private, &mut progress).await;
         progress.finish();
 
-        let Verdict { height, rows, differences, redo_from, unchecked } = verdict?;
+        let Verdict { height, rows, differences, redo_from, unchecked, written_off } = verdict?;
         differences.iter().try_for_each(|difference| writeln!(say::out(), "{difference}"))?;
         if let Some(from) = redo_from {
             let private = if self.private { "--private " } else { "" };
@@ -201,6 +201,9 @@ impl MirrorCommand {
         writeln!(out, "ok: all {rows} rows up to block {height} are what the ledger says")?;
         if unchecked > 0 {
             writeln!(out, "not compared: {}", counted(unchecked, "private record"))?;
+        }
+        if written_off > 0 {
+            writeln!(out, "written off, not compared: {}", counted(written_off, "private record"))?;
         }
         Ok(())
     }

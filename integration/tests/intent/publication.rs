@@ -194,8 +194,8 @@ fn export_reaches_only_its_holders(office: &Office) {
 
     office.run(OFFICER, "export transactions --private --out all.csv", 0, &["of them private"]);
     office.run(OUTSIDER, "submit all.csv --public-only", 2, &["export of a private"]);
-    office.run(OFFICER, "export transactions --public-only --out public.csv", 0, &[]);
-    let public = fs::read_to_string(office.0.directory.path().join("public.csv")).expect("a file");
+    office.run(OFFICER, "export transactions --public-only --out open.csv", 0, &[]);
+    let public = fs::read_to_string(office.path("open.csv")).expect("a file");
     assert!(!public.contains(SECRET), "{public}");
 }
 

@@ -397,7 +397,8 @@ describe("the screen Submit", { skip }, () => {
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
     await confirmPublic(dialog);
     await dialog.getByRole("button", { name: "Sign and submit" }).click();
-    await page.getByText("All of them are on the ledger.").waitFor();
+    // A busy machine needs longer than the default to sign and commit about a thousand records.
+    await page.getByText("All of them are on the ledger.").waitFor({ timeout: 120_000 });
     const found = await recordsOf(ledger, { where: [["batch", "eq", batch]], from });
     assert.deepEqual(found.map(({ lot }) => lot).sort((one, other) => one - other), [...Array(1200).keys()]); // prettier-ignore
     assert.equal(await keptIn(page), 0);

@@ -149,7 +149,7 @@ fn peers_of_a_removed_member_answer_as_of_the_removal() {
     let removal = agree(&cluster, VALIDATOR, &["organisation", "remove", "Shop"], BANK, &[SHOP]);
     for peer in [1, 2] {
         until("it has its removal", || {
-            cluster.ask(peer, SHOP, "/v1/organisations/Shop", &[]).body.contains("revoked")
+            cluster.ask(peer, SHOP, "/v1/users", &[]).body.contains("revoked")
         });
         assert_eq!(cluster.ask(peer, SHOP, "/v1/users", &[]).status, 200);
         let later_block = format!("/v1/blocks/{}", removal + 1);

@@ -3,7 +3,9 @@
 use minidlt_client_core::exports::{marked_holders, names_in, objection_to_publishing};
 use serde_json::Value;
 
-use crate::{Audience, CONTENT, HOLDERS, Note, OWNER, PLACE, REVISION, Record, RecordError};
+use crate::{
+    Audience, CONTENT, HOLDERS, NOT_LIVE, Note, OWNER, PLACE, REVISION, Record, RecordError,
+};
 
 /// The members of what `record list --json` and `record show --json` print, besides the content.
 const OF_REVISION: [&str; 8] =
@@ -26,16 +28,12 @@ pub fn opened(mut line: Value) -> Value {
     record
 }
 
-/// Why the export of a cancelled record is refused.
-pub const CANCELLED: &str = "it is an export of a cancelled record, and would be loaded as an \
-                             active one; remove all rows of that record, or export with record list";
-
 /// Refuses the export of a cancelled record.
 pub fn check_live(Record { place, value }: &Record, file: &str) -> Result<(), RecordError> {
     if value["cancelled"] != true || !has_record(value) {
         return Ok(());
     }
-    Err(RecordError::Invalid { file: file.into(), place: *place, what: CANCELLED.into() })
+    Err(RecordError::Invalid { file: file.into(), place: *place, what: NOT_LIVE.into() })
 }
 
 impl Audience {

@@ -112,6 +112,10 @@ pub struct Record {
 /// Most refused records that are listed.
 const MAX_FAULTS: usize = 20;
 
+/// Why the export of a cancelled record is refused.
+const NOT_LIVE: &str = "it is an export of a cancelled record, and would be loaded as an active \
+                        one; remove all rows of that record, or export with record list";
+
 /// The refused records of a file, with their positions and the reasons.
 #[derive(Debug, Default)]
 pub struct Faults {

@@ -7,7 +7,6 @@ use std::{collections::BTreeMap, slice};
 
 use minidlt_parse::schema::Fields as Members;
 
-use super::{TableRow, conversion::Column};
 use crate::{
     HOLDERS, Note,
     names::typed,
@@ -215,13 +214,6 @@ fn has_exported_fields(headings: &[String]) -> bool {
 
 fn has_place(headings: &[String]) -> bool {
     headings.iter().take(PLACE.len()).eq(PLACE)
-}
-
-/// Whether a row of an export of the chain cancels its record.
-pub fn is_cancellation(columns: &[Column], row: &TableRow) -> bool {
-    let result = row.cell(PLACE.len() - 1);
-    columns.iter().map(|column| &column.heading).take(PLACE.len()).eq(PLACE)
-        && result.is_some_and(|cell| cell.text() == CANCELLED)
 }
 
 fn without_prefix(heading: &str) -> &str {

@@ -57,8 +57,8 @@ pub use self::{
     workbook::{Book, FLOAT_FORMAT},
 };
 use crate::{
-    Accept, Audience, Findings, PartialRecord, RecordError, SiftedRecords, Skip, doubt::Subject,
-    envelope, schema::Fields, text,
+    Accept, Audience, Findings, NOT_LIVE, PartialRecord, RecordError, SiftedRecords, Skip,
+    doubt::Subject, schema::Fields, text,
 };
 
 /// What the user says about a table. The rest is found out.
@@ -336,8 +336,8 @@ impl Layout {
                     "it has lost cells since the file was first read",
                 ));
             }
-            if matching::is_cancellation(&self.columns, &row) {
-                return Err(RecordError::at_line(file, row.line, envelope::CANCELLED));
+            if is_cancellation(&self.columns, &row) {
+                return Err(RecordError::at_line(file, row.line, NOT_LIVE));
             }
             if self.reads_percent {
                 label::scale_percentages(&mut row, |at| {
@@ -355,6 +355,13 @@ impl Layout {
         }
         if pending.is_empty() { Ok(None) } else { Err(unclear(CHANGED.into())) }
     }
+}
+
+/// Whether a row of an export of the chain cancels its record.
+fn is_cancellation(columns: &[Column], row: &TableRow) -> bool {
+    let result = row.cell(PLACE.len() - 1);
+    columns.iter().map(|column| &column.heading).take(PLACE.len()).eq(PLACE)
+        && result.is_some_and(|cell| cell.text() == CANCELLED)
 }
 
 /// The line and message of an error about quotation marks.

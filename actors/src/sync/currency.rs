@@ -90,7 +90,12 @@ mod tests {
         let shown = |height, node| Knowledge { proven: Height::new(height), ..node };
         let empty = |node| Knowledge { head: Height::GENESIS, ..node };
         let left = |node| Knowledge { has_left: true, ..node };
-        let (single, full_consent, bft, seven) = ((1, 1), (4, 4), (4, 3), (7, 5));
+
+        // The number of validators, and their quorum.
+        let single = (1, 1);
+        let full_consent = (4, 4);
+        let bft = (4, 3);
+        let seven = (7, 5);
 
         let cases = [
             ("the only validator", node(single, VALIDATOR, &[]), block(0)),

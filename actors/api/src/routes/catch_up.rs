@@ -10,11 +10,8 @@ use actix_web::{
     middleware::{Next, from_fn},
     web,
 };
-use minidlt_services::{
-    messages::sync::Progress,
-    recovery::{CONTACT_TIME, RecoveryStage},
-};
-use minidlt_wire::{Completeness, Endpoint, STALE_HEADER, limits::RECOVERY_WAIT};
+use minidlt_services::{messages::sync::Progress, recovery::RecoveryStage};
+use minidlt_wire::{Completeness, Endpoint, STALE_HEADER};
 use tokio::time::timeout;
 
 use super::currency::{self, Staleness};
@@ -82,12 +79,12 @@ impl Read {
     }
 
     fn refusal(self, staleness: Staleness) -> Problem {
-        let advice = if self == Self::Verdict {
-            "try another node, or try again later"
-        } else {
-            "try another node, or accept an old answer with --partial or partial=true"
-        };
-        Problem::not_ready(format!("{staleness}; {advice}"))
+        if self == Self::Verdict {
+            return staleness.refusal();
+        }
+        Problem::not_ready(format!(
+            "{staleness}; try another node, or accept an old answer with --partial or partial=true"
+        ))
     }
 }
 
@@ -131,7 +128,7 @@ impl Contents {
             return Ok(());
         }
 
-        let wait = CONTACT_TIME.saturating_sub(state.started.elapsed()) + RECOVERY_WAIT;
+        let wait = currency::recovery_wait(state);
         let mut stages = state.api.members.recovery_stages();
         if timeout(wait, stages.wait_for(|stage| !is_early(*stage))).await.is_err() {
             return Err(recovering(state.api.members.recovery()));

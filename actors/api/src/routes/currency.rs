@@ -12,7 +12,7 @@ use minidlt_wire::limits::{CURRENT_WAIT, RECOVERY_WAIT};
 use thiserror::Error;
 use tokio::time::timeout;
 
-use crate::State;
+use crate::{State, server::problem::Problem};
 
 /// Why a node is not current.
 #[derive(Debug, Clone, Copy, Error)]
@@ -24,6 +24,13 @@ pub enum Staleness {
     Unconfirmed { heard: usize, needed: usize },
     #[error("this node is catching up: it has block {height}, and others have block {others}")]
     Behind { height: Height, others: Height },
+}
+
+impl Staleness {
+    /// Refuses a request for which no old answer would do.
+    pub fn refusal(self) -> Problem {
+        Problem::not_ready(format!("{self}; try another node, or try again later"))
+    }
 }
 
 /// Why the node is not current. It does not count if the node is only a moment behind.
@@ -99,13 +106,17 @@ fn check(state: &State, requirement: Requirement) -> Result<(), Staleness> {
     }
 }
 
-/// Waits until enough validators are connected. A node that has just started gets more time.
+/// How long a request waits for other nodes. A node that has just started gets more time.
+pub fn recovery_wait(state: &State) -> Duration {
+    CONTACT_TIME.saturating_sub(state.started.elapsed()) + RECOVERY_WAIT
+}
+
+/// Waits until enough validators are connected.
 async fn with_witnesses(state: &State) -> Currency {
     let has_witnesses = |now: &Currency| matches!(now.requirement, Requirement::Block(_));
-    let wait = CONTACT_TIME.saturating_sub(state.started.elapsed()) + RECOVERY_WAIT;
     let mut currency = state.api.currency.clone();
 
-    wait_at_most(wait, currency.wait_for(has_witnesses)).await;
+    wait_at_most(recovery_wait(state), currency.wait_for(has_witnesses)).await;
     *state.api.currency.borrow()
 }
 

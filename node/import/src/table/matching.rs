@@ -106,7 +106,7 @@ impl Matching {
                 *name = if *name == CONTENT && is_whole { "" } else { without_prefix(name) };
             }
         }
-        let commit = position_of(headings, COMMIT).filter(|_| fields.is_some());
+        let commit = if fields.is_some() { position_of(headings, COMMIT) } else { None };
         if let Some(at) = commit {
             names[at..at + COMMIT.len()].fill("");
         }

@@ -58,9 +58,7 @@ pub async fn post(
 
     // The funds or the record that a row lacks may be in a block that was committed a moment ago.
     if answer.has_objection {
-        currency::fetch_latest(&state).await.map_err(|staleness| {
-            Problem::not_ready(format!("{staleness}; try another node, or try again later"))
-        })?;
+        currency::fetch_latest(&state).await.map_err(currency::Staleness::refusal)?;
         if state.api.ledger.head().height > head {
             answer = compare_now().await?;
         }

@@ -14,6 +14,7 @@ use minidlt_client::{
     export::{Format, PrivateRecords, TableFile, holders_cell},
     keyed::unmatched,
 };
+use minidlt_client_core::merge::EXPORT_CELLS;
 use minidlt_import::{Fields, HOLDERS, Kind, OWNER, REVISION, RowWriter};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Name;
@@ -356,7 +357,7 @@ async fn write(
     let mut columns = fields.names();
     let seen = records.iter().filter_map(content).flatten().map(|(field, _)| field);
     columns.extend(seen.filter(|field| !columns.contains(field)).collect::<BTreeSet<_>>());
-    columns.retain(|field| ![REVISION, OWNER, HOLDERS].contains(&field.as_str()));
+    columns.retain(|field| !EXPORT_CELLS.contains(&field.as_str()));
     columns.extend([REVISION, OWNER].map(String::from));
     if pages.private == PrivateRecords::Included {
         columns.push(HOLDERS.into());

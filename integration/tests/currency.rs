@@ -121,6 +121,33 @@ fn peers_that_see_only_each_other_give_no_old_answer() {
 
 #[test]
 #[ignore = "full"]
+fn only_validator_that_lost_its_disk_is_current_once_no_node_can_have_more() {
+    let mut cluster = network(false);
+    load(&cluster, BANK, "deposit", "D-1,777");
+    cluster.wait_agreed();
+    cluster.kill_node(2);
+    load(&cluster, BANK, "deposit", "D-2,111");
+    until("one peer has both", || cluster.height(1) == cluster.height(VALIDATOR));
+
+    cluster.kill_node(1);
+    cluster.kill_node(VALIDATOR);
+    fs::remove_dir_all(cluster.node(VALIDATOR).join("data")).expect("removed");
+    cluster.start_node(2);
+    cluster.start_node(VALIDATOR);
+    cluster.wait_answers(VALIDATOR);
+    let balances = |cluster: &Cluster, query: &str| {
+        cluster.ask(VALIDATOR, BANK, &format!("/v1/books/cash/balances{query}"), &[])
+    };
+    until("it has the older blocks", || balances(&cluster, "?partial=true").body.contains("777"));
+    let refused = balances(&cluster, "");
+    assert!(refused.status == 503 && refused.body.contains(STALE), "{refused:?}");
+
+    cluster.start_node(1);
+    until("it is current", || balances(&cluster, "").body.contains("888"));
+}
+
+#[test]
+#[ignore = "full"]
 fn peer_catches_up_before_it_answers_or_refuses() {
     let cluster = network(true);
     for number in 1..=5 {

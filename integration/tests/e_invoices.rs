@@ -88,7 +88,13 @@ fn pages_run_as_printed_and_an_altered_proof_is_rejected() {
         "private show invoice Supplier/invoice/R-1001 --save {}",
         cluster.directory.path().display()
     );
-    expect(&cluster, "buyer", &saving, 0, &["another revision has original.xml"]);
+    expect(
+        &cluster,
+        "buyer",
+        &saving,
+        1,
+        &["another revision has original.xml", "nothing is saved"],
+    );
 
     type_in(&cluster, &marked("node/docs/build/mappings.md", MARK, &[]));
     expect(&cluster, "buyer", "record list bank-entry", 0, &["-1130.50", "\"-3\"", "250.5"]);

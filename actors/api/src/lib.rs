@@ -35,7 +35,7 @@ use actix_web::{
     web,
 };
 use futures_util::future::join_all;
-use minidlt_config::{Administrators, PrivateReading};
+use minidlt_config::{Administrators, Endorse, PrivateReading};
 use minidlt_protocol::{
     genesis::{Genesis, Lineage, Origin},
     types::{Hash, Identity, Name},
@@ -122,6 +122,8 @@ pub struct Api {
     pub administrators: Administrators,
     /// Who may see private records here.
     pub private: PrivateReading,
+    /// What the node endorses automatically.
+    pub endorse: Endorse,
     pub index: Index,
     pub members: Members,
     pub tls: Arc<Live>,

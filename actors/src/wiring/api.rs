@@ -8,7 +8,7 @@ use minidlt_api::{
     health::{self, Health, HealthServer, Reach},
     readiness::Readiness,
 };
-use minidlt_config::{Administrators, Limits, PrivateReading, SignIn};
+use minidlt_config::{Administrators, Endorse, Limits, PrivateReading, SignIn};
 use minidlt_services::{logins::LoginStore, tls::Live};
 use minidlt_storage::{
     index::{Index, Indexer, IndexerHandle},
@@ -32,6 +32,7 @@ pub struct Settings {
     pub follower: Indexer,
     pub administrators: Administrators,
     pub private: PrivateReading,
+    pub endorse: Endorse,
     pub limits: Limits,
     pub origins: Vec<String>,
     pub display_names: NameLinks,
@@ -65,6 +66,7 @@ pub fn start(
         follower,
         administrators,
         private,
+        endorse,
         limits,
         origins,
         display_names,
@@ -78,6 +80,7 @@ pub fn start(
         vault: node.vault.clone(),
         administrators,
         private,
+        endorse,
         index,
         members: node.members.clone(),
         tls: tls.clone(),

@@ -244,7 +244,7 @@ pub async fn start(
     let network = network::start(&node, &arbiters, network_settings)?;
     let blocks_settings = blocks::Settings {
         store: store.clone(),
-        endorse: settings.endorse,
+        endorse: settings.endorse.clone(),
         pool: limits.mempool,
         skip_slow_validators: settings.skip_slow_validators,
     };
@@ -265,6 +265,7 @@ pub async fn start(
         follower: storage.follower,
         administrators: settings.administrators,
         private: settings.private,
+        endorse: settings.endorse,
         limits,
         origins: settings.api_origins,
         sign_in: settings.sign_in.zip(storage.ports.sign_in),

@@ -118,9 +118,24 @@ pub struct Status {
     /// Left out if the node cannot measure it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<Disk>,
+    /// Left out for callers of other organisations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restrictions: Option<Restrictions>,
     pub uptime_s: u64,
     /// The version of its program.
     pub version: String,
+}
+
+/// The settings that protect an organisation only if all of its nodes have them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Restrictions {
+    /// The roles that may read private records. Null if all users may.
+    pub readers: Option<BTreeSet<Role>>,
+    /// Whether the node logs who reads which private record.
+    pub log_reads: bool,
+    /// The record types and contracts that the node endorses, such as `record-type/trade`. Null if
+    /// it endorses everything.
+    pub endorse: Option<Vec<String>>,
 }
 
 /// The disk of a node's data directory.

@@ -1,5 +1,6 @@
 //! Keys and certificates through a network's life, handled as operators do.
 
+mod added_node;
 mod admin;
 mod at_rest;
 mod company_ca;

@@ -1,7 +1,7 @@
 //! The status of this node.
 
 use actix_web::{HttpResponse, web};
-use minidlt_config::tls;
+use minidlt_config::{Endorse, Readers, tls};
 use minidlt_protocol::{
     registry::Node,
     types::{Identity, RulesVersion},
@@ -20,7 +20,8 @@ use minidlt_services::{
 use minidlt_storage::{fork, index::Progress};
 use minidlt_wire::{
     Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Indexes, NetworkName,
-    NextExpiry, Peer, PeerState, RecordedEvidence, RulesStatus, Status, StatusQuery, Validity,
+    NextExpiry, Peer, PeerState, RecordedEvidence, Restrictions, RulesStatus, Status, StatusQuery,
+    Validity,
 };
 
 use super::{currency, private_books};
@@ -47,6 +48,7 @@ pub async fn get(
         state.ask("the mempool", &api.mempool.status, GetMempoolStatus),
         state.ask("sync", &api.sync, GetSyncStatus),
     )?;
+    let is_own = caller.identity.organisation == api.me.organisation;
     let asked = state.clone();
     let (evidence, books, peers) = blocking(move || {
         Ok((
@@ -104,6 +106,7 @@ pub async fn get(
         private_lacking: api.metrics.private_lacking.get().unsigned_abs(),
         books,
         disk: disk::status(&api.metrics),
+        restrictions: is_own.then(|| restrictions(&state)),
         uptime_s: state.started.elapsed().as_secs(),
         version: env!("CARGO_PKG_VERSION").into(),
     }))
@@ -126,6 +129,19 @@ fn peer(peer: network::Peer, members: &Members) -> Peer {
         route: peer.route,
         certificate: peer.certificate.map(validity),
     }
+}
+
+fn restrictions(state: &State) -> Restrictions {
+    let readers = match &state.api.private.readers {
+        Readers::Everybody => None,
+        Readers::With(roles) => Some(roles.clone()),
+    };
+    let endorse = match &state.api.endorse {
+        Endorse::Everything => None,
+        Endorse::Nothing => Some(Vec::new()),
+        Endorse::Listed(keys) => Some(keys.iter().map(ToString::to_string).collect()),
+    };
+    Restrictions { readers, log_reads: state.api.private.log_reads, endorse }
 }
 
 fn rules(state: &State) -> RulesStatus {

@@ -17,7 +17,7 @@ use minidlt_api::{
     Api, BadBlock, ConsoleFiles, Ledger, Limits, MempoolRecipients, NameLinks, ProposalLinks,
     Server, Verification, health::Health, readiness::Readiness, start,
 };
-use minidlt_config::{Administrators, PrivateReading, Readers};
+use minidlt_config::{Administrators, Endorse, PrivateReading, Readers};
 use minidlt_protocol::{
     block::SharedTransaction,
     endorsement::{PeerRefusal, Reason},
@@ -455,6 +455,7 @@ impl Node {
                 log_reads: false,
                 archive_to: None,
             },
+            endorse: Endorse::Listed(["record-type/trade".parse().unwrap()].into()),
             index,
             members: members.clone(),
             tls: tls.clone(),

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::{
-    network::{ADMIN, TRADER, key_of},
+    network::{ADMIN, ADMIN2, TRADER, key_of},
     node::Node,
     schemas::fits,
 };
@@ -146,6 +146,18 @@ async fn what_is_asked_for_is_found() {
         status["indexes"],
         json!({"height": 3, "state": "ready", "fields": fields, "failed": null})
     );
+}
+
+#[actix_web::test]
+async fn status_has_the_restrictions_only_for_the_nodes_organisation() {
+    let node = Node::start();
+    assert_eq!(
+        node.get(ADMIN, "/v1/status").await.json()["restrictions"],
+        json!({"readers": ["submitter"], "log_reads": false, "endorse": ["record-type/trade"]})
+    );
+
+    let status = node.get(ADMIN2, "/v1/status").await.json();
+    assert!(status["height"].is_number() && status.get("restrictions").is_none(), "{status}");
 }
 
 #[actix_web::test]

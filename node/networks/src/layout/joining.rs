@@ -16,6 +16,7 @@ use minidlt_protocol::{
     governance::{FirstNode, Join, JoinRequest, TypeAcceptance},
     types::{Identity, Name},
 };
+use minidlt_wire::Restrictions;
 
 use super::{
     archive_key,
@@ -119,12 +120,13 @@ pub fn lay_out_node(
     network: &Network,
     ca: &Authority,
     admin: &UserSettings,
+    restrictions: &Restrictions,
     dir: &Path,
 ) -> Result<PublicKey, LayoutError> {
     let staging = StagingDirectory::new(dir, Stop::default())?.private_itself();
     let members =
         Members { network, authorities: slice::from_ref(ca), joins: false, staging: &staging };
-    let key = members.write_node(&network.nodes[0], ".", GENESIS_FILE)?;
+    let key = members.write_node(&network.nodes[0], ".", GENESIS_FILE, Some(restrictions))?;
     staging.public(GENESIS_FILE, &genesis_file(&admin.genesis)?)?;
     archive_key::inherit(admin, &staging)?;
     staging.publish().map(|()| key)

@@ -7,6 +7,7 @@ use minidlt_config::{
     certificates::{Authority, LEAF_DAYS, Purpose},
     generate_key_of,
     network::{Network, NetworkNode, NetworkUser},
+    raw::{RawEndorse, RawReaders},
     user::{USER_FILE, UserFile},
 };
 use minidlt_protocol::{
@@ -14,6 +15,7 @@ use minidlt_protocol::{
     genesis::GenesisError,
     types::{Identity, Name},
 };
+use minidlt_wire::Restrictions;
 use serde::Serialize;
 
 use super::{
@@ -45,6 +47,16 @@ struct NodeConfig {
     log_level: &'static str,
     /// The default of 0.6.0, to which a node can roll back, is `all`.
     administrators: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    endorse: Option<RawEndorse>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    private: Option<PrivateConfig>,
+}
+
+#[derive(Serialize)]
+struct PrivateConfig {
+    readers: RawReaders,
+    log_reads: bool,
 }
 
 #[derive(Serialize)]
@@ -54,7 +66,7 @@ struct TlsConfig {
 }
 
 impl NodeConfig {
-    fn new(node: &NetworkNode, genesis: &'static str) -> Self {
+    fn new(node: &NetworkNode, genesis: &'static str, restrictions: Option<&Restrictions>) -> Self {
         let at = |port| SocketAddr::new(node.listens_at(), port).to_string();
         Self {
             identity: Identity::new(node.name.clone(), node.organisation.clone()),
@@ -67,8 +79,26 @@ impl NodeConfig {
             tls: TlsConfig { certificate: "tls.crt", key: "tls.key" },
             log_level: "info",
             administrators: "own",
+            endorse: restrictions.map(endorse_setting),
+            private: restrictions.map(private_settings),
         }
     }
+}
+
+fn endorse_setting(restrictions: &Restrictions) -> RawEndorse {
+    match &restrictions.endorse {
+        None => RawEndorse::Word("everything".into()),
+        Some(listed) if listed.is_empty() => RawEndorse::Word("nothing".into()),
+        Some(listed) => RawEndorse::List(listed.clone()),
+    }
+}
+
+fn private_settings(restrictions: &Restrictions) -> PrivateConfig {
+    let readers = match &restrictions.readers {
+        None => RawReaders::Text("everybody".into()),
+        Some(roles) => RawReaders::Roles(roles.iter().map(ToString::to_string).collect()),
+    };
+    PrivateConfig { readers, log_reads: restrictions.log_reads }
 }
 
 /// A user's file, as text.
@@ -84,7 +114,7 @@ impl Members<'_> {
             self.network.nodes.iter().filter(|node| self.authority(&node.organisation).is_some());
         own.map(|node| {
             self.staging.private_directory(node.name.as_str())?;
-            self.write_node(node, node.name.as_str(), "../genesis.yaml")
+            self.write_node(node, node.name.as_str(), "../genesis.yaml", None)
         })
         .collect()
     }
@@ -101,8 +131,9 @@ impl Members<'_> {
         node: &NetworkNode,
         at: &str,
         genesis: &'static str,
+        restrictions: Option<&Restrictions>,
     ) -> Result<PublicKey, LayoutError> {
-        let config = NodeConfig::new(node, genesis);
+        let config = NodeConfig::new(node, genesis, restrictions);
         self.staging.private_directory(&format!("{at}/{}", config.data_dir))?;
         // Without a vote log, a node does not vote, because it cannot know whether it did so
         // before.

@@ -3,10 +3,11 @@
 use std::{io::Write as _, path::PathBuf, time::Duration};
 
 use minidlt_client::{
-    ClientError, block_on,
+    ClientError, NodeClient, block_on,
     time::{now, parse_duration},
 };
 use minidlt_config::{
+    NODE_FILE,
     authority::sole_certificate,
     network::{DEFAULT_BASE_PORT, Network, Newcomer},
     typed,
@@ -14,9 +15,10 @@ use minidlt_config::{
 use minidlt_networks::layout::lay_out_node;
 use minidlt_protocol::{
     governance::{Change, ChangeNode, EnrolNode, FormerKeyFor, JoinRefusal},
-    registry::{MemberStatus, Node, NodeRole},
+    registry::{MemberStatus, Node, NodeRole, Role},
     types::{Identity, Name, Timestamp},
 };
+use minidlt_wire::Restrictions;
 
 use crate::{
     change::{
@@ -53,7 +55,9 @@ enum Action {
 
 /// Create and enrol another node of your organisation
 ///
-/// It is a peer. When started, it fetches the ledger, your private records and your logins.
+/// It is a peer. When started, it fetches the ledger, your private records and your logins. It gets
+/// the settings private.readers, private.log_reads and endorse of the first of your nodes that
+/// answers, or else the strictest ones.
 #[derive(Debug, clap::Args)]
 struct Add {
     #[command(flatten)]
@@ -178,7 +182,8 @@ fn former_key(now: Timestamp, accepted_for: Duration, waits_millis: u64) -> Opti
 impl Add {
     fn run(self) -> Result<(), Failure> {
         let Self { author, name, dir, host, dial_out, base_port, issuer } = self;
-        let user = author.connect.session()?.user;
+        let session = author.connect.session()?;
+        let user = session.user.clone();
         let own = user.identity.organisation.clone();
         if *user.home() != own {
             return Err(Failure::usage(JoinRefusal::Hosted(own)));
@@ -203,6 +208,7 @@ impl Add {
             network.nodes[0].at(network.nodes[0].peers_port())
         };
         let mut is_written = false;
+        let mut is_strictest = false;
         let enrolled = author.make(async |asked| {
             let certificate = |pem: &str| sole_certificate(pem.as_bytes()).ok();
             if !asked
@@ -222,13 +228,18 @@ impl Add {
                         && one.address == address
                         && one.standing != MemberStatus::Revoked)
             };
-            if let Some(other) = asked.nodes().await?.iter().find(is_in_the_way) {
+            let enrolled_nodes = asked.nodes().await?;
+            if let Some(other) = enrolled_nodes.iter().find(is_in_the_way) {
                 return Err(ClientError::Usage(format!(
                     "{} has this name or address; choose another name, --host or --base-port",
                     other.identity()
                 )));
             }
-            let public_key = lay_out_node(&network, &ca, &user, &dir)
+
+            let restrictions = restrictions_of(&own, &session.nodes, &enrolled_nodes).await;
+            is_strictest = restrictions.is_none();
+            let restrictions = restrictions.unwrap_or_else(strictest);
+            let public_key = lay_out_node(&network, &ca, &user, &restrictions, &dir)
                 .map_err(|error| ClientError::Usage(error.to_string()))?;
             is_written = true;
             Ok(Change::EnrolNode(EnrolNode {
@@ -246,12 +257,41 @@ impl Add {
             ));
         }
         enrolled?;
-        say::note(
-            "copy your other node's settings sign_in, private and endorse to its config.yaml, if \
-             you have any",
-        );
+
+        if is_strictest {
+            say::note(format_args!(
+                "no node of {own} gave its settings, so the new one endorses nothing, and shows \
+                 private records only to admins; set endorse and private.readers in {}",
+                dir.join(NODE_FILE).display()
+            ));
+        }
         Ok(writeln!(say::out(), "start it with: minidlt start {}", typed(&dir))?)
     }
+}
+
+/// The restrictions of the first active node of the organisation that gives them. A node is judged
+/// by its certificate, so that another member cannot choose them.
+async fn restrictions_of(
+    own: &Name,
+    clients: &[NodeClient],
+    enrolled: &[Node],
+) -> Option<Restrictions> {
+    for client in clients {
+        let Ok(status) = client.status().await else { continue };
+        let entry = enrolled.iter().find(|node| Some(node.identity()) == client.identity());
+        let is_own =
+            entry.is_some_and(|node| node.organisation == *own && node.standing.is_active());
+        if is_own && status.restrictions.is_some() {
+            return status.restrictions;
+        }
+    }
+    None
+}
+
+/// For a node whose organisation's restrictions are unknown. Admins gain nothing by it, because
+/// they can give themselves any role.
+fn strictest() -> Restrictions {
+    Restrictions { readers: Some([Role::Admin].into()), log_reads: true, endorse: Some(Vec::new()) }
 }
 
 impl Enrol {

@@ -83,6 +83,7 @@ fn report(status: &Status) -> String {
         private_lacking,
         books,
         disk,
+        restrictions: _,
         uptime_s,
         version,
     } = status;

@@ -9,7 +9,7 @@ use minidlt_rules::registry::Registry;
 
 pub use self::{
     recovery::{ChainEnd, carry_on, make_recovery_genesis, succeed},
-    restart::{ChainSnapshot, make_restart_genesis, outcomes},
+    restart::{ChainSnapshot, make_restart_genesis},
 };
 pub use minidlt_proofs::genesis::{
     Consent, Genesis, GenesisError, Lineage, MAX_TIMEOUT_MILLIS, Origin, PREDECESSOR_KEY,

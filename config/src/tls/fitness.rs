@@ -72,15 +72,14 @@ pub fn check_use(new: &Tls, purposes: &[Purpose]) -> Result<(), Unfit> {
     }
 }
 
-/// Returns the hosts that only the old certificate names. They may only be a machine's names for
-/// itself, which some CAs do not certify, and the node must keep another name. Everything else is
-/// an error.
-pub fn lost_hosts(before: Vec<String>, now: &[String]) -> Result<Vec<String>, Unfit> {
+/// Checks that the new certificate has the hosts of the old one. It may lack a machine's names for
+/// itself, which some CAs do not certify, if the node keeps another name.
+pub fn check_hosts(before: Vec<String>, now: &[String]) -> Result<(), Unfit> {
     let is_kept = |host: &String| now.iter().any(|kept| kept.eq_ignore_ascii_case(host));
     let (kept, lost): (Vec<_>, Vec<_>) = before.into_iter().partition(is_kept);
     let may_be_lost =
         lost.iter().all(|host| is_local(host)) && !kept.iter().all(|host| is_local(host));
-    if lost.is_empty() || may_be_lost { Ok(lost) } else { Err(Unfit::Hosts(lost.join(", "))) }
+    if lost.is_empty() || may_be_lost { Ok(()) } else { Err(Unfit::Hosts(lost.join(", "))) }
 }
 
 fn is_local(host: &str) -> bool {

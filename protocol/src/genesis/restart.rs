@@ -16,7 +16,7 @@ use std::{
 
 use minidlt_core::{
     codec,
-    types::{Hash, Identity, Timestamp},
+    types::{Identity, Timestamp},
 };
 use minidlt_engine::Engine;
 use minidlt_proofs::{
@@ -28,8 +28,7 @@ use minidlt_proofs::{
 use minidlt_rules::{
     block::{Block, Head},
     registry::Registry,
-    result::ExecutionResult,
-    transaction::{Transaction, TransactionBytes},
+    transaction::TransactionBytes,
 };
 use minidlt_state::{Empty, Memory, Writes};
 
@@ -90,7 +89,7 @@ pub(super) fn check(
 /// Checks the end of the old chain and executes its last block. Returns the changes of the state,
 /// suspensions included, and the registry after the last block, without the suspensions.
 fn executed(predecessor: &Predecessor) -> Result<(Changes, Registry), RecoveryGenesisError> {
-    let (_, Execution { registry, mut writes, .. }) = execute_last(predecessor)?;
+    let Execution { registry, mut writes, .. } = execute_last(predecessor)?;
     let after = Registry::clone(&registry);
     writes.extend(suspend(predecessor, &mut after.clone())?);
     let changes = writes.into_iter().map(|(key, value)| Ok((text(key)?, value.map(Base64))));
@@ -101,18 +100,7 @@ fn text(key: Vec<u8>) -> Result<String, RecoveryGenesisError> {
     String::from_utf8(key).map_err(|error| RecoveryGenesisError::Key { key: error.into_bytes() })
 }
 
-/// The execution results of the last block's transactions, with their ids. A contract call that
-/// reads a record may have had another result on the old network.
-pub fn outcomes(
-    predecessor: &Predecessor,
-) -> Result<Vec<(Hash, ExecutionResult)>, RecoveryGenesisError> {
-    let (transactions, execution) = execute_last(predecessor)?;
-    Ok(transactions.into_iter().map(|transaction| transaction.id).zip(execution.outcomes).collect())
-}
-
-fn execute_last(
-    predecessor: &Predecessor,
-) -> Result<(Vec<Transaction>, Execution), RecoveryGenesisError> {
+fn execute_last(predecessor: &Predecessor) -> Result<Execution, RecoveryGenesisError> {
     let network = predecessor.genesis.id();
     let mode = predecessor.genesis.consensus;
     let header = &predecessor.last.header;
@@ -152,6 +140,5 @@ fn execute_last(
     // The records of earlier blocks are not in the file, so a contract that reads one finds none.
     let memory = Arc::new(Memory::of(update.entries));
     let engine = Engine::default();
-    let execution = execute(&memory, &registry, &head, header, transactions.iter(), &engine)?;
-    Ok((transactions, execution))
+    Ok(execute(&memory, &registry, &head, header, transactions.iter(), &engine)?)
 }

@@ -124,7 +124,7 @@ impl RenewCommand {
         let current = self.live.now();
         let chain = new.chain();
         NODE.iter().try_for_each(|purpose| current.authority.check(&chain, *purpose).map(drop))?;
-        fitness::lost_hosts(hosts(&old.leaf), &hosts(&chain.leaf))?;
+        fitness::check_hosts(hosts(&old.leaf), &hosts(&chain.leaf))?;
         self.live.revocation(&chain).map_or(Ok(()), Err)?;
         if self.live.revocation(old).is_none()
             && new.validity()?.seconds() <= Validity::of_chain(old)?.seconds()

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use minidlt_protocol::{
     advice::{RecordView, ViewedRecord},
     contract::SharedReader,
-    inventory::{Gap, Gaps},
+    inventory::Gap,
     keyed::{EditRefusal, RecordId},
     private::PrivateRefused,
     private_keyed::HoldingsError,
@@ -31,17 +31,6 @@ pub struct PrivateSource<'a> {
 impl<'a> PrivateSource<'a> {
     pub fn new(view: &'a RecordView<'a, SharedReader>, contents: &'a IndexedContents<'a>) -> Self {
         Self { view, contents, incomplete: Cell::new(0) }
-    }
-
-    /// At least so many revisions are missing from what was read. `None` if that is complete.
-    pub fn lacking(&self) -> Option<usize> {
-        self.gaps().lacking()
-    }
-
-    pub fn gaps(&self) -> Gaps {
-        let mut gaps = self.contents.gaps();
-        gaps.missing = gaps.missing.max(self.incomplete.get());
-        gaps
     }
 
     /// Each missing revision of the types that were read.

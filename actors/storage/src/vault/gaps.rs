@@ -4,7 +4,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use minidlt_protocol::{
     custody::wholly_missing,
-    inventory::{Gap, Gaps},
+    inventory::Gap,
     keyed::Moment,
     private::ContentId,
     private_keyed::{HoldingsError, Scope, TagEntry, TagTable},
@@ -46,11 +46,6 @@ impl MemberView<'_> {
 
 impl IndexedContents<'_> {
     /// The missing revisions of the types that were read.
-    pub fn gaps(&self) -> Gaps {
-        self.gaps.borrow().values().cloned().collect()
-    }
-
-    /// All of them, where [`Self::gaps`] names only some.
     pub fn all_gaps(&self) -> Vec<Gap> {
         self.gaps.borrow().values().cloned().collect()
     }

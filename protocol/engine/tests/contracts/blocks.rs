@@ -9,7 +9,6 @@ use minidlt_protocol::{
         At, ContractQuery, Effort, Engine, Event, Invoke, MAX_FUEL, MAX_FUEL_PER_BLOCK, MAX_WORK,
         MAX_WORK_PER_BLOCK, Mode, QueryError, SharedReader, Stop, accept, ask,
     },
-    genesis::{self, make_restart_genesis},
     mempool::{BlockBudget, Bounds, Mempool},
     state::{self, ExecutionResult},
     transaction::{Content, Operation, Refusal, SignedTransaction, Transaction},
@@ -18,7 +17,7 @@ use minidlt_protocol::{
 use serde_json::json;
 
 use crate::{
-    common::{ADMIN, ADMINS, BROKER, NOW, Network, TRADER, identity, name, node},
+    common::{ADMIN, ADMINS, BROKER, Network, TRADER, identity, name},
     support::{COUNTER, INVOKER, World, admin_of, contract, reason, returned},
 };
 
@@ -67,9 +66,9 @@ fn failed_call_undoes_its_own_transaction_only() {
     assert_eq!(world.ledger.head.state_version, version);
 }
 
-/// Checks what calls read. Returns the results of the last block, and the id of the record in it.
-fn read_caller_and_records(rules: RulesVersion) -> (World, Vec<ExecutionResult>, String) {
-    let mut world = World::of(Network::under(rules));
+#[test]
+fn call_reads_its_caller_and_committed_records() {
+    let mut world = World::of(Network::under(RulesVersion::LATEST));
     let module = contract(
         r#"(func (export "who") (local $n i32)
             (local.set $n (call $caller (i32.const 0) (i32.const 4096)))
@@ -118,29 +117,6 @@ fn read_caller_and_records(rules: RulesVersion) -> (World, Vec<ExecutionResult>,
         reason(&outcomes[3]).starts_with("contract 'reader': "),
         "of its own block there is none yet"
     );
-
-    (world, outcomes, later_id)
-}
-
-#[test]
-fn call_reads_its_caller_and_committed_records() {
-    read_caller_and_records(RulesVersion::LATEST);
-}
-
-/// It executes the last block again, but does not contain the earlier records. Its signers learn
-/// which results differ.
-#[test]
-fn recovery_genesis_of_the_first_release_may_have_other_results() {
-    let (world, outcomes, later_id) = read_caller_and_records(RulesVersion::FIRST);
-    let snapshot = world.network.snapshot(&world.blocks);
-    let successor =
-        make_restart_genesis(&world.network.genesis, snapshot, [node(3)].into(), NOW).unwrap();
-    let anew = genesis::outcomes(&successor.predecessor.unwrap()).unwrap();
-    assert_eq!(anew[2].0.to_string(), later_id);
-    let same: Vec<bool> =
-        anew.iter().zip(&outcomes).map(|((_, anew), before)| anew == before).collect();
-    assert_eq!(same, [true, false, true, true]);
-    assert!(reason(&anew[1].1).starts_with("contract 'reader': "));
 }
 
 #[test]

@@ -405,7 +405,7 @@ impl Member {
 
         fitness::check_use(new, self.purposes())?;
         if self.is_node {
-            fitness::lost_hosts(hosts(&self.old.leaf), &hosts(&new.certificate))?;
+            fitness::check_hosts(hosts(&self.old.leaf), &hosts(&new.certificate))?;
         }
         Ok(())
     }

@@ -247,20 +247,19 @@ fn renewal_with_a_ca_elsewhere_uses_a_request() {
 
 #[test]
 fn renewal_keeps_all_hosts_but_a_machines_names_for_itself() {
-    let lost = |before: &[&str], now: &[&str]| {
+    let check = |before: &[&str], now: &[&str]| {
         let [before, now] = [before, now]
             .map(|hosts| hosts.iter().map(|host| (*host).to_owned()).collect::<Vec<_>>());
-        fitness::lost_hosts(before, &now).map_err(|unfit| unfit.to_string())
+        fitness::check_hosts(before, &now).map_err(|unfit| unfit.to_string())
     };
     let usual = ["localhost", "127.0.0.1", "::1", "a.example"];
-    assert_eq!(
-        lost(&usual, &["::1", "127.0.0.1", "A.example", "localhost", "b.example"]).unwrap(),
-        [""; 0]
-    );
-    assert_eq!(lost(&usual, &["a.example", "localhost"]).unwrap(), ["127.0.0.1", "::1"]);
-    assert_eq!(lost(&[], &[]).unwrap(), [""; 0]);
-    assert!(lost(&usual, &usual[..3]).unwrap_err().contains("does not name a.example, as"));
+    check(&usual, &["::1", "127.0.0.1", "A.example", "localhost", "b.example"]).unwrap();
+    check(&usual, &["a.example", "localhost"]).unwrap();
+    check(&[], &[]).unwrap();
+    assert!(check(&usual, &usual[..3]).unwrap_err().contains("does not name a.example, as"));
     assert!(
-        lost(&usual[..3], &["localhost"]).unwrap_err().contains("does not name 127.0.0.1, ::1, as")
+        check(&usual[..3], &["localhost"])
+            .unwrap_err()
+            .contains("does not name 127.0.0.1, ::1, as")
     );
 }

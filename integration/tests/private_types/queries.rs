@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
-use minidlt_integration::run;
+use minidlt_integration::{run, until};
 use serde_json::json;
 
-use super::{BANK, BUYER, Market, SELLER, USERS};
+use super::{BANK, BUYER, Market, READER, SELLER, USERS};
 use crate::websocket::python;
 
 const PRINT_FIRST_KEY: &str = "
@@ -52,4 +52,26 @@ fn stream_has_private_revisions_only_for_a_holder_that_asks() {
         command.args(["-c", PRINT_FIRST_KEY, &url]).arg(market.0.network().join("ca.crt"));
         assert_eq!(run(command.current_dir(market.0.user(USERS[who]))).trim(), first, "{url}");
     }
+
+    shared_record_is_a_gap_only_at_a_foreign_node(&market);
+}
+
+fn shared_record_is_a_gap_only_at_a_foreign_node(market: &Market) {
+    let list = "/v1/records/lot";
+    let at_seller = |who: usize, path: &str| market.client(SELLER, who)(path);
+    assert_eq!(at_seller(BANK, list).0, 200);
+
+    let (_, record) = market.get(SELLER, "/v1/records/lot/hidden?private=true");
+    let id = record["private_id"].as_str().expect("a private id");
+    market.commit(SELLER, &format!("private share {id} --with Org03"), &[]);
+    until("the bank's own node lists it", || {
+        let (status, page) = market.get(BANK, list);
+        status == 200 && page["records"].as_array().is_some_and(|records| records.len() == 2)
+    });
+
+    let (status, problem) = at_seller(BANK, list);
+    assert!(status == 403 && problem["gaps"]["hidden"] == true, "{problem}");
+    assert_eq!(at_seller(BANK, "/v1/records/lot?partial=true").1["gaps"]["hidden"], true);
+    assert_eq!(at_seller(BANK, "/v1/records/lot?private=false").0, 200);
+    assert_eq!(at_seller(READER, list).0, 200);
 }

@@ -31,6 +31,7 @@ mod query;
 mod records;
 mod registry;
 mod search;
+mod shares;
 mod sign_in;
 mod signed;
 mod signed_types;

@@ -2,7 +2,6 @@
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
-    private::CustodyChange,
     state::ExecutionResult,
     transaction::{Body, Operation, open},
     types::{Hash, Height, Name},
@@ -17,14 +16,14 @@ use minidlt_storage::{
 };
 use minidlt_wire::{
     ACCEPT_PARTIAL, CommittedTag, Completeness, FoundTransaction, FoundTransactions, ProblemKind,
-    WithGaps,
-    limits::{INDEX_WAIT, PAGE_TRANSACTIONS},
+    WithGaps, limits::INDEX_WAIT,
 };
 
 use super::{
     contents::add_names,
     query::{PagedQuery, apply_type},
     records::history::{made_by, made_by_edits},
+    shares::may_have_share,
     whole::{self, Reading},
 };
 use crate::{
@@ -166,8 +165,7 @@ fn page(
     Ok(Reading { gaps: page.gaps, hidden, ..Reading::new((transactions, found), page.to, None) })
 }
 
-/// Whether the organisation `own` has private records that meet the public parts of a query. It
-/// reads a page of the shares that `own` has received, and beyond that assumes so.
+/// Whether the organisation `own` may have private records that meet the public parts of a query.
 fn may_have_private(
     state: &State,
     question: &TransactionQuery,
@@ -175,27 +173,18 @@ fn may_have_private(
 ) -> Result<bool, Problem> {
     let recipient = (Attribute::Recipient, own.to_string());
     let mut private = TransactionQuery { conditions: vec![], ..question.clone() };
-    private.traits.extend([recipient.clone(), (Attribute::Operation, PRIVATE.into())]);
+    private.traits.extend([recipient, (Attribute::Operation, PRIVATE.into())]);
     let given = state.api.index.search(&private, None, 1, None)?;
     if !given.hits.is_empty() || given.next.is_some() {
         return Ok(true);
     }
 
     // A share may come in any later block.
-    let traits = vec![recipient, (Attribute::Operation, "custody.share".into())];
-    let shares = TransactionQuery { traits, to: None, until: None, ..private };
-    let page = state.api.index.search(&shares, None, PAGE_TRANSACTIONS, None)?;
-    for Hit { transaction, .. } in &page.hits {
-        if let Operation::Custody(change) = &transaction.body.operation
-            && let CustodyChange::Share(share) = &**change
-            && let Some((height, body)) = transaction_of(state, &share.record)?
-            && (given.from..=given.to).contains(&height)
-            && question.has_traits(&body)
-        {
-            return Ok(true);
-        }
-    }
-    Ok(page.next.is_some())
+    may_have_share(state, own, given.from, given.to, |record| {
+        Ok(transaction_of(state, record)?.is_some_and(|(height, body)| {
+            (given.from..=given.to).contains(&height) && question.has_traits(&body)
+        }))
+    })
 }
 
 /// The transaction that committed a private record, with its block.

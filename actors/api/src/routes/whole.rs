@@ -128,7 +128,7 @@ fn sort<T>(
 }
 
 /// Whether other nodes than this one show private records to the caller's organisation.
-fn is_served_elsewhere(state: &State, caller: &Identity) -> bool {
+pub fn is_served_elsewhere(state: &State, caller: &Identity) -> bool {
     let registry = state.api.members.registry();
     matches!(state.private.access(caller), Err(AccessRefusal::OtherOrganisation(_)))
         && registry.active_nodes_of(registry.host_of(&caller.organisation)) > 0

@@ -74,7 +74,8 @@ impl Search {
             inbox.proposals = asking(&self.state, &self.user);
             inbox.acceptances = duties.acceptances();
             inbox.count = inbox.proposals.len() + inbox.step_count;
-            let hidden = selection.hides(view, queries.iter().map(|query| &query.record_type))?;
+            let types = queries.iter().map(|query| &query.record_type);
+            let hidden = selection.omits(&self.state, view, types, self.as_of.height)?;
             Ok(Reading { hidden, ..Reading::new(inbox, self.as_of.height, private.as_ref()) })
         })
     }

@@ -66,7 +66,9 @@ pub async fn of_type(
     apply_type(&mut conditions, Some(&record_type), &registry)?;
     let names = Names::widen(&mut conditions, type_named(&record_type, &registry)?.1, &registry);
     let as_of = pages.as_of;
-    if !conditions.is_empty() {
+    if !conditions.is_empty()
+        || selection.depends_on_shares(&state.api.ledger.state(), &record_type)?
+    {
         state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
     }
     let asked = records::RecordQuery {
@@ -95,7 +97,7 @@ pub async fn of_type(
             let next = page.next.map(|id| pages.cursor((id, false)));
             let page =
                 RecordPage { height: as_of.height, records, next, lacking: None, private_omitted };
-            let hidden = selection.hides(view, [&asked.record_type])?;
+            let hidden = selection.omits(state, view, [&asked.record_type], as_of.height)?;
             Ok(Reading { hidden, ..Reading::new(page, as_of.height, private.as_ref()) })
         })
     };
@@ -156,9 +158,10 @@ pub async fn links(
             let links = page.links.into_iter().map(|link| shown(link, &target.selection)).collect();
             let record = target.show(view, found)?;
             let page = RecordLinks { height: as_of.height, record, links, next, lacking: None };
+            let referring = referring_types(view.registry);
             // Public records name no private ones.
             let hidden = direction != Directions::Out
-                && target.selection.hides(view, referring_types(view.registry))?;
+                && target.selection.omits(state, view, referring, as_of.height)?;
             Ok(Reading { hidden, ..Reading::new(page, as_of.height, private.as_ref()) })
         })
     };

@@ -9,9 +9,9 @@ use minidlt_protocol::{
     keyed::Moment,
     limits::MAX_HOLDERS,
     private::PrivateRefused,
-    private_keyed::{Holdings, HoldingsError},
+    private_keyed::{Holdings, HoldingsError, Scope},
     registry::{KeyRules, Registry},
-    types::{Identity, Name},
+    types::{Height, Identity, Name},
 };
 use minidlt_services::private_records::{Access, AccessRefusal};
 use minidlt_storage::vault::IndexedContents;
@@ -19,7 +19,7 @@ use minidlt_wire::Record;
 
 use crate::{
     State,
-    routes::gaps::explain,
+    routes::{gaps::explain, shares::may_have_share, whole::is_served_elsewhere},
     server::{parameters::part, problem::Problem},
 };
 
@@ -33,6 +33,8 @@ pub struct Selection {
     pub holders: Vec<Name>,
     /// The caller's organisation, if it asked for private records that this node does not show it.
     denied: Option<Name>,
+    /// Whether they are denied because only other nodes show them.
+    is_elsewhere: bool,
     /// The caller's organisation, if its private keys are compared although it is shown no record.
     keys_of: Option<Name>,
 }
@@ -80,7 +82,8 @@ impl Selection {
         };
         let denied =
             (private == Some(true) && access.is_none()).then(|| caller.organisation.clone());
-        Ok(Self { access, holders: with_own(caller, named)?, denied, keys_of: None })
+        let is_elsewhere = denied.is_some() && is_served_elsewhere(state, caller);
+        Ok(Self { access, holders: with_own(caller, named)?, denied, is_elsewhere, keys_of: None })
     }
 
     /// All that the caller may read here, of any type.
@@ -88,6 +91,7 @@ impl Selection {
         let access = state.private.access(caller).ok();
         Self {
             denied: access.is_none().then(|| caller.organisation.clone()),
+            is_elsewhere: is_served_elsewhere(state, caller),
             access,
             holders: Vec::new(),
             keys_of: None,
@@ -114,6 +118,47 @@ impl Selection {
         self.denied
             .as_ref()
             .map_or(Ok(false), |own| may_have_private((view.reader, view.registry), types, own))
+    }
+
+    /// Whether a list of these types, as of the block `height`, may lack private records: those
+    /// that it [hides](Self::hides), or that were shared with the caller's organisation.
+    pub fn omits<'a>(
+        &self,
+        state: &State,
+        view: &View<'_>,
+        types: impl IntoIterator<Item = &'a Name>,
+        height: Height,
+    ) -> Result<bool, Problem> {
+        let Some(own) = &self.denied else { return Ok(false) };
+
+        let mut shareable = BTreeSet::new();
+        for name in types {
+            if self.hides(view, [name])? {
+                return Ok(true);
+            }
+            if self.depends_on_shares(view.reader, name)? {
+                shareable.insert(name.clone());
+            }
+        }
+        if shareable.is_empty() {
+            return Ok(false);
+        }
+
+        may_have_share(state, own, Height::GENESIS, height, |id| {
+            let committed = state.api.ledger.private_record(id)?;
+            let record_type = committed.and_then(|committed| committed.record.record_type);
+            Ok(record_type.is_some_and(|name| shareable.contains(&name)))
+        })
+    }
+
+    /// Whether [`Self::omits`] may search the index for shares of this type. It never does at the
+    /// caller's own nodes, because any member can share a record.
+    pub fn depends_on_shares(
+        &self,
+        reader: &SharedReader,
+        record_type: &Name,
+    ) -> Result<bool, HoldingsError> {
+        Ok(self.is_elsewhere && Scope::exists_for(reader, record_type)?)
     }
 
     /// Reads these records as they were at a moment. `read` gets the vault's contents if private

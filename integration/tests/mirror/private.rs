@@ -2,7 +2,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
-use minidlt_integration::{Cluster, Mode, PATIENCE, until};
+use minidlt_integration::{Cluster, Mode, PATIENCE, commands::agree, until};
 use minidlt_protocol::registry::Role;
 use serde_json::json;
 
@@ -231,6 +231,45 @@ fn private_batches_are_copied_with_keys_holders_and_links() {
     }
     assert_eq!(site.server.query("select to_regclass('bill')"), "");
     assert_eq!(site.query(SQLITE, "select name from sqlite_schema where name = 'bill'"), "");
+}
+
+#[test]
+#[ignore = "full"]
+fn only_own_users_and_private_types_make_a_mirror_need_a_flag() {
+    let cluster = Cluster::init(2, Mode::Bft);
+    cluster.change_genesis(|genesis| {
+        genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter]))
+    });
+    let site = Site::of(cluster, json!({"memo": {"schema": {}}}));
+    until("the nodes are connected", || site.expect(&["status"], 0, "").contains(": connected"));
+
+    let here = site.cluster.directory.path();
+    fs::write(here.join("in.json"), r#"{"text": "unasked"}"#).unwrap();
+    let send = ["submit", "in.json", "--type", "memo", "--private-to", "Org01"];
+    expect(&mut site.command("admin-Org02", &send), 0, "");
+    site.cluster.wait_agreed();
+
+    let refusal = "add --private to copy them too, or --public-only";
+    for to in [POSTGRES, SQLITE] {
+        site.mirror(to, "--once", 0, "has all blocks");
+    }
+    let of_sender = ["mirror", "--to", "sender.sqlite", "--once"];
+    expect(&mut site.command("admin-Org02", &of_sender), 1, refusal);
+
+    let mut running = site.follow(SQLITE, &[]);
+    running.wait_for("has all blocks", PATIENCE);
+    let deal = json!({
+        "schema": {"properties": {"id": {"type": "string"}}},
+        "key": ["id"],
+        "private": {"holders": ["Org01", "Org02"]},
+    });
+    let file = here.join("deal.yaml").display().to_string();
+    fs::write(&file, deal.to_string()).unwrap();
+    let define = ["record-type", "set", "deal", "--from", file.as_str()];
+    agree(&site.cluster, 0, &define, "admin", &["admin-Org02"]);
+    site.cluster.wait_agreed();
+    site.mirror(POSTGRES, "--once", 1, refusal);
+    running.wait_for(refusal, PATIENCE);
 }
 
 /// A site with one public and one private record of the type `memo`.

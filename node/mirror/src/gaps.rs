@@ -244,13 +244,24 @@ pub async fn count_undelivered(database: &Database, own: &Name) -> Result<u64, M
     Ok(database.value(&select).await?.unwrap_or_default())
 }
 
-/// Whether the blocks from this one on give the organisation a record that the copy lacks.
-pub async fn lacks_any(database: &Database, own: &Name, from: u64) -> Result<bool, MirrorError> {
+/// Whether the blocks from this one on have a record that a user of the organisation has signed,
+/// and that the copy lacks. Its nodes endorse whatever they receive, so they do not count.
+pub async fn lacks_signed(database: &Database, own: &Name, from: u64) -> Result<bool, MirrorError> {
     let records = if database.has(PRIVATE.name).await? {
         missing_records(database, own).await?
     } else {
         held_records(database, own).await?
     };
-    let select = format!("select 1 {records} and h.height >= {from} limit 1");
+
+    let own = literal(own.as_str());
+    let select = format!(
+        "select 1 {records} and h.height >= {from} and (
+            exists (select 1 from ledger_transactions t
+                where t.height = c.height and t.position = c.position and t.organisation = {own})
+            or exists (select 1 from ledger_endorsements e
+                join ledger_registry r on r.kind = 'user' and r.name = e.endorser
+                where e.height = c.height and e.position = c.position and e.organisation = {own})
+         ) limit 1"
+    );
     Ok(!database.query(&select).await?.is_empty())
 }

@@ -46,8 +46,9 @@ pub struct Coverage {
     pub lacking: u64,
     /// Those of them that name the organisation only as a reader.
     pub undelivered: u64,
-    /// After [`Mirror::notice_private`]: whether the organisation has private records that the copy
-    /// does not get.
+    /// After [`Mirror::notice_private`]: whether the network has a private type, or the copy lacks a
+    /// private record that the organisation's users have signed. Records that were only received do
+    /// not count, because any member can send one.
     pub leaves_out_private: bool,
 }
 
@@ -149,7 +150,10 @@ impl Mirror {
         }
 
         let own = &self.session.user.identity.organisation;
-        self.coverage.leaves_out_private = gaps::lacks_any(database, own, from.get()).await?;
+        let lineage = Lineage::of(&self.session.user.genesis);
+        self.coverage.leaves_out_private =
+            registry::has_private_type(database, &lineage, from.get()).await?
+                || gaps::lacks_signed(database, own, from.get()).await?;
         self.unsearched = Some(self.coverage.height.next());
         Ok(())
     }

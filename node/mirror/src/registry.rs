@@ -57,6 +57,23 @@ pub async fn load(database: &Database, lineage: &Lineage) -> Result<Registry, Mi
     read(database, lineage, "ledger_entries").await
 }
 
+/// Whether the copy has a private type. The blocks before `from` must be known to have left none.
+pub async fn has_private_type(
+    database: &Database,
+    lineage: &Lineage,
+    from: u64,
+) -> Result<bool, MirrorError> {
+    let changes = format!(
+        "select 1 from ledger_registry where height >= {from} and kind = 'record-type' limit 1"
+    );
+    if database.query(&changes).await?.is_empty() {
+        return Ok(false);
+    }
+
+    let registry = load(database, lineage).await?;
+    Ok(registry.record_types.keys().any(|name| registry.privacy(name).is_some()))
+}
+
 /// Loads the registry as it was after the block at `height`. It lacks contracts and validators.
 pub async fn load_at(
     database: &Database,

@@ -47,8 +47,9 @@ pub struct MirrorCommand {
     private: bool,
     /// Leave out your organisation's private records
     ///
-    /// If it has any and neither flag is given, the public ones are copied all the same. --once then
-    /// exits with 1, and a running mirror is not ready.
+    /// One of the two flags is needed if the network has a private type, or your organisation's
+    /// users have signed a private record. Without either, the public records are copied all the
+    /// same, but --once exits with 1, and a running mirror is not ready.
     #[arg(long, conflicts_with = "private")]
     public_only: bool,
     #[command(flatten)]
@@ -79,8 +80,8 @@ enum MirrorFailure {
     )]
     Incomplete(u64),
     #[error(
-        "the copy leaves out private records of your organisation; add --private to copy them too, \
-         or --public-only"
+        "the copy leaves out private records, although the network has a private type or your \
+         organisation has signed some; add --private to copy them too, or --public-only"
     )]
     LeftOut,
     #[error(

@@ -5,7 +5,6 @@ import json
 import os
 import subprocess
 import unittest
-import warnings
 from itertools import count
 from pathlib import Path
 from traceback import format_exception
@@ -147,12 +146,13 @@ class Pki(unittest.TestCase):
 
     def test_group_may_write_a_key_only_on_its_own_volume(self):
         self.prepare(ROOT)
-        (self.home / "user.key").chmod(0o660)
-        self.assertWarnsRegex(RuntimeWarning, "chmod 600", self.open)
-        self.home.chmod(0o2770)
-        with warnings.catch_warnings():
-            warnings.simplefilter("error", RuntimeWarning)
-            self.open()
+        for name in "user.key", "tls.key":
+            self.home.chmod(0o770)
+            (self.home / name).chmod(0o660)
+            self.assert_fails(f"chmod 600 .*{name}", self.open)
+            self.home.chmod(0o2770)
+            self.assertEqual(self.open().status()["height"], 7)
+            (self.home / name).chmod(0o600)
 
     def test_user_with_the_uri_of_a_token_can_read(self):
         uri = "pkcs11:token=bank;object=trader?pin-value=sesame"

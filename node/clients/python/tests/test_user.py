@@ -3,7 +3,6 @@
 import asyncio
 import json
 import unittest
-import warnings
 from datetime import timedelta
 from inspect import isawaitable
 from itertools import product
@@ -86,15 +85,14 @@ class Files(unittest.TestCase):
             (path / "user.yaml").write_text(json.dumps(settings))
             self.assertEqual(User.read(path).authorities, {"Org01": ["current", "former"]})
 
-    def test_key_that_others_can_read_is_warned_of(self):
-        with TemporaryDirectory() as folder, warnings.catch_warnings():
+    def test_key_that_others_can_read_is_refused(self):
+        with TemporaryDirectory() as folder:
             path = Path(folder) / "user.key"
             path.write_bytes(user(1).certificate_key.read_bytes())
             path.chmod(0o644)
-            with self.assertWarnsRegex(RuntimeWarning, "chmod 600 .*user.key"):
+            with self.assertRaisesRegex(ValueError, "has mode 0644, .* chmod 600 .*user.key"):
                 read_key(path)
             path.chmod(0o600)
-            warnings.simplefilter("error")
             read_key(path)
 
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { createPublicKey, generateKeyPairSync } from "node:crypto";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { chmod, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -47,23 +47,16 @@ for (const [name, curve, type, namedCurve] of [
   });
 }
 
-test("a file that others can read, which is told once", async (context) => {
+test("a file that others can read is refused", async (context) => {
   const folder = await mkdtemp(join(tmpdir(), "minidlt-"));
   context.after(() => rm(folder, { recursive: true }));
-  const told = context.mock.method(process, "emitWarning", () => undefined);
-  const pem = generateKeyPairSync("ed25519").privateKey.export({ format: "pem", type: "pkcs8" });
-  for (const [name, mode] of [
-    ["own.key", 0o600],
-    ["shared.key", 0o644],
-  ]) {
-    const path = join(folder, name);
-    await writeFile(path, pem, { mode });
-    await readKey(path);
-    await readKey(path);
-  }
-  const texts = told.mock.calls.map(({ arguments: [text] }) => text);
-  assert.equal(texts.length, 1);
-  assert.match(texts[0], /^other users can read or change .*shared.key: run chmod 600 /);
+  const path = join(folder, "user.key");
+  await writeFile(path, generateKeyPairSync("ed25519").privateKey.export({ format: "pem", type: "pkcs8" }));
+
+  await chmod(path, 0o644);
+  await assert.rejects(readKey(path), /has mode 0644, .* chmod 600 .*user\.key/);
+  await chmod(path, 0o600);
+  await readKey(path);
 });
 
 test("a text that is no key of these kinds", () => {

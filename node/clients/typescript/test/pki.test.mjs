@@ -145,14 +145,14 @@ test("a passphrase file may have a byte order mark", async () => {
   assert.equal((await (await open()).status()).height, 7);
 });
 
-test("a group may write a key only on its own volume", async (context) => {
+test("a group may write a key only on its own volume", async () => {
   await prepare(trader);
-  const { mock } = context.mock.method(process, "emitWarning", () => {});
-  chmodSync(join(folder, "user.key"), 0o660);
-  chmodSync(folder, 0o2770);
-  await readUser(folder);
-  assert.equal(mock.callCount(), 0);
-  chmodSync(folder, 0o770);
-  await readUser(folder);
-  assert.equal(mock.callCount(), 1);
+  for (const name of ["user.key", "tls.key"]) {
+    chmodSync(folder, 0o770);
+    chmodSync(join(folder, name), 0o660);
+    await assert.rejects(readUser(folder), new RegExp(`chmod 600 .*${name}`));
+    chmodSync(folder, 0o2770);
+    await readUser(folder);
+    chmodSync(join(folder, name), 0o600);
+  }
 });

@@ -91,7 +91,7 @@ test("a user whose key is in a token can read, and is told how to sign", async (
     "genesis.yaml": JSON.stringify(founding),
     "user.yaml": JSON.stringify({ identity, nodes, genesis: "genesis.yaml" }),
   };
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o600 });
   const ledger = await Ledger.open(folder);
   context.after(() => ledger.close());
   assert.equal((await ledger.status()).height, 7);

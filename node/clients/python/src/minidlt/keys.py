@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import shlex
-import warnings
 from codecs import BOM_UTF8
 from collections.abc import Callable
 from contextlib import suppress
@@ -13,6 +12,7 @@ from hashlib import sha256
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
+from stat import S_IMODE
 from typing import Any, Protocol
 
 from cryptography.exceptions import InvalidSignature
@@ -137,7 +137,8 @@ def _low(der: bytes, order: int) -> bytes:
     return r.to_bytes(32, "big") + min(s, order - s).to_bytes(32, "big")
 
 
-def _warn_if_exposed(path: Path) -> None:
+def refuse_if_exposed(path: Path) -> None:
+    """Raise `ValueError` if others than its owner can read a key file, with the exceptions of the command line."""
     file = path.stat()
     others = file.st_mode & 0o077
     # Secrets are mounted so for programs that run as another user.
@@ -146,8 +147,11 @@ def _warn_if_exposed(path: Path) -> None:
     directory = path.resolve().parent.stat() if others == 0o060 else None
     is_for_group = directory and directory.st_gid == file.st_gid and directory.st_mode & 0o2070 == 0o2070
     if os.name == "posix" and others and not is_shared_by_root and not is_for_group:
-        text = f"others than its owner can read {path}, or change it: run chmod 600 {shlex.quote(str(path))}"
-        warnings.warn(text, RuntimeWarning, stacklevel=3)
+        raise ValueError(
+            f"{path} has mode {S_IMODE(file.st_mode):04o}, so other users can read it; "
+            f"run: chmod 600 {shlex.quote(str(path))}; "
+            "or, for a secret mounted by root, give it mode 0440 and the group of this process"
+        )
 
 
 def passphrase_for(key: Path, given: str | bytes | None) -> bytes:
@@ -185,13 +189,13 @@ def is_token_uri(text: str) -> bool:
 
 
 def read_key(path: str | Path, *, passphrase: str | bytes | None = None) -> Key:
-    """Read a private key from a PEM file. Warn if others than its owner can read it.
+    """Read a private key from a PEM file. Raise `ValueError` if others than its owner can read it.
 
     If it is encrypted, the default `passphrase` is the first line of the file that ``MINIDLT_PASSPHRASE_FILE`` names,
     or else of ``$CREDENTIALS_DIRECTORY/passphrase``.
     """
     path = Path(path)
-    _warn_if_exposed(path)
+    refuse_if_exposed(path)
     key = private_key_in(path, passphrase)
     if isinstance(key, ed25519.Ed25519PrivateKey):
         return _Ed25519(key)

@@ -22,7 +22,7 @@ from cryptography.x509.oid import NameOID
 
 from . import api
 from .errors import BadProof
-from .keys import Key, MissingKey, is_token_uri, passphrase_for, private_key_in, read_key
+from .keys import Key, MissingKey, is_token_uri, passphrase_for, private_key_in, read_key, refuse_if_exposed
 from .proofs import Proof
 from .sockets import TlsSocket
 
@@ -131,6 +131,7 @@ class User:
                 why = f"there is no certificate yet; to make one, run {self.renewal}"
                 raise FileNotFoundError(ENOENT, why, str(path))
         key = self.certificate_key
+        refuse_if_exposed(key)
         try:
             # Without the function, OpenSSL would prompt.
             context.load_cert_chain(self.certificate, key, lambda: passphrase_for(key, self.passphrase))

@@ -1,6 +1,5 @@
 import { createPrivateKey, sign } from "node:crypto";
-import { readFileSync } from "node:fs";
-import { realpath, stat } from "node:fs/promises";
+import { readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 
 import { type Key, withLowerS } from "../encoding/keys.js";
@@ -9,7 +8,6 @@ import { type Key, withLowerS } from "../encoding/keys.js";
 const KINDS: Readonly<Record<string, "secp256k1" | "p256">> = { secp256k1: "secp256k1", prime256v1: "p256" };
 
 const NOT_ITS_OWNER = 0o077;
-const warned = new Set<string>();
 
 export interface KeyOptions {
   /**
@@ -20,14 +18,14 @@ export interface KeyOptions {
 }
 
 /**
- * Reads a private key from a PEM file, as `openssl` and `minidlt keygen` write it. Warns once if others than its owner can
+ * Reads a private key from a PEM file, as `openssl` and `minidlt keygen` write it. Rejects if others than its owner can
  * read the file.
  */
-export async function readKey(path: string, options: KeyOptions = {}): Promise<Key> {
-  if (!warned.has(path) && (await isExposed(path))) {
-    warned.add(path);
-    process.emitWarning(`other users can read or change ${path}: run chmod 600 ${path}`);
-  }
+export function readKey(path: string, options: KeyOptions = {}): Promise<Key> {
+  return new Promise((resolve) => resolve(keyIn(path, options)));
+}
+
+function keyIn(path: string, options: KeyOptions): Key {
   const key = createPrivateKey(readPem(path, options));
   // Node.js signs up to 20 times faster than what browsers use.
   if (key.asymmetricKeyType === "ed25519") return { sign: (message) => sign(null, message, key) };
@@ -38,6 +36,7 @@ export async function readKey(path: string, options: KeyOptions = {}): Promise<K
 
 /** Returns the private key in a file as PEM that is not encrypted. */
 export function readPem(path: string, options: KeyOptions = {}): Buffer {
+  refuseIfExposed(path);
   const key = readFileSync(path);
   if (!key.includes("BEGIN ENCRYPTED PRIVATE KEY")) return key;
   const passphrase = passphraseFor(path, options);
@@ -63,17 +62,25 @@ function passphraseFor(key: string, { passphrase }: KeyOptions): string | Buffer
   throw new Error(`${key} is encrypted, and ${why}: pass \`passphrase\`, or name a file in MINIDLT_PASSPHRASE_FILE`);
 }
 
-async function isExposed(path: string): Promise<boolean> {
-  const { mode, uid, gid } = await stat(path);
+/** Throws if others than its owner can read a key file, with the exceptions of the command line. */
+function refuseIfExposed(path: string): void {
+  const { mode, uid, gid } = statSync(path);
   const others = mode & NOT_ITS_OWNER;
   // Secrets are mounted so for programs that run as another user.
   const isSharedByRoot = uid === 0 && others === 0o040;
-  const isForGroup = others === 0o060 && (await isInGroupDirectory(path, gid));
-  return process.platform !== "win32" && others !== 0 && !isSharedByRoot && !isForGroup;
+  const isForGroup = others === 0o060 && isInGroupDirectory(path, gid);
+  if (process.platform === "win32" || others === 0 || isSharedByRoot || isForGroup) return;
+
+  const octal = (mode & 0o7777).toString(8).padStart(4, "0");
+  const typed = /^[\w./@-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  throw new Error(
+    `${path} has mode ${octal}, so other users can read it; run: chmod 600 ${typed}; ` +
+      "or, for a secret mounted by root, give it mode 0440 and the group of this process",
+  );
 }
 
 /** Kubernetes' fsGroup hands a volume over to a group in this way. */
-async function isInGroupDirectory(path: string, group: number): Promise<boolean> {
-  const { mode, gid } = await stat(dirname(await realpath(path)));
+function isInGroupDirectory(path: string, group: number): boolean {
+  const { mode, gid } = statSync(dirname(realpathSync(path)));
   return gid === group && (mode & 0o2070) === 0o2070;
 }

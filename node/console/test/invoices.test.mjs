@@ -68,7 +68,9 @@ test("a supplier and a buyer work on invoices in two currencies", { skip }, asyn
   await assertFits(seller, "table");
 
   // An export with one row for each line loads as unchanged.
-  const [file] = await Promise.all([seller.waitForEvent("download"), button(seller, "Export Lines").click()]);
+  await button(seller, "Export Lines").click();
+  const include = button(seller, "Include private records");
+  const [file] = await Promise.all([seller.waitForEvent("download"), include.click()]);
   await button(seller.getByRole("dialog"), "Close").click();
   await link(seller, "Load a sheet").click();
   await drop(seller, file.suggestedFilename(), await readFile(await file.path()));

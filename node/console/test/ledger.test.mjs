@@ -377,7 +377,8 @@ describe("the console", { skip }, () => {
         await page.getByText("Private record for Org01 and Org03").waitFor();
         await page.getByRole("button", { name: "Export" }).click();
         await page.getByLabel("JSON, for programs").check();
-        const text = await downloaded(page, page.getByRole("button", { name: "Download" }));
+        await page.getByRole("button", { name: "Download" }).click();
+        const text = await downloaded(page, page.getByRole("button", { name: "Include private records" }));
         assert.equal(JSON.parse(text).content.buyer, "Northwind Bank");
       });
     });

@@ -334,7 +334,16 @@ describe("the table of a record type", { skip }, () => {
     assert.deepEqual((await cellsOf(rowsOf(page).first())).slice(1), ["7", "south", "Org01"]);
     assert.equal(await rowsOf(page).first().getByRole("link").getAttribute("href"), `#/transaction/${secret.id}`);
 
-    const exported = await download(page, "Export");
+    await page.getByRole("button", { name: "Export" }).click();
+    await page.getByText("Some of these records are private.").waitFor();
+    assert.doesNotMatch(sheetOf(await download(page, "Leave out private records")), /south/);
+    await page.getByText(`${WEIGHING}.xlsx has 60 records.`).waitFor();
+    await page.getByRole("dialog").getByRole("button", { name: "Close" }).click();
+    await page.locator("dialog[aria-labelledby=export]").waitFor({ state: "detached" });
+
+    await page.getByRole("button", { name: "Export" }).click();
+    const exported = await download(page, "Include private records");
+    assert.match(sheetOf(exported), /south/);
     const loading = await drop(WEIGHING, exported);
     await loading.getByText("it is an export of a private record").first().waitFor();
     await loading.getByRole("button", { name: "Discard" }).click();

@@ -3,10 +3,12 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { save } from "../../browser/download.js";
+import { PrivateRowFound, type PrivateRows } from "../../formats/private-rows.js";
 import { counted } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { asError } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
+import { PrivateChoice } from "../../ui/private-choice.js";
 import { type Format, type Subject, Writer } from "./export.js";
 import { collect, everything, whole } from "./export-source.js";
 import type { Query } from "./query.js";
@@ -31,13 +33,14 @@ export function ExportDialog({ query, found, isComplete, columns, close }: Expor
     dialog.current?.showModal();
     return () => void search.current?.close();
   }, []);
-  const write = async () => {
-    const writer = new Writer(what, format, columns, query.columns === undefined);
+  const write = async (privateRows: PrivateRows) => {
+    const writer = new Writer(what, format, columns, query.columns === undefined, privateRows);
     const own = (search.current = new Ledger(ledger.user));
     setState({ lines: 0 });
     try {
       const source = all ? everything(own, query) : found;
-      const { blob, lines } = await collect(writer, whole(own, source), (lines) => setState({ lines }));
+      const transactions = privateRows === "left-out" ? source : whole(own, source);
+      const { blob, lines } = await collect(writer, transactions, (lines) => setState({ lines }));
       save(`${what}.${format}`, blob);
       setState({ said: `${what}.${format} contains ${counted(lines, what.slice(0, -1))}.` });
     } catch (error) {
@@ -47,6 +50,7 @@ export function ExportDialog({ query, found, isComplete, columns, close }: Expor
     }
   };
   const isWorking = state.lines !== undefined;
+  const mustChoose = state.error instanceof PrivateRowFound;
   return (
     <dialog ref={dialog} aria-labelledby="export" onClose={close}>
       <h2 id="export">Export</h2>
@@ -82,10 +86,11 @@ export function ExportDialog({ query, found, isComplete, columns, close }: Expor
           ? "Each line is an object."
           : `${what === "records" ? `The file has the columns of the table${query.columns ? "" : ", followed by each complete record as JSON"}. ` : ""}Text that a spreadsheet would run as a formula is prefixed with an apostrophe (').`}
       </p>
-      {state.error && <Notice tone="bad">{state.error.message}</Notice>}
+      {mustChoose && <PrivateChoice choose={(choice) => void write(choice)} />}
+      {state.error && !mustChoose && <Notice tone="bad">{state.error.message}</Notice>}
       {state.said !== undefined && <Notice tone="good">{state.said}</Notice>}
       <div class="row">
-        <button class="main" disabled={isWorking} onClick={() => void write()}>
+        <button class="main" disabled={isWorking} onClick={() => void write("unstated")}>
           {isWorking ? `${counted(state.lines ?? 0, "line")} …` : "Download"}
         </button>
         <button onClick={() => dialog.current?.close()}>{isWorking ? "Stop" : "Close"}</button>

@@ -55,7 +55,7 @@ async function contentOf(ledger: Ledger, id: string) {
 /** Writes what was found to a file. It tells how many lines there are so far. */
 export async function collect(
   writer: Writer,
-  found: AsyncIterable<Found>,
+  found: Iterable<Found> | AsyncIterable<Found>,
   progress: (lines: number) => void,
 ): Promise<{ blob: Blob; lines: number }> {
   const parts: Blob[] = [];

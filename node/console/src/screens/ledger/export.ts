@@ -1,9 +1,10 @@
 /** Writes what was found as the command line exports it: the same columns, and the same members of each line of JSON. */
 
-import { type Found, csv, writeJson } from "minidlt/browser";
+import { type Found, type api, csv, writeJson } from "minidlt/browser";
 
 import { privateEditOf } from "../../formats/keys.js";
 import { privateRowsOf } from "../../formats/operation.js";
+import { type PrivateRows, admitsPrivate } from "../../formats/private-rows.js";
 import { nameOf } from "../../formats/words.js";
 import { rowsOf, valueAt } from "./rows.js";
 
@@ -23,6 +24,7 @@ export class Writer {
     readonly columns: readonly string[],
     /** Whether CSV has one more column with all fields. */
     readonly isWhole: boolean,
+    readonly privateRows: PrivateRows,
   ) {}
 
   /** Returns what stands before everything else. */
@@ -42,13 +44,14 @@ export class Writer {
     const created = found.created.getTime();
     const name = nameOf(author);
     if (this.what === "transactions") {
-      const body = { ...json };
+      const shown = privateRowsOf({ ...json, operation }).find(({ content }) => content);
+      const isHidden = shown ? !admitsPrivate(this.privateRows) : this.privateRows === "left-out";
+      const body = isHidden ? withoutPrivate(json) : { ...json };
       // It stands beside the transaction.
       delete body.result;
       if (this.format === "jsonl") return [`${writeJson({ height, position, created, result, transaction: body })}\n`];
       const [kind = ""] = Object.keys(operation);
-      const shown = privateRowsOf({ ...json, operation }).find(({ content }) => content);
-      const mark = shown?.terms.holders.join(", ");
+      const mark = isHidden ? undefined : shown?.terms.holders.join(", ");
       return [csv.lineOf([height, position, created, id, name, kind, result.status, writeJson(body), mark])];
     }
     return rowsOf(found).flatMap(({ index, edit, secret, record }) => {
@@ -56,6 +59,7 @@ export class Writer {
       const cancelled = edit ? edit.content === undefined : privateEditOf(secret?.terms)?.is === "cancel";
       const content = cancelled ? (edit?.before ?? secret?.content ?? undefined) : record;
       if (content === undefined) return [];
+      if (secret && !admitsPrivate(this.privateRows)) return [];
 
       const type = (edit ?? operation.record ?? secret?.terms)?.type ?? null;
       const held = secret && {
@@ -93,4 +97,14 @@ export class Writer {
       ]);
     });
   }
+}
+
+/** Returns what every member sees of a transaction. */
+function withoutPrivate(json: api.Transaction) {
+  const body = { ...json, ...(json.private && { private: json.private.map(({ private_id }) => ({ private_id })) }) };
+  delete body.content;
+  delete body.attachments;
+  delete body.key;
+  delete body.owner;
+  return body;
 }

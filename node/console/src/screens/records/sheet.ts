@@ -3,6 +3,7 @@
 import { fromBase64 } from "minidlt/browser";
 
 import { isObject } from "../../formats/json.js";
+import { type PrivateRows, admitsPrivate } from "../../formats/private-rows.js";
 import { type RecordField, isLines } from "../../formats/record-fields.js";
 import { nameOf } from "../../formats/words.js";
 import { mergeGaps } from "../../ledger/gaps.js";
@@ -35,8 +36,19 @@ export async function template(type: RecordType): Promise<Blob> {
   return (await begin(type, [], lineFields(type)[0]?.name)).end();
 }
 
+interface Content {
+  /** The list whose items get a row each. */
+  readonly lines: string | undefined;
+  readonly privateRows: PrivateRows;
+}
+
 /** `omitted` are the fields without a column: neither the schema nor the first records have them. */
-export async function exportOf(source: Source, signal: AbortSignal, progress: (count: number) => void, lines?: string) {
+export async function exportOf(
+  source: Source,
+  { lines, privateRows }: Content,
+  signal: AbortSignal,
+  progress: (count: number) => void,
+) {
   const { type } = source;
   // By `_revision`, Submit recognises an export, and does not undo what others have changed since.
   // By `_holders`, it knows the private rows, and does not publish them.
@@ -47,15 +59,18 @@ export async function exportOf(source: Source, signal: AbortSignal, progress: (c
   let gaps: Page["gaps"];
   let workbook: Awaited<ReturnType<typeof begin>> | undefined;
   for await (const page of pagesOf(source, signal)) {
-    progress((count += page.rows.length));
-    gaps = mergeGaps(gaps, page.gaps);
-    superseded += countSuperseded(page.rows);
-    if (page.rows.length === 0) continue;
-    const contents = page.rows.map(({ content }) => (isObject(content) ? content : {}));
+    const records = page.rows.filter(({ keyed, holders = keyed?.holders }) => !holders || admitsPrivate(privateRows));
+    progress((count += records.length));
+    // Only private records can be missing, so a file without them is complete.
+    if (privateRows !== "left-out") gaps = mergeGaps(gaps, page.gaps);
+    superseded += countSuperseded(records);
+    if (records.length === 0) continue;
+
+    const contents = records.map(({ content }) => (isObject(content) ? content : {}));
     const others = otherFields(type.fields, contents).map(({ name }) => name);
     workbook ??= await begin(type, [...others.slice(0, MAX_OTHERS), ...own], lines);
     for (const name of others) if (!workbook.names.has(name) && omitted.size < MAX_OTHERS) omitted.add(name);
-    const rows = page.rows.map(({ keyed, created, author, holders = keyed?.holders }, at) => ({
+    const rows = records.map(({ keyed, created, author, holders = keyed?.holders }, at) => ({
       ...contents[at],
       ...(keyed
         ? { _revision: keyed.revision, _owner: keyed.owner }

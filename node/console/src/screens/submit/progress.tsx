@@ -1,11 +1,14 @@
 /** How far the records are, and what became of them. */
 
 import { type Committed, csv } from "minidlt/browser";
+import { useState } from "preact/hooks";
 
 import { save } from "../../browser/download.js";
 import { clipped, textOf } from "../../formats/json.js";
+import type { PrivateRows } from "../../formats/private-rows.js";
 import { Action } from "../../ui/action.js";
 import { Notice } from "../../ui/notice.js";
+import { PrivateChoice } from "../../ui/private-choice.js";
 import { Table } from "../../ui/table.js";
 import { BlockLink, TransactionLink } from "../../ui/values.js";
 import type { Run } from "./run.js";
@@ -23,6 +26,14 @@ interface ProgressProps {
 export function Progress({ run, next }: ProgressProps) {
   const { committed, refused, lost, records, isDone } = run;
   const count = records.length;
+
+  const [mustChoose, setMustChoose] = useState(false);
+  const askOrSave = () => (run.terms.privateTo ? setMustChoose(true) : saveList(committed, true));
+  const choose = (choice: PrivateRows) => {
+    setMustChoose(false);
+    saveList(committed, choice === "included");
+  };
+
   return (
     <>
       <section class="card" aria-label="Progress">
@@ -46,9 +57,10 @@ export function Progress({ run, next }: ProgressProps) {
         {isDone && lost.length === 0 && (
           <div class="row">
             <button onClick={() => next([])}>Submit more</button>
-            {committed.length > 0 && <button onClick={() => saveList(committed)}>Save the list (CSV)</button>}
+            {committed.length > 0 && <button onClick={askOrSave}>Save the list (CSV)</button>}
           </div>
         )}
+        {mustChoose && <PrivateChoice choose={choose} />}
       </section>
       {committed.length > 0 && <Results committed={committed} />}
     </>
@@ -118,7 +130,7 @@ function Receipt({ of: committed }: { readonly of: Committed }) {
   );
 }
 
-function saveList(committed: readonly Committed[]): void {
-  const lines = committed.map(({ id, height, record }) => csv.lineOf([id, height, textOf(record)]));
+function saveList(committed: readonly Committed[], hasRecords: boolean): void {
+  const lines = committed.map(({ id, height, record }) => csv.lineOf([id, height, hasRecords ? textOf(record) : ""]));
   save("transactions.csv", [csv.headingOf(["transaction", "block", "record"]), ...lines].join(""));
 }

@@ -318,11 +318,8 @@ fn others_know_nothing(Market(cluster): &Market) {
         cluster.request(3, "admin-Org04", "/v1/records/deal/D-2?holders=Org01,Org03", &[]).0,
         404
     );
-    assert_eq!(
-        cluster.request(0, SELLER.0, "/v1/records/deal/D-2", &[]).0,
-        404,
-        "it is no public record"
-    );
+    let (status, said) = cluster.request(0, SELLER.0, "/v1/records/deal/D-2", &[]);
+    assert!(status == 404 && said.contains("among the public records; add private=true"), "{said}");
     let chain = cluster.chain(0);
     let all = chain.iter().flat_map(|block| block["content"].as_array().expect("transactions"));
     let mut secrets = all.filter(|one| one["operation"]["private"]["keyed"] == "secret");

@@ -120,6 +120,17 @@ impl Selection {
             .map_or(Ok(false), |own| may_have_private((view.reader, view.registry), types, own))
     }
 
+    /// Whether only public records are selected, although `own` may have private ones of this type.
+    pub fn skips(
+        &self,
+        view: &View<'_>,
+        record_type: &Name,
+        own: &Name,
+    ) -> Result<bool, HoldingsError> {
+        Ok(self.access.is_none()
+            && may_have_private((view.reader, view.registry), [record_type], own)?)
+    }
+
     /// Whether a list of these types, as of the block `height`, may lack private records: those
     /// that it [hides](Self::hides), or that were shared with the caller's organisation.
     pub fn omits<'a>(

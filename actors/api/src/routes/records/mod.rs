@@ -11,6 +11,7 @@ pub mod selection;
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{
     advice::ViewedRecord,
+    inventory::Gaps,
     keyed::{
         Lookup, Moment, RecordId, Revisions as _, check_key, check_spelling, keyed_type, split_name,
     },
@@ -125,7 +126,7 @@ fn complete(view: &View<'_>, found: ViewedRecord) -> Result<ViewedRecord, Holdin
 /// Returns the clause to append to "not found" if this node lacks private revisions. They are
 /// either still being fetched, or written off (accepted as lost by an admin).
 fn lacking(contents: Option<&IndexedContents<'_>>) -> String {
-    let gaps = contents.map(IndexedContents::gaps).unwrap_or_default();
+    let gaps: Gaps = contents.into_iter().flat_map(IndexedContents::all_gaps).collect();
     match gaps.missing {
         0 if gaps.written_off > 0 => {
             format!(", but it may be among those that are written off ({})", gaps.written_off)

@@ -64,6 +64,8 @@ test("an invited supplier signs a private invoice, replaces its admin, and outla
   await appendFile(`${second}/config.yaml`, `sign_in: {address: "127.0.0.1:${port(13)}"}\n`);
   const node = spawn(program, ["start", second], { stdio: "ignore" });
   t.after(() => Promise.all([browser.close(), node.kill() && once(node, "exit")]).finally(removeNetwork));
+  // Only a validator is current without the other node.
+  await minidlt("node", "change", "second@Org01", "--roles", "peer,orderer", "--as", ADMIN);
   const properties = { number: { type: "string" }, seller: { type: "string" } };
   const keyed = { key: ["number"], private: { holders: ["Org01", "/seller"] } };
   await change({ set_record_type: { name: "invoice", schema: { type: "object", properties }, keyed } });

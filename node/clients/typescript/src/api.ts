@@ -4620,6 +4620,15 @@ export interface components {
             organisation: components["schemas"]["Name"];
             transaction: components["schemas"]["Hash"];
         };
+        /** @description The settings that protect an organisation only if all of its nodes have them. */
+        Restrictions: {
+            /** @description The record types and contracts that the node endorses, such as `record-type/trade`. Null if it endorses everything. */
+            endorse: string[] | null;
+            /** @description Whether the node logs who reads which private record. */
+            log_reads: boolean;
+            /** @description The roles that may read private records. Null if all users may. */
+            readers: components["schemas"]["UserRole"][] | null;
+        };
         /** @description The execution result of a committed transaction. */
         Result: {
             events?: components["schemas"]["Event"][];
@@ -5026,6 +5035,8 @@ export interface components {
             private_lacking: number;
             /** @description Where this chain continued under another id, the oldest first. */
             recoveries?: components["schemas"]["Recovery"][];
+            /** @description Left out for callers of other organisations. */
+            restrictions?: components["schemas"]["Restrictions"];
             rules: components["schemas"]["RulesStatus"];
             /** @description Why the node is not current, and refuses reads without `partial`. Left out if it is current, or only a moment behind. */
             stale?: string;
@@ -5687,6 +5698,7 @@ export type RemoveOrganisation = components['schemas']['RemoveOrganisation'];
 export type RenewalStatus = components['schemas']['RenewalStatus'];
 export type ReplaceAdmin = components['schemas']['ReplaceAdmin'];
 export type RestatedAccounts = components['schemas']['RestatedAccounts'];
+export type Restrictions = components['schemas']['Restrictions'];
 export type Result = components['schemas']['Result'];
 export type ReviseOperation = components['schemas']['ReviseOperation'];
 export type RevisionStatus = components['schemas']['RevisionStatus'];

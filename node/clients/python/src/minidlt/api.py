@@ -1635,6 +1635,17 @@ class RenewalStatus(TypedDict):
     """Why the last one failed."""
 
 
+class Restrictions(TypedDict):
+    """The settings that protect an organisation only if all of its nodes have them."""
+
+    endorse: list[str] | None
+    """The record types and contracts that the node endorses, such as `record-type/trade`. Null if it endorses everything."""
+    log_reads: bool
+    """Whether the node logs who reads which private record."""
+    readers: list[UserRole] | None
+    """The roles that may read private records. Null if all users may."""
+
+
 class Result(TypedDict):
     """The execution result of a committed transaction."""
 
@@ -2938,6 +2949,8 @@ class Status(TypedDict):
     """Private records that the node should hold and has not got yet, unless written off, counted up to 10,000."""
     recoveries: NotRequired[list[Recovery]]
     """Where this chain continued under another id, the oldest first."""
+    restrictions: NotRequired[Restrictions]
+    """Left out for callers of other organisations."""
     rules: RulesStatus
     stale: NotRequired[str]
     """Why the node is not current, and refuses reads without `partial`. Left out if it is current, or only a moment behind."""

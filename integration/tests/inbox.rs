@@ -1,10 +1,6 @@
 //! Whose inbox has a record, and how much an inbox holds.
 
-use minidlt_integration::{
-    Cluster, Mode,
-    commands::{expect, minidlt},
-    until,
-};
+use minidlt_integration::{Cluster, Mode, commands::minidlt, until};
 
 use crate::manual::type_in;
 
@@ -65,12 +61,6 @@ fn inbox_has_unmatched_records_breaks_and_the_steps_of_a_role_up_to_its_limit() 
     await_inbox("admin", &["break: ", "next: settled", "2 items"]);
     report("trader", 1_100, "1");
     await_inbox("admin-Org02", &["at least 1000 items"]);
-
-    let stopped = "the node stopped at its limit";
-    for line in ["inbox", "inbox --json"] {
-        expect(&cluster, "admin-Org02", line, 1, &[stopped, "--partial"]);
-        expect(&cluster, "admin-Org02", &format!("{line} --partial"), 0, &[stopped]);
-    }
 }
 
 const LOANS: &str = r#"

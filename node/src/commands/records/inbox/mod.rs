@@ -5,9 +5,8 @@ mod step_line;
 use std::io::Write as _;
 
 use minidlt_client::{NodeClient, block_on, counted};
-use minidlt_wire::{ACCEPT_PARTIAL, MailStatus};
+use minidlt_wire::MailStatus;
 use serde_json::json;
-use thiserror::Error;
 
 use super::proposals::list::asking;
 use crate::{
@@ -36,14 +35,6 @@ pub struct InboxCommand {
     #[arg(long, requires = "mail")]
     daily: bool,
 }
-
-const STOPPED: &str = "the node stopped at its limit, so more may wait for you than is listed";
-
-#[derive(Debug, Error)]
-#[error(
-    "{STOPPED}; find the rest with minidlt record list and minidlt proposals list; {ACCEPT_PARTIAL}"
-)]
-struct Incomplete;
 
 impl InboxCommand {
     pub fn run(self) -> Result<(), Failure> {
@@ -74,9 +65,7 @@ impl InboxCommand {
         let inbox = report.take(node.inbox().await)?;
         report.finish();
         if self.json {
-            writeln!(say::out(), "{}", json!(inbox))?;
-            return self
-                .judge(inbox.more || inbox.proposals.len() + inbox.steps.len() < inbox.count);
+            return Ok(writeln!(say::out(), "{}", json!(inbox))?);
         }
         let proposals = asking(node).await?;
         proposals.iter().try_for_each(|entry| writeln!(say::lines(), "{entry}"))?;
@@ -111,20 +100,6 @@ impl InboxCommand {
                  operator",
             );
         }
-        self.judge(inbox.more)
-    }
-
-    /// Fails for an incomplete list. Call this after printing it, because any member can fill an
-    /// inbox, and that must not hide what was found.
-    fn judge(&self, is_incomplete: bool) -> Result<(), Failure> {
-        if !is_incomplete {
-            return Ok(());
-        }
-        if !self.completeness.partial {
-            return Err(Failure::failed(Incomplete));
-        }
-
-        say::note(STOPPED);
         Ok(())
     }
 }

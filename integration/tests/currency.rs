@@ -121,7 +121,7 @@ fn peers_that_see_only_each_other_give_no_old_answer() {
 
 #[test]
 #[ignore = "full"]
-fn only_validator_that_lost_its_disk_is_current_once_no_node_can_have_more() {
+fn only_validator_that_lost_its_disk_gives_no_old_answer() {
     let mut cluster = network(false);
     load(&cluster, BANK, "deposit", "D-1,777");
     cluster.wait_agreed();
@@ -143,7 +143,12 @@ fn only_validator_that_lost_its_disk_is_current_once_no_node_can_have_more() {
     assert!(refused.status == 503 && refused.body.contains(STALE), "{refused:?}");
 
     cluster.start_node(1);
-    until("it is current", || balances(&cluster, "").body.contains("888"));
+    until("it has all blocks", || balances(&cluster, "?partial=true").body.contains("888"));
+    let next = (cluster.height(1) + 1).to_string();
+    cluster.kill_node(VALIDATOR);
+    cluster.start_node_with(VALIDATOR, &["--vote-from", &next]);
+    cluster.wait_ready(VALIDATOR);
+    assert!(balances(&cluster, "").body.contains("888"));
 }
 
 #[test]

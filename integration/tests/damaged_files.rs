@@ -32,6 +32,8 @@ enum Outcome {
     Refusal,
     /// It runs, and answers a request for what is damaged with an error.
     FailedRead,
+    /// It has lost its votes, and refuses reads until it is told from where to vote.
+    Abstention,
 }
 
 struct Trial {
@@ -176,6 +178,9 @@ impl Trial {
             if may_fail && status >= 500 && self.cluster.is_ready(NODE) {
                 return Some(Outcome::FailedRead);
             }
+            if status == 503 && self.is_abstaining() {
+                return Some(Outcome::Abstention);
+            }
             if status != 200 || !answer.contains(part) {
                 return None;
             }
@@ -183,9 +188,13 @@ impl Trial {
         (self.cluster.height(NODE) >= self.height).then_some(Outcome::Everything)
     }
 
+    fn is_abstaining(&self) -> bool {
+        self.cluster.request(NODE, "admin", "/v1/status", &[]).1.contains("\"abstaining\"")
+    }
+
     /// Starts the node, reads everything, and ends it.
-    fn run(&mut self, case: &str, may_fail: bool) -> Outcome {
-        self.cluster.start_node(NODE);
+    fn run(&mut self, case: &str, flags: &[&str], may_fail: bool) -> Outcome {
+        self.cluster.start_node_with(NODE, flags);
         let mut outcome = None;
         until(case, || {
             outcome = self.outcome(may_fail);
@@ -216,8 +225,15 @@ impl Trial {
         let is_older_manifest = matches!(damage, Damage::OlderCopy)
             && file.to_string_lossy().starts_with("ledger/MANIFEST");
         let case = format!("{damage:?} of {}", file.display());
-        let outcome = self.run(&case, is_read_late);
+        let outcome = self.run(&case, &[], is_read_late);
         println!("{case}: {outcome:?}");
+
+        if outcome == Outcome::Abstention {
+            assert!(file.to_string_lossy().starts_with("signer"), "{case}: its votes are intact");
+            let flags = ["--vote-from", &(self.height + 1).to_string()];
+            assert_eq!(self.run(&case, &flags, false), Outcome::Everything, "{case}");
+            return;
+        }
 
         if outcome == Outcome::Everything {
             assert!(!is_older_manifest, "{case}: it was fetched, but may have been the last copy");
@@ -238,7 +254,7 @@ impl Trial {
         assert!(is_read_late, "{case}: files were changed");
         self.write(file, &self.sound[file]);
         let case = format!("{case}, and the intact file again");
-        assert_eq!(self.run(&case, false), Outcome::Everything, "{case}");
+        assert_eq!(self.run(&case, &[], false), Outcome::Everything, "{case}");
     }
 }
 

@@ -76,25 +76,12 @@ impl Sync {
     /// The only validator is a quorum by itself. Until it may vote for the next block, other nodes
     /// may have later ones.
     pub(super) fn may_have_lost_blocks(&self) -> bool {
+        let is_alone = matches!(self.validators.as_slice(), [only] if only.identity == self.me);
         let votes = matches!(
             self.rules.participation(),
             Participation::TakesPart { from } if from <= self.head.next()
         );
-        self.is_only_validator() && !votes && self.members.peers().nodes.len() > 1
-    }
-
-    fn is_only_validator(&self) -> bool {
-        matches!(self.validators.as_slice(), [only] if only.identity == self.me)
-    }
-
-    /// Whether each other active node is connected, and has claimed no block that this one lacks.
-    fn has_blocks_of_all_nodes(&self) -> bool {
-        let members = self.members.peers();
-        let has_blocks_of =
-            |node| matches!(self.claims.get(node), Some(Some(height)) if *height <= self.head);
-
-        let others = members.nodes.keys().filter(|node| **node != self.me);
-        others.filter(|node| members.active_node(node).is_some()).all(has_blocks_of)
+        is_alone && !votes && self.members.peers().nodes.len() > 1
     }
 
     /// Whether this node is a validator that has all blocks for which it has voted. Without its vote
@@ -103,7 +90,7 @@ impl Sync {
         if self.validators.get(&self.me).is_none() {
             return false;
         }
-        if self.is_only_validator() && self.has_blocks_of_all_nodes() {
+        if self.members.peers().nodes.len() == 1 {
             return true;
         }
         match self.rules.participation() {

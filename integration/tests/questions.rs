@@ -163,7 +163,7 @@ fn end_of_a_large_answer_comes_at_once(cluster: &Cluster) {
 
 fn by_the_command_line(cluster: &Cluster, expected: usize) {
     let mut command = program(&[]);
-    command.args(["transactions", "--where", "ISIN:eq:US5949181045", "--limit", "1000", "--as"]);
+    command.args(["transactions", "--where", "ISIN:eq:US5949181045", "--as"]);
     let printed = run(command.arg(cluster.user("trader")));
     assert_eq!(printed.lines().count(), expected, "{printed}");
     assert!(

@@ -245,7 +245,7 @@ pub async fn count_undelivered(database: &Database, own: &Name) -> Result<u64, M
 }
 
 /// Whether the blocks from this one on have a record that a user of the organisation has signed,
-/// and that the copy lacks. Its nodes endorse whatever they receive, so they do not count.
+/// and that the copy lacks. Its nodes endorse without asking anybody, so they do not count.
 pub async fn lacks_signed(database: &Database, own: &Name, from: u64) -> Result<bool, MirrorError> {
     let records = if database.has(PRIVATE.name).await? {
         missing_records(database, own).await?

@@ -57,7 +57,7 @@ pub async fn load(database: &Database, lineage: &Lineage) -> Result<Registry, Mi
     read(database, lineage, "ledger_entries").await
 }
 
-/// Whether the copy has a private type. The blocks before `from` must be known to have left none.
+/// Whether the copy has a private type. It had none before the block `from`.
 pub async fn has_private_type(
     database: &Database,
     lineage: &Lineage,

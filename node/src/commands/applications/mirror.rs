@@ -80,8 +80,8 @@ enum MirrorFailure {
     )]
     Incomplete(u64),
     #[error(
-        "the copy leaves out private records, although the network has a private type or your \
-         organisation has signed some; add --private to copy them too, or --public-only"
+        "the copy leaves out private records, and the network has a private type or your \
+         organisation has signed such a record; add --private to copy them too, or --public-only"
     )]
     LeftOut,
     #[error(

@@ -214,17 +214,10 @@ impl Target {
             format!(" that exactly {} hold", listed(holders))
         };
 
-        let Self { record_type, name, own, .. } = self;
-        let is_private =
-            type_named(record_type, view.registry).is_ok_and(|(_, rules)| rules.private.is_some());
-        let hint = if self.selection.hides(view, [record_type]).unwrap_or(true) {
-            "; this node does not show you private records"
-        } else if self.selection.skips(view, record_type, own).unwrap_or(true) {
-            " among the public records; add private=true to search the private ones, too"
-        } else if is_private {
-            "; it may be private to other organisations, or purged"
-        } else {
-            ""
+        let Self { record_type, name, .. } = self;
+        let hint = match self.selection.hint(view, record_type) {
+            Ok(hint) => hint,
+            Err(error) => return error.into(),
         };
 
         Problem::not_found(format!(

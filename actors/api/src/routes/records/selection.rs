@@ -35,6 +35,8 @@ pub struct Selection {
     denied: Option<Name>,
     /// Whether they are denied because only other nodes show them.
     is_elsewhere: bool,
+    /// Whether it has only public records because the request did not ask for private ones.
+    is_public_by_default: bool,
     /// The caller's organisation, if its private keys are compared although it is shown no record.
     keys_of: Option<Name>,
 }
@@ -83,7 +85,9 @@ impl Selection {
         let denied =
             (private == Some(true) && access.is_none()).then(|| caller.organisation.clone());
         let is_elsewhere = denied.is_some() && is_served_elsewhere(state, caller);
-        Ok(Self { access, holders: with_own(caller, named)?, denied, is_elsewhere, keys_of: None })
+        let is_public_by_default = private.is_none() && access.is_none();
+        let holders = with_own(caller, named)?;
+        Ok(Self { access, holders, denied, is_elsewhere, is_public_by_default, keys_of: None })
     }
 
     /// All that the caller may read here, of any type.
@@ -92,6 +96,7 @@ impl Selection {
         Self {
             denied: access.is_none().then(|| caller.organisation.clone()),
             is_elsewhere: is_served_elsewhere(state, caller),
+            is_public_by_default: false,
             access,
             holders: Vec::new(),
             keys_of: None,
@@ -120,15 +125,18 @@ impl Selection {
             .map_or(Ok(false), |own| may_have_private((view.reader, view.registry), types, own))
     }
 
-    /// Whether only public records are selected, although `own` may have private ones of this type.
-    pub fn skips(
-        &self,
-        view: &View<'_>,
-        record_type: &Name,
-        own: &Name,
-    ) -> Result<bool, HoldingsError> {
-        Ok(self.access.is_none()
-            && may_have_private((view.reader, view.registry), [record_type], own)?)
+    /// Why a record of this type that was not found may be a private one, as the end of a sentence.
+    pub fn hint(&self, view: &View<'_>, record_type: &Name) -> Result<&'static str, HoldingsError> {
+        if self.hides(view, [record_type])? || self.depends_on_shares(view.reader, record_type)? {
+            return Ok("; this node does not show you private records");
+        }
+        if self.is_public_by_default && Scope::exists_for(view.reader, record_type)? {
+            return Ok(" among the public records; add private=true to search private ones, too");
+        }
+        if view.registry.privacy(record_type).is_some() {
+            return Ok("; it may be private to other organisations, or purged");
+        }
+        Ok("")
     }
 
     /// Whether a list of these types, as of the block `height`, may lack private records: those

@@ -1,4 +1,4 @@
-//! Finds the quoted values that a query compares directly with a column, as in `sum >= '5,000'`.
+//! Finds the constants that a query compares directly with a column, as in `sum >= '5,000'`.
 //! SQLite tells neither the operator of a comparison, nor that it compares a number with a text.
 
 use minidlt_protocol::calendar::numbers;
@@ -6,22 +6,26 @@ use minidlt_protocol::calendar::numbers;
 const NO_NUMBER: &str =
     "a number was compared with a text that is no number; write it as 5000.50, without separators";
 const NO_DAY: &str = "a date or a time was compared with words; write a date as '2026-01-31'";
+const UNQUOTED: &str =
+    "a date or a time was compared with a number; write a date in quotes, as '2026-01-31'";
 const LEFT_OUT: &str = "this compares only with the start of a day, a month or a year, and so \
                         leaves the rest of it out; write >= with the first day that you want, and < \
                         with the day after the last";
 
-/// A comparison of a column with a quoted value.
+/// A comparison of a column with a constant.
 pub struct Bound<'a> {
     pub column: &'a str,
-    text: &'a str,
-    /// Whether it is meant to include the last value that the text stands for, as `<=` and `=` are.
+    value: Token<'a>,
+    /// Whether it is meant to include the last value that a text stands for, as `<=` and `=` are.
     includes_end: bool,
 }
 
 impl Bound<'_> {
     /// Returns why it would select wrong rows from a column of this type in PostgreSQL.
     pub fn mismatch(&self, kind: &str) -> Option<&'static str> {
-        let text = self.text;
+        let Token::Text(text) = self.value else {
+            return matches!(kind, "date" | "timestamptz").then_some(UNQUOTED);
+        };
         let has_form = |form: &str| numbers(text, form).is_some();
         let is_month_or_year = has_form("0000-00") || has_form("0000");
         let is_words = text.starts_with(char::is_alphabetic) && text.contains(char::is_numeric);
@@ -38,32 +42,35 @@ impl Bound<'_> {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Token<'a> {
-    /// A keyword, a number or a name. Of `table.column`, only the column.
+    /// A keyword or a name. Of `table.column`, only the column.
     Word(&'a str),
+    Number,
     Text(&'a str),
     Sign(&'a str),
 }
 
 /// Returns the bounds of a query, which is in lower case.
 pub fn bounds(query: &str) -> Vec<Bound<'_>> {
-    use Token::{Sign, Text, Word};
+    use Token::{Number, Sign, Text, Word};
 
     let tokens = tokens(query);
     let mut found = Vec::new();
     for at in 0..tokens.len() {
-        let (column, text, includes_end, length) = match tokens[at..] {
-            [Word(column), Sign(sign), Text(text), ..] if is_comparison(sign) => {
-                (column, text, matches!(sign, "<=" | "=" | "=="), 3)
+        let (column, value, includes_end, length) = match tokens[at..] {
+            [Word(column), Sign(sign), value @ (Text(_) | Number), ..] if is_comparison(sign) => {
+                (column, value, matches!(sign, "<=" | "=" | "=="), 3)
             }
-            [Text(text), Sign(sign), Word(column), ..] if is_comparison(sign) => {
-                (column, text, matches!(sign, ">=" | "=" | "=="), 3)
+            [value @ (Text(_) | Number), Sign(sign), Word(column), ..] if is_comparison(sign) => {
+                (column, value, matches!(sign, ">=" | "=" | "=="), 3)
             }
-            [Word(column), Word("between"), first, Word("and"), Text(last), ..] => {
-                if let Text(text) = first {
-                    found.push(Bound { column, text, includes_end: false });
+            [Word(column), Word("between"), first, Word("and"), last @ (Text(_) | Number), ..] => {
+                if matches!(first, Text(_) | Number) {
+                    found.push(Bound { column, value: first, includes_end: false });
                 }
                 (column, last, true, 5)
             }
+            // A date without quotes is a subtraction, so `and` comes later.
+            [Word(column), Word("between"), Number, ..] => (column, Number, false, 3),
             _ => continue,
         };
 
@@ -71,7 +78,7 @@ pub fn bounds(query: &str) -> Vec<Bound<'_>> {
         let is_whole = !matches!(tokens.get(at + length), Some(Sign("(" | "||")))
             && tokens[..at].last() != Some(&Sign("||"));
         if is_whole {
-            found.push(Bound { column, text, includes_end });
+            found.push(Bound { column, value, includes_end });
         }
     }
     found
@@ -100,7 +107,7 @@ fn tokens(query: &str) -> Vec<Token<'_>> {
             }
             _ if is_of_word(first) => {
                 let (word, next) = split_run(rest, is_of_word);
-                tokens.push(Token::Word(word));
+                tokens.push(if first.is_ascii_digit() { Token::Number } else { Token::Word(word) });
                 next
             }
             _ if is_of_operator(first) => {
@@ -152,12 +159,15 @@ mod tests {
     }
 
     #[test]
-    fn quoted_value_must_fit_its_column() {
+    fn constant_must_fit_its_column() {
         for (condition, expected) in [
             ("sum >= '5,000'", NO_NUMBER),
             ("'1,000'>=b.\"sum\"", NO_NUMBER),
             ("sum between '1,000' and '2000'", NO_NUMBER),
             ("due <= 'march 31, 2026'", NO_DAY),
+            ("due <= 2026-03-31", UNQUOTED),
+            ("20260331 >= b.sent", UNQUOTED),
+            ("due between 2026-03-01 and 2026-03-31", UNQUOTED),
             ("due <= '2026-03'", LEFT_OUT),
             ("sent = '2026-03-31'", LEFT_OUT),
             ("'2026-03-31' >= b.sent", LEFT_OUT),
@@ -171,6 +181,7 @@ mod tests {
             "sent >= '2026-03' and sent < '2026-04-01'",
             "sent <= '2026-03-31' || ' 23:59:59.999'",
             "date(sent) = '2026-03-31'",
+            "sum between 5 and 7.5 and julianday(due) - julianday(sent) > 30",
             "note = 'sum = ''5,000''' -- sum = '5,000'",
         ] {
             assert_eq!(mismatch(condition), None, "{condition}");

@@ -137,7 +137,7 @@ pub fn add_to(connection: &Connection, query: &str, mismatch: Arc<Mismatch>) -> 
     Ok(())
 }
 
-/// Returns why a quoted value does not fit the column that it is compared with. If several views
+/// Returns why a constant does not fit the column that it is compared with. If several views
 /// have a column of that name, it must fit none of them.
 fn find_mismatch(query: &str, columns: &[(String, Option<String>)]) -> Option<&'static str> {
     bounds(query).iter().find_map(|bound| {

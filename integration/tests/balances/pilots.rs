@@ -1,6 +1,6 @@
 //! A registry of certificates, and the example `clearing` as the manual shows it.
 
-use std::{fs, process::Command};
+use std::{fs, os::unix::fs::PermissionsExt as _, process::Command};
 
 use minidlt_integration::{Cluster, Mode, commands::expect, free_base_port, root, run};
 
@@ -179,5 +179,12 @@ fn registry_withdraws_an_over_issue_freezes_an_account_and_expires_certificates(
         load("admin", "ruling", "R-3,Farm,W-1,70\nR-4,Farm/sold,W-1,30", 0, "2 new");
         run("admin", "balance list energy --outstanding --zero --format csv", 0, "W-1,0");
         run("farmer", "balance history energy --account Farm --asset W-1", 0, "forced");
+
+        for command in ["list energy", "history energy --account Farm --asset W-1"] {
+            let saved = cluster.directory.path().join("saved.csv");
+            run("farmer", &format!("balance {command} --out saved.csv"), 0, "");
+            assert_eq!(fs::metadata(&saved).expect("saved").permissions().mode() & 0o777, 0o600);
+            fs::remove_file(saved).expect("removed");
+        }
     }
 }

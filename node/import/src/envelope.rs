@@ -63,7 +63,8 @@ impl Audience {
     fn objection(&self, holders: &[String]) -> Option<String> {
         match self {
             Self::Public => Some(format!(
-                "{}; specify its holders with --private-to, or remove it from the file",
+                "{}; give its --type if it has a key, or else its holders with --private-to, or \
+                 remove it from the file",
                 objection_to_publishing().detail
             )),
             Self::Holders(names) => {

@@ -77,8 +77,8 @@ fn bound(value: &str) -> Result<Scalar<'static>, ConditionError> {
         }
         Err(ExactError::Syntax(_)) if is_local_notation(value) => Err(wrong(
             value,
-            "this is neither a number such as 5000.50 nor a date such as 2026-03-31; to compare \
-             it as text, put it in quotation marks",
+            "this is neither a number such as 5000.50 nor a date such as 2026-03-31; write it as \
+             one of these, or in quotation marks if the field holds other text",
         )),
         Ok(_) | Err(ExactError::Syntax(_)) => Ok(text(value)),
     }

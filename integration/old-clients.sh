@@ -110,9 +110,17 @@ with_network() {
     local name
     check in_python "$1" python_client.py values "$users/trader"
     check in_python "$1" python_client.py private "$users/trader" "$users/admin-Org03"
-    for name in keyed agreement; do suite in_python "$1" "$name.py" "$users"; done
-    check in_python "$1" clearing.py "$users"
-    for name in network keyed agreement clearing; do suite in_typescript "$1" "$name"; done
+    for name in keyed agreement clearing; do
+        suite in_python "$1" "$name.py" "$users"
+        suite in_typescript "$1" "$name"
+    done
+}
+
+# in_browser old|new: the manual's example comes before any private record.
+in_browser() {
+    local example='^does what the manual shows$'
+    suite in_typescript "$1" browser-network --test-name-pattern="$example"
+    suite in_typescript "$1" browser-network --test-skip-pattern="$example"
 }
 
 # approve PROGRAM ARGUMENT…: commits a change with the signatures of a majority.
@@ -134,18 +142,25 @@ adopt_newest_rules() {
     check jq --exit-status ".rules.version == $newest" <("$program" status --json --as "$users/trader")
 }
 
+# Suites with untyped public records get a network of their own, because the first private record ends that default.
 suites() {
     local libraries
     for libraries in old new; do
         say "== $libraries libraries, under the release's rules"
         new_network
         with_network "$libraries"
-        suite in_typescript "$libraries" browser-network
+        new_network
+        suite in_typescript "$libraries" network
+        new_network
+        in_browser "$libraries"
 
         say "== $libraries libraries, after adopting the newest"
         new_network
         adopt_newest_rules
         with_network "$libraries"
+        new_network
+        adopt_newest_rules
+        suite in_typescript "$libraries" network
     done
 }
 
@@ -174,6 +189,8 @@ END
     # The console comes with its node, so the release's tests of it do not apply.
     suite in_rust old "${with_commands[@]}" --skip console
     suite in_rust new "${with_libraries[@]}"
+    # This test stands in for a node, and must answer as today's does. It still reads the release's page.
+    cp {"$root",new}/node/clients/python/tests/test_manual.py
     suite python_with new -m unittest discover --start-directory new/node/clients/python/tests --pattern test_manual.py
 }
 

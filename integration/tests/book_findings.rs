@@ -6,11 +6,14 @@ use std::{
     sync::mpsc::{Receiver, channel},
 };
 
+use std::sync::Arc;
+
 use minidlt_integration::{
     CBOR, Cluster, Delivery, Line, Mode, PATIENCE, Route,
     commands::{agree, expect},
     now, program, run, secret_key, until,
 };
+use minidlt_logic::intake::Arrival;
 use minidlt_protocol::{
     block::CertifiedBlock,
     codec,
@@ -149,20 +152,25 @@ fn unchecked_decision(mut copy: Network, deposit: &Draft, change: &Draft) -> Bod
     let name = "Org01".parse().expect("a name");
     let network = copy.chain.network;
     let waiting = Transaction::parse((&change.signed).into(), &network).expect("a transaction");
-    let waiting = waiting.verify(&copy.chain.registry).expect("its signatures");
+    let waiting = Arc::new(waiting.verify(&copy.chain.registry).expect("its signatures"));
 
     // The first round shows the keeper what it lacks, and the second one posts it.
     copy.catch_up().expect("it follows");
     let keeper = copy.nodes.get_mut(&name).expect("a node");
     keeper.is_honest = false;
-    keeper.receive(deposit.id, &deposit.contents()[0], &copy.chain).expect("received");
-    keeper.hold(&waiting, change.contents(), &copy.chain).expect("held");
+    keeper
+        .receive(vec![(deposit.id, deposit.contents()[0].clone())], &copy.chain)
+        .expect("received");
+    let contents = Some(PrivateContents(change.contents().to_vec()));
+    keeper
+        .hold(Arrival { transaction: waiting.clone(), contents }, &copy.chain, copy.now)
+        .expect("held");
     copy.catch_up().expect("it follows");
 
     let keeper = &copy.nodes[&name];
     let created = now();
     let round = keeper
-        .bookkeeping(&copy.chain, |books| books.decide(&keeper.identity, [&*waiting], created));
+        .bookkeeping(&copy.chain, |books| books.decide(&keeper.identity, [&**waiting], created));
     let decision = round.expect("books").draft.expect("a decision").decision;
     Body {
         network,

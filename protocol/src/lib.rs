@@ -14,7 +14,6 @@ pub mod book_pages;
 pub mod bookkeeping;
 pub mod comparison;
 pub mod contract;
-pub mod custody;
 pub mod display_names;
 pub mod endorsement;
 pub mod genesis;

@@ -11,6 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use minidlt_logic::intake::Checked;
 use minidlt_protocol::{
     contract::DEFAULT_FUEL,
     private::PrivateContents,
@@ -18,6 +19,7 @@ use minidlt_protocol::{
     transaction::{Refusal, Transaction, Weight},
     types::{Hash, Name},
 };
+use minidlt_storage::fatal;
 use minidlt_storage::ledger::thread_time;
 use tokio::sync::OwnedMutexGuard;
 
@@ -99,17 +101,20 @@ impl CpuShares {
     }
 
     /// Makes the checks of its private contents.
-    pub fn check_contents<T>(
-        &self,
-        payer: &Payer,
-        (transaction, contents): (&Transaction, &PrivateContents),
-        registry: &Registry,
-        check: impl FnOnce() -> Result<T, Refusal>,
-    ) -> Result<T, Refusal> {
-        let nanos = contents.len() as u64 * FREE_NANOS_PER_CONTENT
-            + contents.size() as u64 * FREE_NANOS_PER_BYTE;
-        let free = FREE + Duration::from_nanos(if transaction.is_batch() { nanos } else { 0 });
-        self.spend_beyond(free, payer, transaction.content_weight(contents, registry), check)
+    pub fn budget<'a>(
+        &'a self,
+        payer: Payer,
+        registry: &'a Registry,
+    ) -> impl Fn(&Transaction, &PrivateContents, &dyn Fn() -> Checked) -> Checked + 'a {
+        move |transaction, contents, check| {
+            let nanos = contents.len() as u64 * FREE_NANOS_PER_CONTENT
+                + contents.size() as u64 * FREE_NANOS_PER_BYTE;
+            let free = FREE + Duration::from_nanos(if transaction.is_batch() { nanos } else { 0 });
+
+            let weight = transaction.content_weight(contents, registry);
+            let check = || check().unwrap_or_else(|error| fatal::stop(error));
+            Ok(self.spend_beyond(free, &payer, weight, check))
+        }
     }
 
     /// Who pays for checking a proposal that another node passes on: its author, but only once.

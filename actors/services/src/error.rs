@@ -1,7 +1,7 @@
 //! Why a service could not do its work. A refusal is none of these: it is an answer.
 
 use actix::MailboxError;
-use minidlt_storage::{ledger::reader::ReadError, vault::VaultError};
+use minidlt_logic::stores::{ReadError, StoreError, VaultError};
 use thiserror::Error;
 
 #[derive(Debug, Error)]
@@ -23,4 +23,13 @@ pub enum ServiceError {
          operator"
     )]
     Panic,
+}
+
+impl From<StoreError> for ServiceError {
+    fn from(error: StoreError) -> Self {
+        match error {
+            StoreError::Ledger(error) => error.into(),
+            StoreError::Vault(error) => error.into(),
+        }
+    }
 }

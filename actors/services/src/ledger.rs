@@ -3,11 +3,12 @@
 
 use std::{path::Path, sync::Arc};
 
+use minidlt_logic::stores::LedgerStore;
 use minidlt_protocol::{
-    block::{Block, DecidedBlock, Head},
-    contract::{Answer, ContractQuery, QueryError, SharedReader},
+    block::Head,
+    contract::{Answer, ContractQuery, QueryError},
     evidence::EvidenceRecord,
-    keyed::{Moment, RecordId},
+    keyed::RecordId,
     membership::MembershipProof,
     receipt::Receipt,
     record_proof::RecordProof,
@@ -20,25 +21,15 @@ use minidlt_protocol::{
 };
 use minidlt_storage::ledger::{
     ChangePosition, Outline,
-    reader::{CommittedPrivate, Inclusion, ReadError, Reader},
+    reader::{ReadError, Reader},
 };
 use tokio::sync::watch;
 
-pub trait Ledger: Send + Sync + 'static {
-    fn head(&self) -> Head;
+pub trait Ledger: LedgerStore + Send + Sync + 'static {
     /// Changes with each commit, after the block is on disk.
     fn heads(&self) -> watch::Receiver<Head>;
-    fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError>;
     /// The execution results of committed transactions, in the order of `ids`.
     fn outcomes(&self, ids: &[Hash]) -> Result<Vec<ExecutionResult>, ReadError>;
-    fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError>;
-    fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError>;
-    /// A block from height 1 on.
-    fn block(&self, height: Height) -> Result<Option<Block>, ReadError>;
-    /// A block as it was committed, if it is one of the latest and still in memory.
-    fn recent(&self, _height: Height) -> Option<Arc<DecidedBlock>> {
-        None
-    }
     /// A block without its transactions.
     fn outline(&self, height: Height) -> Result<Option<Outline>, ReadError>;
     /// One transaction of a block.
@@ -85,14 +76,6 @@ pub trait Ledger: Send + Sync + 'static {
         limit: usize,
         height: Height,
     ) -> Result<Vec<StateRow>, ReadError>;
-    /// The tables of the state, from which keyed records are read.
-    fn state(&self) -> SharedReader;
-    /// The version of the state after a block.
-    fn state_version(&self, height: Height) -> Result<u64, ReadError> {
-        Err(ReadError(format!("this ledger does not keep the state of block {height}")))
-    }
-    /// The end of a block that exists.
-    fn moment(&self, height: Height) -> Result<Moment, ReadError>;
     /// The proof of a record, or of the absence of several, as this head certifies it. `None`
     /// before the first block.
     fn record_proof(&self, head: &Head, ids: &[RecordId])
@@ -105,10 +88,6 @@ pub trait Ledger: Send + Sync + 'static {
 }
 
 impl Ledger for Reader {
-    fn head(&self) -> Head {
-        self.head()
-    }
-
     fn heads(&self) -> watch::Receiver<Head> {
         self.heads()
     }
@@ -121,28 +100,8 @@ impl Ledger for Reader {
         self.certified_at(height, version)
     }
 
-    fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {
-        self.locate(id)
-    }
-
     fn outcomes(&self, ids: &[Hash]) -> Result<Vec<ExecutionResult>, ReadError> {
         self.outcomes(ids)
-    }
-
-    fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError> {
-        self.transaction(id)
-    }
-
-    fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError> {
-        self.private_record(id)
-    }
-
-    fn block(&self, height: Height) -> Result<Option<Block>, ReadError> {
-        self.block(height)
-    }
-
-    fn recent(&self, height: Height) -> Option<Arc<DecidedBlock>> {
-        self.recent(height)
     }
 
     fn outline(&self, height: Height) -> Result<Option<Outline>, ReadError> {
@@ -210,18 +169,6 @@ impl Ledger for Reader {
         height: Height,
     ) -> Result<Vec<StateRow>, ReadError> {
         self.range_at(from, to, limit, height)
-    }
-
-    fn state_version(&self, height: Height) -> Result<u64, ReadError> {
-        self.state_version(height)
-    }
-
-    fn state(&self) -> SharedReader {
-        self.state()
-    }
-
-    fn moment(&self, height: Height) -> Result<Moment, ReadError> {
-        self.moment(height)
     }
 
     fn record_proof(

@@ -4,6 +4,10 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use minidlt_logic::{
+    LocalNode,
+    stores::{LedgerStore, VaultStore},
+};
 use minidlt_protocol::{
     block::Head,
     genesis::Lineage,
@@ -82,6 +86,15 @@ impl Members {
 
     pub fn recovery_stages(&self) -> watch::Receiver<RecoveryStage> {
         self.recovery.subscribe()
+    }
+
+    /// The node with these stores, as it is now.
+    pub fn node<'a>(
+        &self,
+        ledger: &'a dyn LedgerStore,
+        vault: &'a dyn VaultStore,
+    ) -> LocalNode<'a> {
+        LocalNode::new(ledger, vault, self.registry(), self.ledger_clock().now)
     }
 
     pub fn set_recovery(&self, stage: RecoveryStage) {

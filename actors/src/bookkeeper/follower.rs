@@ -13,6 +13,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use minidlt_logic::stores::BookStore as _;
 use minidlt_protocol::{
     bookkeeping::{
         Advance, AuditStore as _, BookUpdate, BookView, Bookkeeping, Course, RegistryHistory,
@@ -120,9 +121,11 @@ impl Follower {
     /// be followed at once.
     pub fn step(&mut self, searched: Height) -> bool {
         let vault = self.vault.clone();
-        let registry = self.reader.registry();
-        match vault
-            .bookkeeping(&self.reader.state(), &registry, |books| self.follow_all(books, searched))
+        let reader = self.reader.clone();
+        match self
+            .members
+            .node(&reader, &*vault)
+            .bookkeeping(|books| self.follow_all(books, searched))
         {
             Ok(has_more) => has_more,
             Err(error) if vault.books.is_damaged() => self.rebuild(&error.to_string()),

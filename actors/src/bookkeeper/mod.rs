@@ -28,6 +28,10 @@ use std::{
 
 use actix::{MailboxError, Recipient};
 
+use minidlt_logic::{
+    LocalNode,
+    stores::{BookStore as _, VaultStore as _},
+};
 use minidlt_protocol::{
     block::SharedTransaction,
     bookkeeping::{DecisionDraft, KeeperChecks, Round, WaitingGroups},
@@ -223,11 +227,10 @@ impl Bookkeeper {
 
             let state = reader.state();
             let contents = vault.contents(&me.organisation, &state);
-            let has_passed = |id: &Hash| vault.passed_checks().has(id, &registry);
+            let has_passed = |id: &Hash| vault.checks().has_passed(id, &registry);
             let checks = KeeperChecks::new(&basis, &contents, &has_passed);
-            vault.bookkeeping(&state, &registry, |books| {
-                books.decide_checked(&me, open, &groups, now, &checks)
-            })
+            LocalNode::new(&reader, &*vault, registry.clone(), now)
+                .bookkeeping(|books| books.decide_checked(&me, open, &groups, now, &checks))
         });
 
         match round.await {
@@ -259,9 +262,8 @@ impl Bookkeeper {
             let listed = waiting.clone();
             let updated = blocking::or_stop(move || {
                 let listed = listed.iter().map(|transaction| &***transaction);
-                let outcome = vault.bookkeeping(&reader.state(), &reader.registry(), |books| {
-                    groups.update(listed, books, now)
-                });
+                let outcome = LocalNode::new(&reader, &*vault, reader.registry(), now)
+                    .bookkeeping(|books| groups.update(listed, books, now));
                 outcome.map(|()| groups)
             });
             self.groups = Arc::new(updated.await.unwrap_or_else(|error| fatal::stop(error)));
@@ -314,7 +316,7 @@ impl Bookkeeper {
         // The Signer has reported the failure, and a later round decides again.
         let Ok(signed) = signed else { return Ok(()) };
         let id = id_of(&self.links.reader.network(), &signed.body);
-        self.links.vault.passed_checks().add(id, &self.links.reader.registry());
+        self.links.vault.checks().add_passed(id, &self.links.reader.registry());
 
         let records = decision.records(id, own).zip(extracts);
         let new: Vec<_> = records

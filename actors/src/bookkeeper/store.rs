@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use minidlt_logic::stores::VaultNotes as _;
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::{
     bookkeeping::AuditStore,
     contract::SharedReader,
-    custody::VaultNotes as _,
     private_keyed::Contents,
     registry::Registry,
     state::StateError,
@@ -47,6 +48,6 @@ impl AuditStore for NodeStore<'_> {
     }
 
     fn has_passed(&self, transaction: &Hash, registry: &Arc<Registry>) -> bool {
-        self.vault.passed_checks().has(transaction, registry)
+        self.vault.checks().has_passed(transaction, registry)
     }
 }

@@ -23,6 +23,7 @@ use actix::{
     WrapFuture, fut,
 };
 use futures_util::future::join_all;
+use minidlt_logic::stores::StoreError;
 use minidlt_protocol::{message::PrivateMessage, private::ContentId, types::Identity};
 use minidlt_services::{blocking, messages::custody::FetchAttachments, metrics::count};
 use minidlt_storage::{
@@ -34,7 +35,7 @@ use tokio::sync::oneshot;
 use super::{
     Custody,
     messages::{AskForAttachment, FetchOutcome},
-    worker::{DiskError, PIECES_AT_ONCE},
+    worker::PIECES_AT_ONCE,
 };
 
 /// Limit: most attachments of new records that are fetched at a time; from the nodes of one
@@ -105,7 +106,7 @@ fn write(
     mut incoming: Box<IncomingAttachment>,
     pieces: &[Vec<u8>],
     bytes: u64,
-) -> Result<WriteOutcome, DiskError> {
+) -> Result<WriteOutcome, StoreError> {
     let written = pieces.iter().try_for_each(|piece| incoming.write(piece));
     let written = match written {
         Ok(()) if incoming.bytes() < bytes => return Ok(WriteOutcome::Partly(incoming)),

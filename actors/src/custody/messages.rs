@@ -3,13 +3,9 @@
 use std::time::Duration;
 
 use actix::{Message, Recipient};
-use minidlt_protocol::{
-    private::PrivateContent,
-    types::{Hash, Identity},
-};
+use minidlt_logic::custody::Contents;
+use minidlt_protocol::types::{Hash, Identity};
 use minidlt_storage::vault::MissingAttachment;
-
-pub type Contents = Vec<(Hash, PrivateContent)>;
 
 pub struct Transport {
     pub contents: Recipient<AskForContents>,

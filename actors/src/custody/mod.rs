@@ -1,11 +1,8 @@
 //! Custody: gets the contents of private records that this node's organisation holds and this node
 //! lacks, and gives contents to other nodes that may have them.
 //!
-//! ```text
-//! new block ─▶ search: the inventory ─▶ vault ── lacks a content ─▶ replicator ─▶ schedule ─▶ ask a node
-//!                                         └──── purged, or its term is over ─▶ destroyed
-//! start ─▶ recovery: blocks, search, contents, index ─▶ ready
-//! ```
+//! It does the I/O for [`minidlt_logic::custody`], which has the decisions. After a start, the node
+//! is ready once its [`recovery`] has passed blocks, search, contents and index.
 //!
 //! A node that endorses a private record has its content before the record is on the ledger
 //! (`endorsement`). The other nodes of its organisation get it here, and so do readers and a node
@@ -21,9 +18,7 @@ mod messages;
 mod recovery;
 mod refill;
 mod replicator;
-mod schedule;
 mod scrub;
-mod search;
 mod undecided;
 mod vault;
 mod worker;
@@ -39,6 +34,8 @@ use actix::{
     Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture,
     ResponseFuture, WrapFuture,
 };
+pub use minidlt_logic::custody::Admission;
+use minidlt_logic::custody::{Contents, Fetched, Search, find_for, keep_fetched};
 use minidlt_protocol::{
     limits::MAX_PROPOSED,
     message::{Content, PrivateMessage, Recipient as To},
@@ -67,16 +64,12 @@ use tokio::{
 pub(crate) use self::fetch::fetch_attachments;
 use self::{
     fetch::Fetches,
-    messages::{AskForContents, Contents, KeepContents, Transport},
+    messages::{AskForContents, KeepContents, Transport},
     recovery::Recovery,
     replicator::Replicator,
-    worker::{ContentCounts, Worker},
+    worker::Worker,
 };
-pub use self::{
-    refill::{Admission, Refill},
-    vault::VaultSettings,
-    worker::DiskError,
-};
+pub use self::{refill::Refill, vault::VaultSettings};
 
 /// How often terms are looked at while there are no blocks.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
@@ -172,7 +165,7 @@ impl Custody {
         let organisation = peer.organisation.clone();
         let found = self
             .worker
-            .blocking(move |worker| worker.find_for(&organisation, &ids))
+            .blocking(move |worker| find_for(&worker.node(), &organisation, &ids))
             .into_actor(self);
         ctx.spawn(found.map(move |found, actor, ctx| {
             actor.under_way.remove(&(peer.clone(), MessageKind::Get));
@@ -252,20 +245,20 @@ async fn follow(replicator: Rc<Replicator>, metrics: Arc<Metrics>) {
     let worker = &replicator.worker;
     let mut heads = worker.reader.heads();
     let mut holds_private = worker.blocking(Worker::holds_private).await;
-    let mut reached = worker.blocking(Worker::begin).await;
-    let mut written = reached;
+    let mut search = worker.blocking(|worker| Search::resume(&worker.node())).await;
 
     loop {
         let head = heads.borrow_and_update().clone();
-        let progress = worker.blocking(move |worker| worker.search(reached, written, &head)).await;
-        reached = progress.reached;
-        written = progress.written;
+        let target = head.clone();
+        let found;
+        (found, search) =
+            worker.blocking(move |worker| Ok((worker.search(&mut search, &target)?, search))).await;
 
-        if !progress.found.is_empty() {
-            let found = progress.found.clone();
+        if !found.is_empty() {
+            let ids = found.clone();
             holds_private =
-                holds_private || worker.blocking(move |worker| worker.is_any_private(&found)).await;
-            replicator.request(progress.found).await;
+                holds_private || worker.blocking(move |worker| worker.is_any_private(&ids)).await;
+            replicator.request(found).await;
         }
 
         if holds_private {
@@ -275,7 +268,7 @@ async fn follow(replicator: Rc<Replicator>, metrics: Arc<Metrics>) {
         }
 
         // Without the Store, there are no more blocks.
-        if progress.is_at_head && heads.changed().await.is_err() {
+        if search.is_at(&head) && heads.changed().await.is_err() {
             return;
         }
     }
@@ -312,12 +305,12 @@ impl Actor for Custody {
 
             // The zero time expires no waiting transaction: only the next block shows whether one
             // has expired.
-            ctx.spawn(
-                actor
-                    .worker
-                    .blocking(|worker| worker.forget(Timestamp::default()))
-                    .into_actor(actor),
-            );
+            let forget = |worker: &Worker| {
+                let ledger = Timestamp::default();
+                worker.vault.forget_expired(ledger, worker.time_for_terms(ledger))?;
+                Ok(())
+            };
+            ctx.spawn(actor.worker.blocking(forget).into_actor(actor));
         });
     }
 }
@@ -343,9 +336,12 @@ impl Handler<KeepContents> for Custody {
         KeepContents { peer, contents }: KeepContents,
         _: &mut Self::Context,
     ) -> Self::Result {
-        let kept = self.worker.blocking(move |worker| worker.keep(contents)).into_actor(self);
-        Box::pin(kept.map(move |ContentCounts { bad, .. }, actor, _| {
-            if bad > 0 {
+        let kept = self
+            .worker
+            .blocking(move |worker| keep_fetched(&worker.node(), contents))
+            .into_actor(self);
+        Box::pin(kept.map(move |Fetched { forged, .. }, actor, _| {
+            if forged > 0 {
                 count(&actor.metrics.messages_refused, PRIVATE_CONTENT);
                 if let Some(more) = actor.refusals.allow() {
                     log::warn!(
@@ -355,7 +351,7 @@ impl Handler<KeepContents> for Custody {
                     );
                 }
             }
-            bad == 0
+            forged == 0
         }))
     }
 }

@@ -1,33 +1,23 @@
-//! Puts private records from an archive into the vault of a node that is not running. They go the
-//! way of those that are fetched from other nodes: the ledger is searched first, and only what it
-//! says is lacking is taken.
+//! Puts private records from an archive into the vault of a node that is not running.
 
+use minidlt_logic::{
+    LocalNode,
+    custody::{Admission, Contents, Search, keep_archived},
+    stores::StoreError,
+};
 use minidlt_protocol::{
-    private::{ContentId, PrivateContent},
+    private::ContentId,
     types::{Hash, Height},
 };
 use minidlt_services::{clock, members::Members};
 use minidlt_storage::{ledger::reader::Reader, vault::IncomingAttachment};
 
-use super::{
-    vault::VaultSettings,
-    worker::{DiskError, Worker},
-};
+use super::{vault::VaultSettings, worker::Worker};
 
 /// So many lacking contents are read at a time.
 const PAGE: usize = 1_024;
 
 pub struct Refill(Worker);
-
-/// What became of some contents.
-#[derive(Debug, Default)]
-pub struct Admission {
-    pub kept: usize,
-    /// They do not have their root on the ledger.
-    pub forged: usize,
-    /// Their terms have ended, by this machine's clock.
-    pub expired: usize,
-}
 
 impl Refill {
     /// Opens the node's vault, and searches its ledger. `searched` is told how far that has come.
@@ -35,53 +25,29 @@ impl Refill {
         settings: &VaultSettings,
         reader: Reader,
         mut searched: impl FnMut(Height),
-    ) -> Result<Self, DiskError> {
+    ) -> Result<Self, StoreError> {
         let organisation = settings.organisation.clone();
         let head = reader.head();
         let vault = settings.open(&reader)?;
         let worker = Worker { members: Members::of(&reader), reader, vault, organisation };
-        let mut reached = worker.begin()?;
-        let mut written = reached;
-        // At least once: a member may have moved here, which restarts the search.
+
+        let mut search = Search::resume(&worker.node())?;
         loop {
-            let progress = worker.search(reached, written, &head)?;
-            reached = progress.reached;
-            written = progress.written;
-            searched(reached);
-            if progress.is_at_head {
-                break;
+            worker.search(&mut search, &head)?;
+            searched(search.reached);
+            if search.is_at(&head) {
+                return Ok(Self(worker));
             }
         }
-        Ok(Self(worker))
     }
 
     /// Makes what is damaged in the vault count as lacking, so that it can be restored.
-    pub fn scrub(&self, progress: impl FnMut(u64)) -> Result<u64, DiskError> {
+    pub fn scrub(&self, progress: impl FnMut(u64)) -> Result<u64, StoreError> {
         Ok(self.0.vault.scrub(progress)?.damaged)
     }
 
-    /// Keeps the contents that are lacking and have their root on the ledger. An expired one stays
-    /// lacking, because this machine's clock may be wrong. The running node decides that.
-    pub fn keep(&self, mut contents: Vec<(Hash, PrivateContent)>) -> Result<Admission, DiskError> {
-        let mut expired = Vec::new();
-        let mut unwanted = Vec::new();
-        for (record, _) in &contents {
-            let Some(committed) = self.0.reader.private_record(record)? else { continue };
-            let id = ContentId { record: *record, root: committed.record.root };
-            if committed.record.has_expired(clock::now()) {
-                expired.push(*record);
-            } else if committed.is_ok
-                && !self.0.vault.is_lacking(&id)?
-                && !self.0.vault.is_held(&id)?
-            {
-                unwanted.push((*record, committed.record));
-            }
-        }
-        self.0.expect_of_former_members(&unwanted)?;
-
-        contents.retain(|(record, _)| !expired.contains(record));
-        let counts = self.0.keep(contents)?;
-        Ok(Admission { kept: counts.good, forged: counts.bad, expired: expired.len() })
+    pub fn keep(&self, contents: Contents) -> Result<Admission, StoreError> {
+        keep_archived(&LocalNode { now: clock::now(), ..self.0.node() }, contents)
     }
 
     /// Begins to take an attachment, by its leaf. `None` if it is not lacking, or the disk is full.
@@ -89,13 +55,13 @@ impl Refill {
         &self,
         content: &ContentId,
         leaf: &Hash,
-    ) -> Result<Option<IncomingAttachment>, DiskError> {
+    ) -> Result<Option<IncomingAttachment>, StoreError> {
         let wanted =
             self.0.vault.missing(content)?.into_iter().find(|wanted| wanted.id.root == *leaf);
         Ok(wanted.map(|wanted| self.0.vault.receive(wanted)).transpose()?.flatten())
     }
 
-    pub fn has_room(&self) -> Result<bool, DiskError> {
+    pub fn has_room(&self) -> Result<bool, StoreError> {
         Ok(self.0.vault.has_room()?)
     }
 
@@ -104,7 +70,7 @@ impl Refill {
     pub fn for_each_lacking(
         &self,
         mut report: impl FnMut(&Hash, Option<Height>),
-    ) -> Result<(), DiskError> {
+    ) -> Result<(), StoreError> {
         let mut page = self.0.vault.lacking(None, PAGE)?;
         while let Some(last) = page.last().copied() {
             for id in &page {

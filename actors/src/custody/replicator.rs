@@ -1,15 +1,13 @@
 //! Gets what the vault lacks from other nodes: at once for a new block, and in repeated passes for
 //! all the rest.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    rc::Rc,
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeSet, rc::Rc, sync::Arc, time::Duration};
 
+use minidlt_logic::custody::{
+    needs,
+    schedule::{Answer, Payload, Request, Schedule},
+};
 use minidlt_protocol::{
-    limits::MAX_PROPOSED_BYTES,
     private::ContentId,
     types::{Hash, Identity},
 };
@@ -21,7 +19,6 @@ use tokio::{
 
 use super::{
     messages::{AskForAttachment, AskForContents, FetchOutcome, KeepContents, Transport},
-    schedule::{Answer, Payload, Request, Schedule},
     worker::Worker,
 };
 
@@ -42,8 +39,6 @@ const PAGE: usize = 2_048;
 /// Limit: up to this number, private records that the node lacks are counted.
 const COUNTED: usize = 10_000;
 const COUNT_EVERY: Duration = Duration::from_millis(200);
-/// After a smaller answer there was room for any further content, so its sender has none.
-const FULL_ANSWER_BYTES: u64 = MAX_PROPOSED_BYTES as u64 / 4;
 
 pub struct Replicator {
     pub worker: Worker,
@@ -86,7 +81,8 @@ impl Replicator {
     /// Requests those of these contents that are lacking.
     pub async fn request(self: &Rc<Self>, ids: Vec<ContentId>) {
         let connected = self.connected.borrow().clone();
-        let needs = self.worker.blocking(move |worker| worker.needs(&ids, &connected)).await;
+        let needs =
+            self.worker.blocking(move |worker| needs(&worker.node(), &ids, &connected)).await;
         if !needs.is_empty() {
             self.update(|schedule| needs.into_iter().for_each(|need| schedule.add_new(need)));
             self.news.notify_one();
@@ -124,7 +120,7 @@ impl Replicator {
             let page = self.worker.blocking(move |worker| {
                 let mut ids = worker.vault.lacking(after.as_ref(), PAGE)?;
                 ids.retain(|id| last.is_none_or(|last| *id <= last));
-                Ok((worker.needs(&ids, &connected)?, ids))
+                Ok((needs(&worker.node(), &ids, &connected)?, ids))
             });
             let (needs, ids) = page.await;
             count += ids.len();
@@ -198,21 +194,14 @@ impl Replicator {
         self.update(|schedule| schedule.finish(request, answer));
     }
 
-    async fn fetch_contents(
-        self: &Rc<Self>,
-        Request { peer, needs, timeout, .. }: &Request,
-    ) -> Option<Answer> {
+    async fn fetch_contents(self: &Rc<Self>, request: &Request) -> Option<Answer> {
         let began = Instant::now();
-        let ids: Vec<_> = needs.iter().map(|need| need.id.record).collect();
-        let ask = AskForContents { peer: peer.clone(), ids: ids.clone(), timeout: *timeout };
+        let peer = &request.peer;
+        let ask =
+            AskForContents { peer: peer.clone(), ids: request.records(), timeout: request.timeout };
         let contents = self.transport.contents.send(ask).await.ok()??;
-        let took = began.elapsed();
-        // Only what was requested counts, and only once, so padding buys a source no time.
-        let sizes: BTreeMap<_, _> =
-            contents.iter().map(|(id, content)| (*id, content.size() as u64)).collect();
-        let bytes = ids.iter().filter_map(|id| sizes.get(id)).sum();
-        let after_last = ids.iter().rev().take_while(|id| !sizes.contains_key(id)).count();
-        let cut_off = if bytes >= FULL_ANSWER_BYTES { after_last } else { 0 };
+        let answer = request.answer(&contents, began.elapsed());
+
         let attachments: Vec<_> = contents
             .iter()
             .flat_map(|(record, content)| {
@@ -230,9 +219,7 @@ impl Replicator {
         if !attachments.is_empty() {
             self.request(attachments).await;
         }
-        let delivered =
-            needs.iter().map(|need| need.id).filter(|id| sizes.contains_key(&id.record)).collect();
-        Some(Answer { delivered, cut_off, bytes, took })
+        Some(answer)
     }
 
     async fn fetch_attachment(&self, Request { peer, needs, .. }: &Request) -> Option<Answer> {

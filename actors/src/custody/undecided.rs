@@ -1,18 +1,12 @@
-//! Brings the contents of a waiting transaction to a keeper's node that did not endorse it.
-//! Otherwise nothing would decide it if the endorsing node were lost.
-
-use std::collections::BTreeMap;
+//! Exchanges the contents of [undecided] transactions.
 
 use actix::{ActorFutureExt, AsyncContext, Context, Handler, WrapFuture};
+use minidlt_logic::custody::undecided::{self, Contents, Waiting};
 use minidlt_protocol::{
-    block::SharedTransaction,
-    limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
     message::PrivateMessage,
-    private::{PrivateContents, check_root},
     types::{Hash, Identity},
 };
 use minidlt_services::messages::{custody::FetchUndecided, mempool::ListUndecided};
-use minidlt_storage::vault::New;
 
 use super::{Custody, MessageKind};
 
@@ -21,28 +15,21 @@ impl Handler<FetchUndecided> for Custody {
 
     fn handle(&mut self, FetchUndecided(transactions): FetchUndecided, ctx: &mut Self::Context) {
         self.undecided_rounds += 1;
-        let mut asks: BTreeMap<Identity, Vec<Hash>> = BTreeMap::new();
         let registry = self.worker.members.registry();
-        for transaction in transactions.iter().take(MAX_PROPOSED) {
-            // Each of these promised to keep the contents.
-            let connected = self.connected.borrow();
-            let mut nodes: Vec<_> =
-                transaction.signed_by().filter(|signer| connected.contains(signer)).collect();
-            // These were sent them, if they were there.
-            let absent = transaction.absent_hosts(&registry);
-            nodes.extend(connected.iter().filter(|peer| absent.contains(&peer.organisation)));
-            if let Some(at) = self.undecided_rounds.checked_rem(nodes.len()) {
-                asks.entry(nodes[at].clone()).or_default().push(transaction.id);
-            }
+        let requests = undecided::requests(
+            &transactions,
+            &self.connected.borrow(),
+            &registry,
+            self.undecided_rounds,
+        );
+        for (peer, ids) in requests {
+            self.send(peer, PrivateMessage::GetUndecided(ids), ctx);
         }
-        asks.into_iter()
-            .for_each(|(peer, ids)| self.send(peer, PrivateMessage::GetUndecided(ids), ctx));
     }
 }
 
 impl Custody {
-    /// The waiting transactions that this organisation holds, by their ids.
-    fn undecided(&self) -> impl Future<Output = BTreeMap<Hash, SharedTransaction>> + use<> {
+    fn undecided(&self) -> impl Future<Output = Waiting> + use<> {
         let listed =
             self.links.undecided.send(ListUndecided { holder: self.me.organisation.clone() });
         // The Mempool ends only when the node does.
@@ -61,22 +48,7 @@ impl Custody {
         let asker = peer.organisation.clone();
         let found = self.undecided().into_actor(self).then(move |waiting, actor, _| {
             let found = actor.worker.blocking(move |worker| {
-                let registry = worker.members.registry();
-                let mut found = Vec::new();
-                let mut bytes = 0;
-                for transaction in ids.iter().filter_map(|id| waiting.get(id)) {
-                    let ids = transaction.contents_for(&asker);
-                    let contents = worker
-                        .vault
-                        .get_all(&ids)?
-                        .filter(|_| transaction.keeper(&registry) == Some(&asker));
-                    bytes += contents.as_ref().map_or(0, PrivateContents::size);
-                    if bytes > MAX_PROPOSED_BYTES {
-                        break;
-                    }
-                    found.extend(contents.map(|contents| (transaction.id, contents)));
-                }
-                Ok(found)
+                Ok(undecided::find_for(&worker.node(), &waiting, &asker, &ids)?)
             });
             found.into_actor(actor)
         });
@@ -91,30 +63,16 @@ impl Custody {
     pub(super) fn take_undecided(
         &mut self,
         peer: Identity,
-        got: Vec<(Hash, PrivateContents)>,
+        got: Contents,
         ctx: &mut Context<Self>,
     ) {
         if !self.begin(&peer, MessageKind::GotUndecided) {
             return;
         }
         let kept = self.undecided().into_actor(self).then(move |waiting, actor, _| {
-            let kept = actor.worker.blocking(move |worker| {
-                let mut new = Vec::new();
-                for (transaction, contents) in
-                    got.into_iter().filter_map(|(id, it)| Some((waiting.get(&id)?, it)))
-                {
-                    let all = New::all(
-                        transaction,
-                        &transaction.contents_for(&worker.organisation),
-                        contents,
-                    );
-                    new.extend(
-                        all.into_iter()
-                            .filter(|one| check_root(&one.id.root, &one.content).is_ok()),
-                    );
-                }
-                Ok(worker.vault.keep(&new).map(drop)?)
-            });
+            let kept = actor
+                .worker
+                .blocking(move |worker| Ok(undecided::keep(&worker.node(), &waiting, got)?));
             kept.into_actor(actor)
         });
         ctx.spawn(kept.map(move |(), actor, _| {

@@ -17,6 +17,7 @@ use std::{
 
 use actix::{ActorFutureExt, AsyncContext, Context, Handler, ResponseFuture, WrapFuture};
 use futures_util::future::join_all;
+use minidlt_logic::intake::{Arrival, check_named_record};
 use minidlt_protocol::{
     block::SharedTransaction,
     endorsement::{Answer, Collection, Next, Verdict},
@@ -33,6 +34,7 @@ use minidlt_services::{
     metrics::count,
     quota::{Budget, Full, Reservation},
 };
+use minidlt_storage::fatal;
 use tokio::{sync::oneshot, time::Instant};
 
 use super::{
@@ -141,12 +143,14 @@ impl Handler<Collect> for Endorsement {
         let until = Instant::now()
             + within.min(self.limits.collect + TIME_PER_ROW * rows.min(MAX_BATCH_RECORDS) as u32);
 
+        let node = self.links.contents.node();
         let mut rooms = Vec::new();
         let mut fit = Vec::new();
         let refused: Vec<Option<Refusal>> = transactions
             .into_iter()
             .map(|transaction| {
-                let checked = self.links.contents.check_custody(&transaction);
+                let checked = check_named_record(&node, &transaction);
+                let checked = checked.unwrap_or_else(|error| fatal::stop(error));
                 match checked.and_then(|()| self.collecting.room_for(&caller, &transaction)) {
                     Ok(room) => {
                         rooms.push(room);
@@ -289,7 +293,9 @@ impl Endorsement {
         if !own.is_empty() {
             let endorsed = self.endorse(
                 self.me.clone(),
-                own.into_iter().map(|transaction| (transaction, None)).collect(),
+                own.into_iter()
+                    .map(|transaction| Arrival { transaction, contents: None })
+                    .collect(),
             );
             ctx.spawn(endorsed.map(|answers, actor: &mut Self, ctx: &mut Context<Self>| {
                 let me = actor.me.clone();

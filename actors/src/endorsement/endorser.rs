@@ -5,14 +5,14 @@
 use std::{collections::VecDeque, iter::repeat_with};
 
 use actix::{ActorFutureExt, AsyncContext, Context, ResponseActFuture, WrapFuture, fut};
-use minidlt_config::{Endorse, token::SHORT_MESSAGE_BYTES};
+use minidlt_config::token::SHORT_MESSAGE_BYTES;
+use minidlt_logic::{endorsing, intake::Arrival};
 use minidlt_protocol::{
     block::SharedTransaction,
     endorsement::{Answer, Reason, Verdict},
-    private::{CustodyChange, PrivateContents},
-    registry::{EntryKey, NodeRole, Registry},
-    transaction::{Effect, Refusal, Transaction, TransactionBytes, id_of, open},
-    types::{Hash, Identity, Name},
+    private::PrivateContents,
+    transaction::{Refusal, Transaction, TransactionBytes, id_of, open},
+    types::{Hash, Identity},
 };
 use minidlt_services::{messages::signer::SignEndorsements, metrics::count};
 use minidlt_storage::fatal;
@@ -27,20 +27,9 @@ use crate::{
 /// wait, so that votes come between.
 const SIGNED_AT_ONCE: usize = 32;
 
-/// Counted in `endorsements_refused`: this node does not have the role `peer`. See
-/// `minidlt node show NAME@ORG`.
-const NOT_A_PEER: &str = "not-a-peer";
-/// Counted in `endorsements_refused`: the setting `endorse` forbids it.
-const OPERATOR: &str = "operator";
-/// Counted in `endorsements_refused`: it changes a contract. Its author must get the endorsements
-/// from people.
-const PEOPLE_ALONE: &str = "people-alone";
 /// Counted in `endorsements_refused`: the transaction is too long for the Ed25519 key in this
 /// node's token. Replace the key with one of P-256.
 const TOKEN_LIMIT: &str = "token-limit";
-
-/// A transaction, and the private contents that came with it.
-pub type Candidate = (SharedTransaction, Option<PrivateContents>);
 
 impl Endorsement {
     /// Takes transactions that a gateway proposes. If they hold private records, `contents` has the
@@ -93,9 +82,9 @@ impl Endorsement {
         let mut answers = Vec::new();
         let mut valid = Vec::new();
         let contents = contents.into_iter().map(Some).chain(repeat_with(|| None));
-        for ((bytes, checked), content) in transactions.iter().zip(checked).zip(contents) {
+        for ((bytes, checked), contents) in transactions.iter().zip(checked).zip(contents) {
             match checked {
-                Ok(transaction) => valid.push((transaction, content)),
+                Ok(transaction) => valid.push(Arrival { transaction, contents }),
                 Err(refusal) => {
                     count(&self.metrics.endorsements_refused, refusal.kind());
                     answers.extend(refused(&network, bytes, &refusal));
@@ -114,40 +103,26 @@ impl Endorsement {
     pub(super) fn endorse(
         &mut self,
         gateway: Identity,
-        transactions: Vec<Candidate>,
+        arrivals: Vec<Arrival>,
     ) -> ResponseActFuture<Self, Vec<Answer>> {
-        let registry = self.links.members.registry();
+        let node = self.links.contents.node();
         let mut answers = Vec::new();
         let mut willing = Vec::new();
         let mut holding = Vec::new();
-        let find = self.links.contents.find_record.clone();
-        let type_of =
-            |record: &Hash| find(record).unwrap_or_else(|error| fatal::stop(error))?.record_type;
 
-        for (transaction, content) in transactions {
-            let purges = || {
-                self.links
-                    .contents
-                    .check_purge(&transaction, &registry)
-                    .map_err(|it| Reason::from(&it))
-            };
-            match may_endorse(&self.me, &registry, &self.endorse, &transaction, type_of)
-                .and_then(|()| purges())
-            {
-                Ok(()) => match transaction.contents_for(registry.tenants(&self.me.organisation)) {
-                    ids if ids.is_empty() => willing.push(transaction),
-                    ids => holding.push((ids, transaction, content)),
-                },
-                Err(reason) => answers.push(self.refusal(&transaction, reason)),
+        for arrival in arrivals {
+            let transaction = &arrival.transaction;
+            let checked = endorsing::check(&node, &self.me, &self.endorse, transaction);
+            match checked.unwrap_or_else(|error| fatal::stop(error)) {
+                Err(reason) => answers.push(self.refusal(transaction, reason)),
+                Ok(()) if node.contents_of(transaction).is_empty() => {
+                    willing.push(arrival.transaction);
+                }
+                Ok(()) => holding.push(arrival),
             }
         }
 
-        let held = self
-            .links
-            .contents
-            .clone()
-            .hold(self.links.members.clone(), holding, gateway)
-            .into_actor(self);
+        let held = self.links.contents.clone().hold(holding, gateway).into_actor(self);
         Box::pin(held.then(move |held, actor, _| {
             for (transaction, held) in held {
                 match held {
@@ -221,67 +196,4 @@ impl Endorsement {
 fn refused(network: &Hash, bytes: &TransactionBytes, refusal: &Refusal) -> Option<Answer> {
     let (signed, _) = open(bytes.as_slice()).ok()?;
     Some(Answer { id: id_of(network, &signed.body), verdict: Verdict::Refused(refusal.into()) })
-}
-
-/// Checks this node's own rules, which apply in addition to those of the network.
-/// `type_of` finds the type of a private record on the ledger.
-fn may_endorse(
-    me: &Identity,
-    registry: &Registry,
-    endorse: &Endorse,
-    transaction: &Transaction,
-    type_of: impl Fn(&Hash) -> Option<Name>,
-) -> Result<(), Reason> {
-    if !registry.has_role(me, NodeRole::Peer.into()) {
-        return Err(Reason::new(NOT_A_PEER, "this node has not the role 'peer'"));
-    }
-
-    let operator =
-        |what: &str| Reason::new(OPERATOR, &format!("this node's operator endorses {what}"));
-    let about = match &transaction.effect {
-        // A purge destroys a private content, and the holders' people decide on it. A node that
-        // refused would keep a content that they agreed to destroy.
-        Effect::Custody(change) if matches!(**change, CustodyChange::Purge(_)) => return Ok(()),
-        // In a restatement, an admin of this keeper makes up for lost data of a private book. The
-        // vault checks the contents that come with it.
-        Effect::Decide(_)
-            if transaction.restatement().is_some()
-                && transaction.author.organisation == me.organisation =>
-        {
-            return Ok(());
-        }
-        // The same policy decides on calls and on changes of a contract. If nodes signed changes,
-        // too, whoever can have a call signed could also have new rules signed.
-        Effect::Contract(_) => {
-            return Err(Reason::new(
-                PEOPLE_ALONE,
-                "a change of a contract is endorsed by people, and by no node",
-            ));
-        }
-        Effect::Invoke(invoke) => vec![EntryKey::Contract(invoke.contract.clone())],
-        Effect::Custody(change) => {
-            type_of(change.record()).map(EntryKey::RecordType).into_iter().collect()
-        }
-        effect => {
-            effect.kind().record_types().into_iter().cloned().map(EntryKey::RecordType).collect()
-        }
-    };
-
-    let unlisted = about
-        .iter()
-        .find(|one| !matches!(endorse, Endorse::Listed(listed) if listed.contains(one)));
-    match (endorse, unlisted) {
-        (Endorse::Nothing, _) => Err(operator("nothing")),
-        (Endorse::Everything, Some(about))
-            if transaction.alone_asks_for_a_peer_of(&me.organisation, registry) =>
-        {
-            Err(operator(&format!(
-                "what policies on the ledger ask for; 'endorse' in its file does not name {about}"
-            )))
-        }
-        (Endorse::Everything, _) => Ok(()),
-        (Endorse::Listed(_), None) if !about.is_empty() => Ok(()),
-        (Endorse::Listed(_), Some(about)) => Err(operator(&format!("nothing of {about}"))),
-        (Endorse::Listed(_), None) => Err(operator("no changes, and no records without a type")),
-    }
 }

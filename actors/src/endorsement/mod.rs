@@ -10,9 +10,9 @@
 //!                      Mempool
 //! ```
 //!
-//! The rules for collecting are in `minidlt_protocol::endorsement`. Messages to a node go in
-//! batches: while one is being signed, the next one gathers. So a single transaction leaves at
-//! once, and many leave in few messages.
+//! The rules for collecting are in `minidlt_protocol::endorsement`, and those for endorsing in
+//! `minidlt_logic`. Messages to a node go in batches: while one is being signed, the next one
+//! gathers. So a single transaction leaves at once, and many leave in few messages.
 
 mod collector;
 mod endorser;
@@ -33,6 +33,7 @@ use actix::{
     WrapFuture, fut,
 };
 use minidlt_config::Endorse;
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::{
     endorsement::EndorsementContent,
     message::{Content, Recipient as To},
@@ -55,7 +56,7 @@ use tokio::sync::Semaphore;
 
 use crate::{check_queue::CheckQueue, mailbox::answer_of};
 use collector::Collections;
-pub use holder::{ContentStore, find_record};
+pub use holder::ContentStore;
 use outbox::Outbox;
 use taken_back::TakenBack;
 

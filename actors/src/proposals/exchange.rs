@@ -13,6 +13,7 @@ use std::{
 };
 
 use actix::{ActorFutureExt, AsyncContext, Context, Handler, WrapFuture};
+use minidlt_logic::intake::check_attached;
 use minidlt_protocol::{
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
     message::{Content, Recipient as To},
@@ -346,7 +347,7 @@ impl Proposals {
         let is_whole = async move {
             fetched.await;
             let attached =
-                blocking(&inbox, move |inbox| inbox.vault.check_attached(&contents)).await;
+                blocking(&inbox, move |inbox| check_attached(&*inbox.vault, &contents)).await;
             attached.unwrap_or_else(|error| fatal::stop(error)).is_ok()
         };
 

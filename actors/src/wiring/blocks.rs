@@ -2,7 +2,7 @@
 //! and Sync. Also starts Custody, which keeps the contents of private records, the Bookkeeper,
 //! which maintains private books, and Proposals, where transactions wait for people to sign.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use actix::{Actor, Addr};
 use minidlt_config::Endorse;
@@ -180,9 +180,9 @@ fn start_endorsement(
         mempool: mempool.clone().recipient(),
         members: node.members.clone(),
         contents: endorsement::ContentStore {
+            members: node.members.clone(),
+            ledger: Arc::new(node.reader.clone()),
             vault: node.vault.clone(),
-            find_record: endorsement::find_record(node.reader.clone()),
-            state: node.reader.state(),
             custody: custody.clone().recipient(),
         },
     };

@@ -2,6 +2,7 @@
 //! of the node and the other nodes are mocks.
 
 mod endorser;
+mod ledger;
 mod private;
 mod world;
 

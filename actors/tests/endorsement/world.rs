@@ -278,11 +278,11 @@ impl World {
             sign_message: mock.clone().recipient(),
             sign: mock.clone().recipient(),
             mempool: mock.clone().recipient(),
-            members,
+            members: members.clone(),
             contents: ContentStore {
+                members,
+                ledger: Arc::new(crate::ledger::OneRecord(record)),
                 vault: vault.clone(),
-                find_record: Arc::new(move |_| Ok(record.clone())),
-                state: Arc::new(minidlt_protocol::state::Empty),
                 custody: mock.recipient(),
             },
         };

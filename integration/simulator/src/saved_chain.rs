@@ -79,7 +79,8 @@ impl SavedChain {
         let mut contents = BTreeMap::new();
         for node in network.nodes.values() {
             for id in node.vault.stored() {
-                contents.extend(node.vault.get(&id).map(|content| (id.root, content.clone())));
+                contents
+                    .extend(node.vault.content(&id).map(|content| (id.root, (*content).clone())));
             }
         }
         let contents: Vec<_> = contents.into_values().collect();
@@ -166,7 +167,7 @@ fn audit(chain: &Chain, contents: &[PrivateContent]) -> Result<Vec<String>> {
         node.restore(chain, network.now)?;
         for id in node.vault.lacking() {
             if let Some(content) = by_root.get(&id.root) {
-                node.receive(id.record, content, chain)?;
+                node.receive(vec![(id.record, (*content).clone())], chain)?;
             }
         }
     }

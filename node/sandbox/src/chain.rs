@@ -1,6 +1,9 @@
 //! The blocks, and the state after them.
 
-use std::sync::{Arc, LazyLock};
+use std::{
+    collections::VecDeque,
+    sync::{Arc, LazyLock},
+};
 
 use minidlt_protocol::{
     block::{
@@ -11,7 +14,7 @@ use minidlt_protocol::{
     registry::{EntryKey, Registry},
     state::{self, CommittedTransaction, ExecutionResult},
     types::{Hash, Height, Round, RulesVersion, Timestamp},
-    vote::ValidatorSet,
+    vote::{Certificate, ValidatorSet},
 };
 
 use crate::{
@@ -22,6 +25,8 @@ use crate::{
 
 /// It reserves much address space, so all chains share it.
 static ENGINE: LazyLock<Engine> = LazyLock::new(Engine::default);
+
+const RECENT_BLOCKS: usize = 4;
 
 #[derive(Clone)]
 pub struct Chain {
@@ -34,6 +39,8 @@ pub struct Chain {
     pub registry: Arc<Registry>,
     /// From height 1.
     pub blocks: Vec<Arc<CommittedBlock>>,
+    /// The last few blocks. A node reads earlier ones from their bytes.
+    pub(crate) recent: VecDeque<Arc<DecidedBlock>>,
     /// The first height of each set of validators that a block has determined.
     pub(crate) validator_changes: Vec<Height>,
 }
@@ -64,6 +71,7 @@ impl Chain {
             head,
             state: state.into(),
             blocks: vec![],
+            recent: VecDeque::new(),
             validator_changes: vec![],
         })
     }
@@ -184,6 +192,7 @@ impl Chain {
         }
         self.registry = genesis::carry_on(&self.genesis, &self.head, execution.registry)
             .map_err(Error::fault)?;
+        self.remember(&header, &transactions);
         let state_version = self.head.state_version;
         self.blocks.push(
             CommittedBlock {
@@ -196,5 +205,17 @@ impl Chain {
             .into(),
         );
         Ok(())
+    }
+
+    /// Adds the head's block to the recent ones. Nothing reads its certificate.
+    fn remember(&mut self, header: &Header, transactions: &[SharedTransaction]) {
+        let Head { height, hash, .. } = self.head;
+        let certificate =
+            Certificate { height, round: Round::ZERO, block: hash, signatures: vec![] };
+        let transactions = transactions.to_vec();
+        let block = DecidedBlock { hash, header: header.clone(), certificate, transactions };
+
+        self.recent.push_front(block.into());
+        self.recent.truncate(RECENT_BLOCKS);
     }
 }

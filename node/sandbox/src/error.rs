@@ -1,5 +1,6 @@
 //! Why something has no effect.
 
+use minidlt_logic::stores::{ReadError, StoreError, VaultError};
 use minidlt_protocol::{
     private_keyed::HoldingsError, rows::Objection, state::StateError, transaction::Refusal,
 };
@@ -34,6 +35,24 @@ impl From<Refusal> for Error {
 
 impl From<StateError> for Error {
     fn from(error: StateError) -> Self {
+        Self::fault(error)
+    }
+}
+
+impl From<StoreError> for Error {
+    fn from(error: StoreError) -> Self {
+        Self::fault(error)
+    }
+}
+
+impl From<ReadError> for Error {
+    fn from(error: ReadError) -> Self {
+        Self::fault(error)
+    }
+}
+
+impl From<VaultError> for Error {
+    fn from(error: VaultError) -> Self {
         Self::fault(error)
     }
 }

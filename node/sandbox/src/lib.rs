@@ -16,8 +16,8 @@
 mod chain;
 mod client;
 mod error;
-mod inventory;
 mod keyring;
+mod ledger;
 pub mod meter;
 mod network;
 mod node;

@@ -168,6 +168,6 @@ impl FindingSource for NodeSource<'_> {
     }
 
     fn content(&self, id: &ContentId) -> std::result::Result<Option<PrivateContent>, StateError> {
-        Ok(self.node.vault.get(id).cloned())
+        Ok(self.node.vault.content(id).as_deref().cloned())
     }
 }

@@ -15,6 +15,7 @@
 
 use actix_web::{HttpResponse, web};
 use minidlt_config::Recipient;
+use minidlt_logic::custody::Hosts;
 use minidlt_protocol::{
     codec, merkle,
     message::{self, Content, LoginMessage},
@@ -22,10 +23,7 @@ use minidlt_protocol::{
     registry::Role,
     types::{Hash, Identity, Name},
 };
-use minidlt_services::{
-    messages::signer::SignFrame,
-    private_records::{Access, Sources},
-};
+use minidlt_services::{messages::signer::SignFrame, private_records::Access};
 use minidlt_storage::vault::{MemberView, PIECE_BYTES, Visibility};
 use minidlt_wire::{
     ArchivedAttachmentQuery, ArchivedContent, ArchivedContents, ArchivedContentsQuery,
@@ -212,7 +210,7 @@ impl Export {
         if !self.is_by_host() || api.serves(member) {
             return Ok(false);
         }
-        let mut sources = Sources::new(&*api.ledger, api.members.registry());
+        let mut sources = Hosts::new(&*api.ledger, api.members.registry());
         Ok(sources.of(std::slice::from_ref(member))?.contains(&api.me.organisation))
     }
 

@@ -4,8 +4,8 @@
 //! content. The gap is *written off* if the caller's organisation has accepted that loss.
 
 use actix_web::{HttpResponse, web};
+use minidlt_logic::stores::VaultNotes as _;
 use minidlt_protocol::{
-    custody::VaultNotes as _,
     keyed::{Edit, Moment, keyed_type},
     private::{PrivateEdit, PrivateRecord},
     private_keyed::{Scope, TagEntry, TagTable},

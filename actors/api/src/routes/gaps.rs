@@ -5,8 +5,8 @@
 //! *secret* is the private record with which a set of holders hides the keys of a type's records.
 
 use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_logic::stores::VaultNotes as _;
 use minidlt_protocol::{
-    custody::VaultNotes as _,
     detail::ErrorDetail,
     inventory::NAMED_GAPS,
     private::PrivateRefused,

@@ -4,15 +4,14 @@
 use std::time::Instant;
 
 use actix_web::{HttpResponse, web};
+use minidlt_logic::custody::Hosts;
+use minidlt_logic::stores::VaultNotes as _;
 use minidlt_protocol::{
-    custody::VaultNotes as _,
     private::ContentId,
     registry::Role,
     types::{Hash, Identity, Name},
 };
-use minidlt_services::{
-    messages::sync::Progress, private_records::Sources, recovery::RecoveryStage,
-};
+use minidlt_services::{messages::sync::Progress, recovery::RecoveryStage};
 use minidlt_storage::vault::Loss;
 use minidlt_wire::{
     InventoryItem, InventoryPage, InventoryQuery,
@@ -143,7 +142,7 @@ fn page(
         height: *state.api.vault.searched().borrow(),
         ..InventoryPage::default()
     };
-    let mut sources = Sources::new(&*state.api.ledger, state.api.members.registry());
+    let mut sources = Hosts::new(&*state.api.ledger, state.api.members.registry());
     let began = Instant::now();
     for (id, count) in ids()?.iter().zip(1..) {
         if let Some(mut item) = describe(state, id, &mut sources)?
@@ -163,7 +162,7 @@ fn page(
 fn describe(
     state: &State,
     id: &ContentId,
-    sources: &mut Sources<'_>,
+    sources: &mut Hosts<'_>,
 ) -> Result<Option<InventoryItem>, Problem> {
     let ledger = &state.api.ledger;
     let own = &state.api.me.organisation;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use actix_web::{HttpResponse, web};
+use minidlt_logic::intake::batch_hint;
 use minidlt_protocol::{
     codec,
     private::{ContentId, PrivateContent, PrivateRecord},
@@ -114,7 +115,7 @@ pub async fn read<T: Send + 'static>(
         let _turn = turn;
         let Some(found) = node.api.ledger.private_record(&id)? else {
             node.api.ledger.locate(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
-            let hint = node.private.batch_hint(&id)?;
+            let hint = batch_hint(&*node.api.ledger, &id)?;
             return Err(hint.map_or_else(no_record, |hint| {
                 Problem::not_found(format!("transaction {id}: {hint}"))
             }));

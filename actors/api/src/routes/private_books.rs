@@ -9,6 +9,7 @@
 use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
 use actix_web::web;
+use minidlt_logic::stores::BookStore as _;
 use minidlt_protocol::{
     bookkeeping::{BlockedAccounts, BookAudit, BookView, Bookkeeping, Difference},
     books::{Balance, BalanceId, BookTable, OUTSTANDING},
@@ -148,7 +149,7 @@ pub fn read<T>(
 ) -> Result<T, Problem> {
     let vault = &state.api.vault;
     let _unchanged = vault.books.hold();
-    match vault.bookkeeping(&state.api.ledger.state(), &state.api.members.registry(), read) {
+    match state.private.node().bookkeeping(read) {
         Err(_) if vault.books.is_damaged() => Err(Problem::not_ready(REBUILDING)),
         found => Ok(found?),
     }

@@ -10,6 +10,7 @@ use actix_web::{
     web::{self, Bytes},
 };
 use futures_util::stream;
+use minidlt_logic::stores::BookStore as _;
 use minidlt_parse::names;
 use minidlt_protocol::{
     block::Head,

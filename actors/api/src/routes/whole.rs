@@ -4,11 +4,9 @@
 use std::{sync::Arc, time::Duration};
 
 use actix_web::web;
-use minidlt_protocol::{
-    custody::VaultNotes as _,
-    types::{Height, Identity},
-};
-use minidlt_services::private_records::AccessRefusal;
+use minidlt_logic::access::AccessRefusal;
+use minidlt_logic::stores::VaultNotes as _;
+use minidlt_protocol::types::{Height, Identity};
 use minidlt_storage::{index::PrivateSource, vault::ARRIVAL_MILLIS};
 use minidlt_wire::{Completeness, Gap, MissingRecords, WithGaps};
 use tokio::time::sleep;

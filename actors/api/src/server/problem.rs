@@ -8,6 +8,7 @@ use actix_web::{
     dev::ServiceResponse,
     http::{Method, StatusCode, header},
 };
+use minidlt_logic::access::AccessRefusal;
 use minidlt_protocol::{
     endorsement::{explain_refusal, named_answers},
     private::PrivateRefused,
@@ -18,10 +19,7 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity},
 };
 use minidlt_services::{
-    ServiceError,
-    messages::endorsement::NotTaken,
-    metrics,
-    private_records::{Absence, AccessRefusal},
+    ServiceError, messages::endorsement::NotTaken, metrics, private_records::Absence,
 };
 use minidlt_storage::{ledger::reader::ReadError, vault::VaultError};
 use minidlt_wire as wire;

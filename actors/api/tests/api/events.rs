@@ -11,7 +11,8 @@ use awc::{
     ws::{CloseCode, Frame, Message},
 };
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
-use minidlt_api::{Ledger as _, Limits};
+use minidlt_api::Limits;
+use minidlt_logic::stores::LedgerStore as _;
 use minidlt_protocol::{
     registry::MemberStatus,
     transaction::{Content, Operation, SignedTransaction, TransactionBytes},

@@ -3,7 +3,8 @@
 use std::{net::TcpStream, sync::Arc};
 
 use awc::http::Method;
-use minidlt_api::{Ledger as _, health};
+use minidlt_api::health;
+use minidlt_logic::stores::LedgerStore as _;
 use minidlt_protocol::{message::Content, registry::MemberStatus, types::Height};
 use minidlt_services::{
     clock,

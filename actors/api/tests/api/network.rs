@@ -12,7 +12,9 @@ use std::{
 };
 
 use minidlt_api::Ledger;
+use minidlt_logic::stores::LedgerStore;
 use minidlt_protocol::{
+    block::DecidedBlock,
     block::{Block, Head, Header},
     contract::{Answer, ContractQuery, ContractRefused, QueryError},
     crypto::{Domain, SecretKey, Statement},
@@ -334,41 +336,17 @@ impl Chain {
     }
 }
 
-impl Ledger for Chain {
-    fn certified_at(
-        &self,
-        _: Height,
-        _: u64,
-    ) -> Result<Option<minidlt_protocol::statement::CertifiedHead>, ReadError> {
-        unreachable!("only private books ask, and this chain has no keeper")
-    }
-
-    fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError> {
-        let Some(stored) = Ledger::transaction(self, id)? else { return Ok(None) };
-        Ok(CommittedPrivate::all(*id, stored)?.remove(id))
-    }
-
+impl LedgerStore for Chain {
     fn head(&self) -> Head {
         self.heads.borrow().clone()
     }
 
-    fn heads(&self) -> watch::Receiver<Head> {
-        self.enter("heads");
-        self.heads.subscribe()
+    fn state(&self) -> minidlt_protocol::contract::SharedReader {
+        std::sync::Arc::new(minidlt_protocol::state::Empty)
     }
 
     fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {
         Ok(self.transaction(id)?.map(|(located, _)| located))
-    }
-
-    fn outcomes(&self, ids: &[Hash]) -> Result<Vec<ExecutionResult>, ReadError> {
-        let outcome = |id| {
-            Ok(self
-                .locate(id)?
-                .ok_or_else(|| ReadError("a transaction is missing".into()))?
-                .outcome)
-        };
-        ids.iter().map(outcome).collect()
     }
 
     fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError> {
@@ -387,6 +365,11 @@ impl Ledger for Chain {
         Ok(None)
     }
 
+    fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError> {
+        let Some(stored) = LedgerStore::transaction(self, id)? else { return Ok(None) };
+        Ok(CommittedPrivate::all(*id, stored)?.remove(id))
+    }
+
     fn block(&self, height: Height) -> Result<Option<Block>, ReadError> {
         self.reading.fetch_add(1, Ordering::Relaxed);
         while height != Height::GENESIS && self.stuck.load(Ordering::Relaxed) == height.get() {
@@ -395,6 +378,55 @@ impl Ledger for Chain {
         self.reading.fetch_sub(1, Ordering::Relaxed);
         let at = height.previous().and_then(|height| usize::try_from(height.get()).ok());
         Ok(at.and_then(|at| self.blocks.lock().unwrap().get(at).cloned()))
+    }
+
+    fn moment(&self, height: Height) -> Result<Moment, ReadError> {
+        Ok(Moment { created: self.head().created, height })
+    }
+
+    fn state_version(&self, height: Height) -> Result<u64, ReadError> {
+        Err(ReadError(format!("this ledger does not keep the state of block {height}")))
+    }
+
+    fn values_of(&self, _: &[u8], _: usize) -> Result<Vec<Vec<u8>>, ReadError> {
+        Ok(vec![])
+    }
+
+    fn recent(&self, _: Height) -> Option<Arc<DecidedBlock>> {
+        None
+    }
+
+    fn block_hash(&self, height: Height) -> Result<Option<Hash>, ReadError> {
+        Ok(self.block(height)?.map(|block| block.header.hash(&self.network)))
+    }
+
+    fn network_at(&self, _: Height) -> Hash {
+        self.network
+    }
+}
+
+impl Ledger for Chain {
+    fn certified_at(
+        &self,
+        _: Height,
+        _: u64,
+    ) -> Result<Option<minidlt_protocol::statement::CertifiedHead>, ReadError> {
+        unreachable!("only private books ask, and this chain has no keeper")
+    }
+
+    fn heads(&self) -> watch::Receiver<Head> {
+        self.enter("heads");
+        self.heads.subscribe()
+    }
+
+    fn outcomes(&self, ids: &[Hash]) -> Result<Vec<ExecutionResult>, ReadError> {
+        let outcome = |id| {
+            Ok(self
+                .locate(id)?
+                .ok_or_else(|| ReadError("a transaction is missing".into()))?
+                .outcome)
+        };
+        ids.iter().map(outcome).collect()
     }
 
     fn outline(&self, height: Height) -> Result<Option<Outline>, ReadError> {
@@ -495,14 +527,6 @@ impl Ledger for Chain {
         Err(ContractRefused::Unknown(question.invoke.contract.clone()).into())
     }
 
-    fn state(&self) -> minidlt_protocol::contract::SharedReader {
-        std::sync::Arc::new(minidlt_protocol::state::Empty)
-    }
-
-    fn moment(&self, height: Height) -> Result<Moment, ReadError> {
-        Ok(Moment { created: self.head().created, height })
-    }
-
     fn record_proof(&self, _: &Head, _: &[RecordId]) -> Result<Option<RecordProof>, ReadError> {
         Ok(None)
     }
@@ -563,7 +587,7 @@ impl minidlt_storage::index::Chain for Chain {
     }
 
     fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {
-        Ledger::locate(self, id)
+        LedgerStore::locate(self, id)
     }
 
     fn registry(&self) -> Arc<Registry> {
@@ -571,6 +595,6 @@ impl minidlt_storage::index::Chain for Chain {
     }
 
     fn state(&self) -> minidlt_protocol::contract::SharedReader {
-        Ledger::state(self)
+        LedgerStore::state(self)
     }
 }

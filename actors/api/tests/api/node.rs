@@ -18,6 +18,7 @@ use minidlt_api::{
     Server, Verification, health::Health, readiness::Readiness, start,
 };
 use minidlt_config::{Administrators, Endorse, PrivateReading, Readers};
+use minidlt_logic::stores::LedgerStore as _;
 use minidlt_protocol::{
     block::SharedTransaction,
     endorsement::{PeerRefusal, Reason},

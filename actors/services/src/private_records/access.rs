@@ -4,9 +4,9 @@
 use std::{sync::Arc, time::Duration};
 
 use log::kv::Value;
-use minidlt_config::Readers;
+use minidlt_logic::access::{self, AccessRefusal};
+use minidlt_logic::stores::VaultNotes as _;
 use minidlt_protocol::{
-    custody::VaultNotes as _,
     private::PrivateRecord,
     types::{Hash, Height, Identity, Name, Timestamp},
     view::TransactionView,
@@ -27,17 +27,6 @@ pub struct Access {
     records: Arc<PrivateRecords>,
     who: Identity,
     now: Timestamp,
-}
-
-#[derive(Debug, Error)]
-pub enum AccessRefusal {
-    #[error("this node shows private records to members of {0}; ask a node of your organisation")]
-    OtherOrganisation(Name),
-    #[error(
-        "{0} has none of the roles that {own} lets read private records at this node",
-        own = .0.organisation
-    )]
-    Role(Identity),
 }
 
 /// Why this node cannot show a private record that is on the ledger.
@@ -78,19 +67,7 @@ impl PrivateRecords {
     /// The right of a member to see private records, if it has it now.
     pub fn access(self: &Arc<Self>, who: &Identity) -> Result<Access, AccessRefusal> {
         let registry = self.members.registry();
-        if !registry.tenants(&self.me.organisation).contains(&who.organisation) {
-            return Err(AccessRefusal::OtherOrganisation(self.me.organisation.clone()));
-        }
-        let user = registry.reader_at(who, &self.me.organisation);
-        let may_read = match &self.reading.readers {
-            Readers::Everybody => user.is_some() || registry.active_node(who).is_some(),
-            // The setting names the host's roles, which mean nothing at the members that it hosts.
-            Readers::With(_) if who.organisation != self.me.organisation => user.is_some(),
-            Readers::With(roles) => user.is_some_and(|user| !user.roles.is_disjoint(roles)),
-        };
-        if !may_read {
-            return Err(AccessRefusal::Role(who.clone()));
-        }
+        access::check(who, &self.me.organisation, &self.reading.readers, &registry)?;
         Ok(Access { records: self.clone(), who: who.clone(), now: self.members.ledger_clock().now })
     }
 }

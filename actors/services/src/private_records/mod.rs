@@ -4,11 +4,11 @@
 
 mod access;
 mod intake;
-mod sources;
 
 use std::sync::Arc;
 
 use minidlt_config::PrivateReading;
+use minidlt_logic::LocalNode;
 use minidlt_protocol::{
     registry::{NodeRole, Registry},
     types::{Identity, Name},
@@ -17,9 +17,8 @@ use minidlt_storage::vault::Vault;
 use minidlt_wire::PeerState;
 
 pub use self::{
-    access::{Absence, Access, AccessRefusal},
+    access::{Absence, Access},
     intake::Upload,
-    sources::Sources,
 };
 use crate::{ledger::Ledger, members::Members, messages::network::Peer};
 
@@ -30,6 +29,12 @@ pub struct PrivateRecords {
     pub ledger: Arc<dyn Ledger>,
     /// Who may see private records here.
     pub reading: PrivateReading,
+}
+
+impl PrivateRecords {
+    pub fn node(&self) -> LocalNode<'_> {
+        self.members.node(&*self.ledger, &*self.vault)
+    }
 }
 
 /// Whether this node, or one that is connected to it, can decide for a keeper.

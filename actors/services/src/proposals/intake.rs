@@ -5,6 +5,10 @@
 
 use std::sync::Arc;
 
+use minidlt_logic::{
+    intake::{Intake, checked_for},
+    stores::VaultStore as _,
+};
 use minidlt_protocol::{
     block::SharedTransaction,
     private::{ContentId, PrivateContents, PrivateRefused},
@@ -13,7 +17,6 @@ use minidlt_protocol::{
     types::{Hash, Identity, Name},
     withdrawal::WithdrawalRefused,
 };
-use minidlt_storage::vault::New;
 
 use super::{Inbox, sure};
 use crate::cpu_shares::Payer;
@@ -220,29 +223,15 @@ impl Inbox {
         }
 
         self.store.now().check_room(proposal, self.now())?;
-        let contents = transaction.documents().map(PrivateContents::from).or(content);
-        let contents = contents.or_else(|| sure(vault.get_all(&ids))).ok_or(NotKept::NoContent)?;
+        let node = &self.node();
+        let budget = &self.members.cpu_shares().budget(payer(from), &node.registry);
+        let intake = Intake { node, budget };
+        let contents = sure(intake.find(transaction, content)).ok_or(NotKept::NoContent)?;
+        let holders = checked_for(from, transaction, node.tenants());
+        let new = sure(intake.check(holders, transaction, contents))?;
 
-        let registry = self.members.registry();
-        let state = self.ledger.state();
-        let check = || {
-            sure(vault.check(
-                vault.checker(from, transaction, &registry),
-                transaction,
-                (&ids, &contents),
-                &state,
-                &registry,
-            ))
-        };
-        self.members.cpu_shares().check_contents(
-            &payer(from),
-            (transaction, &contents),
-            &registry,
-            check,
-        )?;
-
-        let full = sure(vault.keep_proposed(&New::all(transaction, &ids, contents), self.now()));
-        sure(vault.complete((transaction, &ids), &full, &state))?;
+        let full = sure(vault.keep_proposed(&new, self.now()));
+        sure(intake.complete(transaction, &full))?;
         if let Some(holders) = proposal.holders() {
             ids.iter()
                 .for_each(|id| sure(vault.offer_attachments(id, holders, transaction.expires)));

@@ -7,6 +7,7 @@ mod review;
 
 use std::sync::Arc;
 
+use minidlt_logic::LocalNode;
 use minidlt_protocol::{
     proposals::{Ending, NotKept, Outcome, Proposal, is_final},
     transaction::Refusal,
@@ -28,6 +29,10 @@ pub struct Inbox {
 }
 
 impl Inbox {
+    fn node(&self) -> LocalNode<'_> {
+        self.members.node(&*self.ledger, &*self.vault)
+    }
+
     pub fn now(&self) -> Timestamp {
         self.members.ledger_clock().now
     }

@@ -3,8 +3,9 @@
 
 use std::sync::Arc;
 
+use minidlt_logic::stores::VaultNotes as _;
+use minidlt_logic::{intake::check_contents, stores::VaultStore as _};
 use minidlt_protocol::{
-    custody::VaultNotes as _,
     proposals::{NotKept, Outcome, Proposal},
     types::{Hash, Timestamp},
 };
@@ -100,14 +101,8 @@ impl Inbox {
         };
         let ids = self.contents_of(transaction);
         let Some(contents) = sure(self.vault.get_all(&ids)) else { return true };
-        let registry = self.members.registry();
-        let fits = self.vault.check(
-            registry.tenants(&self.me.organisation),
-            transaction,
-            (&ids, &contents),
-            &self.ledger.state(),
-            &registry,
-        );
+        let node = self.node();
+        let fits = check_contents(&node, node.tenants(), transaction, &contents);
         sure(fits).err().is_none_or(|refusal| refusal.is_transient())
     }
 

@@ -17,10 +17,11 @@ use std::{
     time::{Duration, Instant},
 };
 
+use minidlt_logic::inventory::visit_updates;
+use minidlt_logic::stores::VaultNotes as _;
 use minidlt_protocol::{
     codec,
     contract::SharedReader,
-    custody::VaultNotes as _,
     inventory::InventoryChange,
     keyed::{Edit, Moment, references},
     private::{ContentId, PrivateRecord, Purge},
@@ -358,8 +359,7 @@ impl<'a> Writer<'a> {
     }
 
     fn add_block(&mut self, height: Height) -> Result<(), Failure> {
-        let ledger = self.ledger;
-        ledger.inventory_updates(height, |update| {
+        visit_updates(self.ledger, height, |update| {
             update.changes.iter().try_for_each(|change| self.apply(change))
         })
     }

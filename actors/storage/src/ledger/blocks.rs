@@ -15,7 +15,7 @@ use rocksdb::{DB, DBRawIterator, Direction, IteratorMode, ReadOptions};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    database::{ReadError, handle},
+    database::{ReadError, handle, unreadable},
     schema::{Family, height_key},
 };
 
@@ -97,7 +97,8 @@ fn broken(height: Height, what: impl std::fmt::Display) -> ReadError {
 }
 
 pub fn outline(db: &DB, height: Height) -> Result<Option<Outline>, ReadError> {
-    let found = db.get_pinned_cf(handle(db, Family::Blocks), height_key(height))?;
+    let found =
+        db.get_pinned_cf(handle(db, Family::Blocks), height_key(height)).map_err(unreadable)?;
     found.map(|bytes| Outline::decode(&bytes).map_err(|error| broken(height, error))).transpose()
 }
 
@@ -120,7 +121,7 @@ impl<'a> Pieces<'a> {
     /// The piece that contains a transaction. `None` if the block has fewer transactions.
     pub fn at(&mut self, height: Height, position: u32) -> Result<Option<Piece>, ReadError> {
         self.0.seek(piece_key(height, position));
-        self.0.status()?;
+        self.0.status().map_err(unreadable)?;
         let Some((key, encoded)) = self.0.item() else { return Ok(None) };
         Ok(last_of(key, height)?.map(|last| Piece { last, encoded: encoded.to_vec() }))
     }
@@ -132,7 +133,7 @@ fn pieces(db: &DB, height: Height) -> impl Iterator<Item = Result<Piece, ReadErr
     options.set_iterate_upper_bound(height_key(height.next()));
     let mode = IteratorMode::From(&height_key(height), Direction::Forward);
     db.iterator_cf_opt(handle(db, Family::Bodies), options, mode).map(move |row| {
-        let (key, encoded) = row?;
+        let (key, encoded) = row.map_err(unreadable)?;
         let last = last_of(&key, height)?
             .ok_or_else(|| broken(height, "one of its pieces is misplaced"))?;
         Ok(Piece { last, encoded: encoded.into_vec() })

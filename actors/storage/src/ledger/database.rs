@@ -1,6 +1,7 @@
 //! The open database.
 
 use minidlt_config::Lock;
+pub use minidlt_logic::stores::ReadError;
 use minidlt_protocol::{
     genesis::Lineage,
     state::{Entry, StateError},
@@ -10,7 +11,6 @@ use rocksdb::{
     ColumnFamily, DB, DBPinnableSlice, Direction, IteratorMode, ReadOptions, WriteBatch,
     WriteOptions,
 };
-use thiserror::Error;
 
 use super::{
     mark::Mark, recent::Recent, replaced_pages::ReplacedPages, schema::Family, tag_cache::TagCache,
@@ -100,19 +100,7 @@ impl Database {
     }
 }
 
-/// The ledger could not be read, or contains something that was never written.
-#[derive(Debug, Clone, Error)]
-#[error("the ledger cannot be read: {0}")]
-pub struct ReadError(pub String);
-
-impl From<StateError> for ReadError {
-    fn from(error: StateError) -> Self {
-        Self(error.to_string())
-    }
-}
-
-impl From<rocksdb::Error> for ReadError {
-    fn from(error: rocksdb::Error) -> Self {
-        Self(error.to_string())
-    }
+/// Converts an error of RocksDB.
+pub(super) fn unreadable(error: rocksdb::Error) -> ReadError {
+    ReadError(error.to_string())
 }

@@ -9,7 +9,7 @@ use minidlt_protocol::{
 use rocksdb::{Direction, IteratorMode};
 
 use super::{
-    database::{Database, ReadError, handle},
+    database::{Database, ReadError, handle, unreadable},
     schema::{Family, height_key, seal, unseal},
 };
 
@@ -62,7 +62,13 @@ impl Database {
     pub fn version_at(&self, height: Height) -> Result<u64, ReadError> {
         let key = height_key(height);
         let mode = IteratorMode::From(&key, Direction::Reverse);
-        match self.db.iterator_cf(handle(&self.db, Family::Versions), mode).next().transpose()? {
+        match self
+            .db
+            .iterator_cf(handle(&self.db, Family::Versions), mode)
+            .next()
+            .transpose()
+            .map_err(unreadable)?
+        {
             Some((_, value)) => unseal(&value)
                 .map_err(|reason| ReadError(format!("versions, up to {height}: {reason}"))),
             None => Ok(0),

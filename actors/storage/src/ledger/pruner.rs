@@ -27,7 +27,7 @@ use rocksdb::{BottommostLevelCompaction, CompactOptions, WriteOptions, propertie
 use thiserror::Error;
 
 use super::{
-    database::{Database, ReadError, handle},
+    database::{Database, ReadError, handle, unreadable},
     pruned::{Position, kept_entries, leaves, paths::Paths},
     reader::Reader,
     schema::{Family, meta, seal},
@@ -195,11 +195,17 @@ impl Pruner {
     /// That does not happen in a quiet network, and a deletion is far smaller than its page.
     fn is_worth_compacting(&self) -> Result<bool, ReadError> {
         let db = &self.reader.database.db;
-        let in_memory =
-            db.property_int_value_cf(handle(db, PAGES), properties::NUM_DELETES_ACTIVE_MEM_TABLE)?;
+        let in_memory = db
+            .property_int_value_cf(handle(db, PAGES), properties::NUM_DELETES_ACTIVE_MEM_TABLE)
+            .map_err(unreadable)?;
         let mut deletions = in_memory.unwrap_or(0);
         let mut rows = 0;
-        for file in db.live_files()?.iter().filter(|file| file.column_family_name == PAGES.name()) {
+        for file in db
+            .live_files()
+            .map_err(unreadable)?
+            .iter()
+            .filter(|file| file.column_family_name == PAGES.name())
+        {
             deletions += file.num_deletions;
             rows += file.num_entries;
         }
@@ -210,8 +216,8 @@ impl Pruner {
     /// a quiet network never makes. RocksDB looks for such files when deletions are enabled again.
     fn remove_replaced_files(&self) -> Result<(), ReadError> {
         let db = &self.reader.database.db;
-        db.disable_file_deletions()?;
-        Ok(db.enable_file_deletions()?)
+        db.disable_file_deletions().map_err(unreadable)?;
+        db.enable_file_deletions().map_err(unreadable)
     }
 
     /// On a thread of its own, because it cannot be interrupted, and a node that stops must not

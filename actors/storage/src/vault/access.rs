@@ -1,9 +1,8 @@
 //! Reads contents: for nodes that may have them, and for users who may see them.
 
+use minidlt_logic::stores::VaultNotes as _;
 use minidlt_protocol::{
-    custody::VaultNotes as _,
-    limits::MAX_PROPOSED_BYTES,
-    private::{ContentId, PrivateContent, PrivateContents, PrivateRecord},
+    private::{ContentId, PrivateContent, PrivateRecord},
     types::{Hash, Name, Timestamp},
 };
 
@@ -57,7 +56,6 @@ impl MemberView<'_> {
 }
 
 impl Vault {
-    /// The content, if it is here. A damaged one is taken for a lost one.
     pub fn get(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
         self.keys
             .decrypted(id)
@@ -76,20 +74,6 @@ impl Vault {
             Some(Ok(content)) => Ok(Some(content)),
             Some(Err(reason)) => self.lose(&mut room, id, &reason).map(|()| None),
         }
-    }
-
-    /// The contents of a transaction, if it has any, all are here, and they fit into a message.
-    pub fn get_all(&self, ids: &[ContentId]) -> Result<Option<PrivateContents>, VaultError> {
-        let mut all = Vec::new();
-        let mut room = MAX_PROPOSED_BYTES;
-        for id in ids {
-            let Some(content) = self.get(id)?.filter(|content| content.size() <= room) else {
-                return Ok(None);
-            };
-            room -= content.size();
-            all.push(content);
-        }
-        Ok((!all.is_empty()).then_some(PrivateContents(all)))
     }
 
     /// Decrypts a content. `None` if it is not here, and a reason if it is damaged.

@@ -10,6 +10,7 @@
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, Write as _},
+    ops::Deref,
     os::unix::fs::{FileExt as _, OpenOptionsExt as _},
     path::{Path, PathBuf},
     sync::{
@@ -19,7 +20,7 @@ use std::{
 };
 
 use minidlt_protocol::{
-    private::{Attachment, ContentId, PrivateContent, PrivateRefused, check_attachments},
+    private::{Attachment, ContentId},
     types::{Hash, Name, Timestamp},
 };
 use openssl::sha::Sha256;
@@ -29,7 +30,6 @@ use thiserror::Error;
 use super::{
     Erasure, OVERHEAD_BYTES, Vault, VaultError,
     cipher::{self, TAG_BYTES},
-    disk_space::MAX_WAITING_BYTES,
     keys::Key,
     rows::{self, DAMAGED, ENTRY, Entry, Form, LACKING, PROPOSED, Rows as _, WAITING},
 };
@@ -73,9 +73,14 @@ pub enum AttachmentError {
     Digest,
 }
 
+/// A file that outlives a call shares the vault, and another borrows it.
+pub trait VaultHandle: Deref<Target = Vault> + Clone {}
+
+impl<V: Deref<Target = Vault> + Clone> VaultHandle for V {}
+
 /// An attachment that is arriving. If it is dropped before its end, nothing of it is left.
-pub struct IncomingAttachment {
-    vault: Arc<Vault>,
+pub struct IncomingAttachment<V: VaultHandle = Arc<Vault>> {
+    vault: V,
     wanted: MissingAttachment,
     file: File,
     path: PathBuf,
@@ -92,8 +97,8 @@ pub struct IncomingAttachment {
 }
 
 /// An attachment that is here.
-pub struct StoredFile {
-    vault: Arc<Vault>,
+pub struct StoredFile<V: VaultHandle = Arc<Vault>> {
+    vault: V,
     id: ContentId,
     file: File,
     key: Key,
@@ -154,55 +159,13 @@ impl Vault {
             && self.attached(&of)?.contains(id))
     }
 
-    /// Checks that this node can take the attachments of a content.
-    pub fn check_attachments(&self, content: &PrivateContent) -> Result<(), PrivateRefused> {
-        let all = MAX_WAITING_BYTES.min(self.limits.organisation_bytes) / 2;
-        check_attachments(content, self.limits.attachment_bytes, all)
-    }
-
     /// Begins to receive an attachment. Returns `None` if there is no room for it. If the ledger
     /// already names this organisation as a holder, only the free disk space counts.
     pub fn receive(
         self: &Arc<Self>,
         wanted: MissingAttachment,
     ) -> Result<Option<IncomingAttachment>, VaultError> {
-        let mut room = self.change();
-        let bytes = wanted.size_on_disk();
-        let waits = !self.has(LACKING, &wanted.id)?;
-        // Require room for the record's remaining attachments, too. Otherwise, partly received
-        // records would wait for each other.
-        if !self.has_disk(&mut room, bytes)?
-            || (waits && !room.has(&wanted.by, wanted.with_rest, wanted.is_proposed))
-        {
-            return Ok(None);
-        }
-
-        room.take(&wanted.by, bytes, waits);
-        room.arriving += bytes;
-        drop(room);
-
-        let number = RECEIVED.fetch_add(1, Ordering::Relaxed);
-        let path = self.file_of(&wanted.id).with_extension(format!("{number}.part"));
-        let opened = create(&path).and_then(|file| Ok((file, cipher::new_key()?)));
-        let (file, key) = opened.map_err(|error| {
-            self.no_more(&wanted, waits);
-            self.failed(format!("{}: {error}", path.display()))
-        })?;
-
-        Ok(Some(IncomingAttachment {
-            vault: self.clone(),
-            wanted,
-            file,
-            path,
-            key,
-            hasher: Sha256::new(),
-            rest: Vec::new(),
-            pieces: 0,
-            bytes: 0,
-            unsynced: 0,
-            waits,
-            is_kept: false,
-        }))
+        IncomingAttachment::begin(self.clone(), wanted)
     }
 
     /// Releases the room that was reserved for an abandoned attachment.
@@ -219,25 +182,7 @@ impl Vault {
         self: &Arc<Self>,
         id: &ContentId,
     ) -> Result<Option<StoredFile>, VaultError> {
-        let Some(Entry { slot, form: Form::Attachment(bytes), .. }) = self.read(ENTRY, id)? else {
-            return Ok(None);
-        };
-
-        let key = self.keys.get(slot).map_err(|error| self.failed(error))?;
-        let file = File::open(self.file_of(id));
-        match (key, file) {
-            (Some(key), Ok(file)) => {
-                Ok(Some(StoredFile { vault: self.clone(), id: *id, file, key, bytes }))
-            }
-            (_, Err(error)) if error.kind() != io::ErrorKind::NotFound => {
-                Err(self.failed(format!("{}: {error}", self.file_of(id).display())))
-            }
-            (key, file) => {
-                let reason =
-                    file.err().map_or_else(|| "it has no key".into(), |error| error.to_string());
-                self.lose_attachment(id, (slot, key), &reason).map(|()| None)
-            }
-        }
+        StoredFile::open(self.clone(), id)
     }
 
     /// Whether a content or an attachment is here, and can be decrypted to its end. A damaged one
@@ -361,7 +306,47 @@ impl MissingAttachment {
     }
 }
 
-impl IncomingAttachment {
+impl<V: VaultHandle> IncomingAttachment<V> {
+    pub(super) fn begin(vault: V, wanted: MissingAttachment) -> Result<Option<Self>, VaultError> {
+        let mut room = vault.change();
+        let bytes = wanted.size_on_disk();
+        let waits = !vault.has(LACKING, &wanted.id)?;
+        // Require room for the record's remaining attachments, too. Otherwise, partly received
+        // records would wait for each other.
+        if !vault.has_disk(&mut room, bytes)?
+            || (waits && !room.has(&wanted.by, wanted.with_rest, wanted.is_proposed))
+        {
+            return Ok(None);
+        }
+
+        room.take(&wanted.by, bytes, waits);
+        room.arriving += bytes;
+        drop(room);
+
+        let number = RECEIVED.fetch_add(1, Ordering::Relaxed);
+        let path = vault.file_of(&wanted.id).with_extension(format!("{number}.part"));
+        let opened = create(&path).and_then(|file| Ok((file, cipher::new_key()?)));
+        let (file, key) = opened.map_err(|error| {
+            vault.no_more(&wanted, waits);
+            vault.failed(format!("{}: {error}", path.display()))
+        })?;
+
+        Ok(Some(Self {
+            vault,
+            wanted,
+            file,
+            path,
+            key,
+            hasher: Sha256::new(),
+            rest: Vec::new(),
+            pieces: 0,
+            bytes: 0,
+            unsynced: 0,
+            waits,
+            is_kept: false,
+        }))
+    }
+
     /// The number of bytes received so far.
     pub fn bytes(&self) -> u64 {
         self.bytes
@@ -467,7 +452,7 @@ impl IncomingAttachment {
     }
 }
 
-impl Drop for IncomingAttachment {
+impl<V: VaultHandle> Drop for IncomingAttachment<V> {
     fn drop(&mut self) {
         if !self.is_kept {
             self.vault.no_more(&self.wanted, self.waits);
@@ -478,7 +463,27 @@ impl Drop for IncomingAttachment {
     }
 }
 
-impl StoredFile {
+impl<V: VaultHandle> StoredFile<V> {
+    pub(super) fn open(vault: V, id: &ContentId) -> Result<Option<Self>, VaultError> {
+        let Some(Entry { slot, form: Form::Attachment(bytes), .. }) = vault.read(ENTRY, id)? else {
+            return Ok(None);
+        };
+
+        let key = vault.keys.get(slot).map_err(|error| vault.failed(error))?;
+        let file = File::open(vault.file_of(id));
+        match (key, file) {
+            (Some(key), Ok(file)) => Ok(Some(Self { vault, id: *id, file, key, bytes })),
+            (_, Err(error)) if error.kind() != io::ErrorKind::NotFound => {
+                Err(vault.failed(format!("{}: {error}", vault.file_of(id).display())))
+            }
+            (key, file) => {
+                let reason =
+                    file.err().map_or_else(|| "it has no key".into(), |error| error.to_string());
+                vault.lose_attachment(id, (slot, key), &reason).map(|()| None)
+            }
+        }
+    }
+
     pub fn pieces(&self) -> u64 {
         self.bytes.div_ceil(PIECE_BYTES as u64)
     }

@@ -13,6 +13,7 @@ use std::{
     },
 };
 
+use minidlt_logic::stores::{self, BookStore as _};
 use minidlt_protocol::{
     bookkeeping::BookUpdate,
     state::{Entry, StateError, StateReader, Table, encode_row},
@@ -94,11 +95,6 @@ impl BookStore {
         Ok(())
     }
 
-    /// Whether a read has failed, so that it must be [cleared](Self::clear).
-    pub fn is_damaged(&self) -> bool {
-        self.is_damaged.load(Ordering::Relaxed)
-    }
-
     pub fn clear(&self) -> io::Result<()> {
         let _writing = self.writing.write();
         let mut files = self.files.write().unwrap_or_else(PoisonError::into_inner);
@@ -114,11 +110,6 @@ impl BookStore {
     /// How often it was cleared or reset. What was read across a change of this is worthless.
     pub fn generation(&self) -> u64 {
         self.generation.load(Ordering::SeqCst)
-    }
-
-    /// Nothing changes while this is held.
-    pub fn hold(&self) -> RwLockReadGuard<'_, ()> {
-        self.writing.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Changes after each write.
@@ -167,6 +158,16 @@ impl BookStore {
             self.is_damaged.store(true, Ordering::Relaxed);
             StateError(format!("{}: {error}", self.path.display()))
         })
+    }
+}
+
+impl stores::BookStore for BookStore {
+    fn is_damaged(&self) -> bool {
+        self.is_damaged.load(Ordering::Relaxed)
+    }
+
+    fn hold(&self) -> Option<RwLockReadGuard<'_, ()>> {
+        Some(self.writing.read().unwrap_or_else(PoisonError::into_inner))
     }
 }
 

@@ -3,8 +3,8 @@
 
 use std::{cell::RefCell, collections::BTreeMap};
 
+use minidlt_logic::stores::{Note, VaultNotes};
 use minidlt_protocol::{
-    custody::{Note, VaultNotes},
     private::{ContentId, ID_PREFIX_BYTES},
     types::{Hash, Name},
 };
@@ -41,10 +41,6 @@ impl Vault {
 }
 
 impl BulkReader<'_> {
-    pub fn is_lacking(&self, id: &ContentId) -> Result<bool, VaultError> {
-        self.has(LACKING, id)
-    }
-
     pub(super) fn entry(&self, id: &ContentId) -> Result<Option<Entry>, VaultError> {
         match self.vault.keys.decrypted(id) {
             Some(decrypted) => Ok(Some(decrypted.entry.clone())),
@@ -98,8 +94,6 @@ impl BulkReader<'_> {
 }
 
 impl VaultNotes for BulkReader<'_> {
-    type Error = VaultError;
-
     fn own(&self) -> &Name {
         &self.vault.own
     }
@@ -118,6 +112,10 @@ impl VaultNotes for BulkReader<'_> {
 
     fn is_purged(&self, record: &Hash) -> Result<bool, VaultError> {
         self.there(&rows::purged(record))
+    }
+
+    fn is_lacking(&self, id: &ContentId) -> Result<bool, VaultError> {
+        self.has(LACKING, id)
     }
 
     fn is_held_or_lacking(&self, id: &ContentId) -> Result<bool, VaultError> {

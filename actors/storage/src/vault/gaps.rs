@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use minidlt_logic::custody::wholly_missing;
 use minidlt_protocol::{
-    custody::wholly_missing,
     inventory::Gap,
     keyed::Moment,
     private::ContentId,

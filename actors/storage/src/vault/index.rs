@@ -27,10 +27,10 @@ use std::{
     time::Duration,
 };
 
+use minidlt_logic::stores::VaultNotes as _;
 use minidlt_protocol::{
     codec,
     contract::SharedReader,
-    custody::VaultNotes as _,
     inventory::Gap,
     private::{ContentId, PrivateContent, PrivateRefused},
     private_keyed::{Contents, HoldingsError, Location, Scope},

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use minidlt_protocol::{custody::Note, private::private_id, transaction::Content};
+use minidlt_logic::stores::Note;
+use minidlt_protocol::{private::private_id, transaction::Content};
 use serde_json::json;
 use tempfile::{TempDir, tempdir};
 

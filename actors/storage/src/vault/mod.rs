@@ -6,11 +6,8 @@
 //! something is forgotten, its key is destroyed. So it does not matter where encrypted bytes are
 //! left.
 //!
-//! A content first *waits* with its transaction. If the ledger then names this organisation as a
-//! holder, the content is *held*, or *lacking* if it is not here. A content may have a *term*, a
-//! retention period after which it is forgotten.
-//!
-//! A [damaged] content becomes lacking again, and is fetched from other holders.
+//! [`VaultStore`](minidlt_logic::stores::VaultStore) describes the states of a content. A [damaged]
+//! one is fetched from other holders.
 //!
 //! A start destroys each key that has no row, or a purge could miss a key. So the rows must not be
 //! older than the keys: after each synced write, the key file notes its sequence number, and a
@@ -24,9 +21,8 @@ mod access;
 mod attachments;
 pub mod books;
 mod bulk;
-mod check;
+mod carry;
 mod cipher;
-mod completion;
 mod damaged;
 mod database;
 mod disk_space;
@@ -44,6 +40,7 @@ mod rows;
 mod scrub;
 pub(crate) mod sealer;
 pub mod sorted_set;
+mod store;
 #[cfg(test)]
 mod tests;
 mod wrapping;
@@ -58,16 +55,14 @@ use std::{
 };
 
 use minidlt_config::WrappingKeys;
+use minidlt_logic::stores::CheckCache;
+use minidlt_logic::stores::VaultNotes as _;
 use minidlt_protocol::{
     bookkeeping::CONTENT_OVERHEAD_BYTES as OVERHEAD_BYTES,
-    bookkeeping::PassedChecks,
-    custody::VaultNotes as _,
-    private::{ContentId, PrivateContent, PrivateContents, PrivateRefused},
-    transaction::Transaction,
+    private::{ContentId, PrivateContent, PrivateRefused},
     types::{Hash, Height, Name, Timestamp},
 };
 use rocksdb::{DB, WriteBatch};
-use thiserror::Error;
 use tokio::sync::watch;
 
 use self::{
@@ -82,7 +77,7 @@ use crate::{
     rocks::{self, CURRENT_FILE, StoreError},
 };
 
-pub use minidlt_protocol::custody::Event;
+pub use minidlt_logic::stores::{Event, FetchedContent, New, VaultError};
 
 pub use self::{
     access::{MemberView, Visibility},
@@ -118,53 +113,11 @@ const REPLACE_IT: &str = "Nothing was changed. Put back an intact copy; or move 
                           and keep them, run minidlt restore with --private-key if you have an \
                           archive, and start again to fetch the rest from other holders";
 
-/// The contents of private records cannot be read or written.
-#[derive(Debug, Error)]
-#[error("{}: {reason}", path.display())]
-pub struct VaultError {
-    path: PathBuf,
-    reason: String,
-}
-
-/// The content of a transaction that waits.
-pub struct New {
-    pub id: ContentId,
-    /// The organisation of the author.
-    pub by: Name,
-    /// When the transaction that needs it expires.
-    pub expires: Timestamp,
-    pub content: PrivateContent,
-}
-
-impl New {
-    pub fn all(
-        transaction: &Transaction,
-        ids: &[ContentId],
-        contents: PrivateContents,
-    ) -> Vec<Self> {
-        let by = &transaction.author.organisation;
-        let expires = transaction.expires;
-        ids.iter()
-            .zip(contents.0)
-            .map(|(id, content)| Self { id: *id, by: by.clone(), expires, content })
-            .collect()
-    }
-}
-
-/// The content of a record on the ledger, from another holder.
-pub struct FetchedContent {
-    pub id: ContentId,
-    /// The organisation of the author.
-    pub by: Name,
-    pub content: PrivateContent,
-}
-
 pub struct Vault {
     /// The organisation whose vault it is.
     pub own: Name,
     pub(crate) index: index::PrivateIndex,
-    pub checks: check::RecentChecks,
-    passed: Mutex<PassedChecks>,
+    checks: CheckCache,
     pub books: books::BookStore,
     db: DB,
     /// Locked during each write, so that a number is noted only once its write is synced.
@@ -270,13 +223,11 @@ impl Vault {
         let searched = watch::Sender::default();
         let index = index::PrivateIndex::open(data_dir, &key_file.wrapping())
             .map_err(|error| failed(format!("its index: {error}")))?;
-        let checks = check::RecentChecks::default();
         let books = books::BookStore::open(data_dir, key_file.wrapping());
         let vault = Self {
             own,
             index,
-            checks,
-            passed: Mutex::default(),
+            checks: CheckCache::default(),
             books,
             db,
             writing: Mutex::default(),
@@ -383,15 +334,12 @@ impl Vault {
         Ok(free >= needed)
     }
 
-    /// Returns the reason why there was no room for a content or its attachments. `by` is the
-    /// author's organisation.
     pub fn no_room(&self, id: &ContentId, by: &Name) -> Result<PrivateRefused, VaultError> {
         let lacking = self.missing(id)?.iter().map(MissingAttachment::size_on_disk).sum();
         let has_disk = self.has_disk(&mut self.change(), lacking)?;
         Ok(if has_disk { PrivateRefused::Full(by.clone()) } else { PrivateRefused::DiskFull })
     }
 
-    /// Whether the disk has enough free space to accept any new content.
     pub fn has_room(&self) -> Result<bool, VaultError> {
         self.has_disk(&mut self.change(), 0)
     }
@@ -408,8 +356,6 @@ impl Vault {
         })
     }
 
-    /// Stores the contents of waiting transactions. They are on disk when this returns. Returns the
-    /// ids of the contents for which there is no room. Contents of purged records are ignored.
     pub fn keep(&self, new: &[New]) -> Result<BTreeSet<ContentId>, VaultError> {
         self.keep_waiting(new, None)
     }
@@ -519,7 +465,6 @@ impl Vault {
         Ok(())
     }
 
-    /// Stores each fetched content that is lacking. Returns the number stored.
     pub fn keep_fetched(&self, fetched: &[FetchedContent]) -> Result<usize, VaultError> {
         let mut room = self.change();
         if !self.has_disk(&mut room, 0)? {
@@ -647,7 +592,6 @@ impl Vault {
         Ok(())
     }
 
-    /// Whether a content or an attachment is here.
     pub fn holds(&self, id: &ContentId) -> Result<bool, VaultError> {
         Ok(self.keys.decrypted(id).is_some() || self.has(ENTRY, id)?)
     }
@@ -657,8 +601,6 @@ impl Vault {
         self.has(HELD, id)
     }
 
-    /// The last block that was searched for private records. A restored ledger may have another one
-    /// at this height, or none. Earlier versions did not write its hash.
     pub fn reached(&self) -> Result<(Height, Option<Hash>), VaultError> {
         let found = self.db.get(REACHED).map_err(|error| self.failed(error))?;
         let found = found.as_deref().and_then(|bytes| bytes.strip_prefix(self.network.as_bytes()));
@@ -679,8 +621,6 @@ impl Vault {
         self.searched.subscribe()
     }
 
-    /// Applies, in order, the events of the blocks up to `height`, and records that these blocks
-    /// were searched.
     pub fn follow(&self, height: Height, block: &Hash, events: &[Event]) -> Result<(), VaultError> {
         let mut room = self.change();
         // A purge is final, so it may come before the other events.
@@ -785,11 +725,6 @@ impl Vault {
         rows.filter_map(|row| row.map(|(key, _)| id(&key)).transpose()).collect()
     }
 
-    /// Forgets the expired contents, and returns their number.
-    ///
-    /// `ledger` is the time of the last block that was searched. It alone decides whether a waiting
-    /// transaction has expired. `now` decides whether a term has ended, since terms also end while
-    /// there are no blocks.
     pub fn forget_expired(&self, ledger: Timestamp, now: Timestamp) -> Result<usize, VaultError> {
         let mut count = 0;
         loop {

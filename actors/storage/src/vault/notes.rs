@@ -1,7 +1,7 @@
 //! The rows from which [`VaultNotes`] tells who gets, sees and keeps a content.
 
+use minidlt_logic::stores::{Note, VaultNotes};
 use minidlt_protocol::{
-    custody::{Note, VaultNotes},
     private::ContentId,
     types::{Hash, Name},
 };
@@ -9,8 +9,6 @@ use minidlt_protocol::{
 use super::{Vault, VaultError, rows};
 
 impl VaultNotes for Vault {
-    type Error = VaultError;
-
     fn own(&self) -> &Name {
         &self.own
     }
@@ -25,6 +23,10 @@ impl VaultNotes for Vault {
 
     fn is_purged(&self, record: &Hash) -> Result<bool, VaultError> {
         Vault::is_purged(self, record)
+    }
+
+    fn is_lacking(&self, id: &ContentId) -> Result<bool, VaultError> {
+        Vault::is_lacking(self, id)
     }
 
     fn is_held_or_lacking(&self, id: &ContentId) -> Result<bool, VaultError> {

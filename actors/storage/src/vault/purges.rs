@@ -4,7 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_protocol::{custody::VaultNotes as _, types::Hash};
+use minidlt_logic::stores::VaultNotes as _;
+use minidlt_protocol::types::Hash;
 use rocksdb::WriteBatch;
 
 use super::{Erasure, Event, Vault, VaultError, disk_space::DiskSpace, rows};

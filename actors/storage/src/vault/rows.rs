@@ -224,8 +224,6 @@ impl Vault {
         self.organisations_in(claimed(record, ""))
     }
 
-    /// Makes the search begin again at the genesis if other members have moved to this host.
-    /// Returns whether it does.
     pub fn restart_for(&self, arrivals: u64) -> Result<bool, VaultError> {
         let known = self.db.get_pinned(ARRIVALS).map_err(|error| self.failed(error))?;
         if known.map_or(Ok(0), |bytes| self.decode::<u64>(&bytes))? == arrivals {
@@ -237,7 +235,6 @@ impl Vault {
         self.write(batch, true).map(|()| true)
     }
 
-    /// Stops waiting for something of a member that has moved away.
     pub fn give_up(&self, id: &ContentId) -> Result<(), VaultError> {
         let mut room = self.change();
         let mut batch = WriteBatch::default();
@@ -258,8 +255,6 @@ impl Vault {
         names.filter_map(|key| key.map(|key| name_after(&from, &key)).transpose()).collect()
     }
 
-    /// Lets organisations fetch the attachments of a record, although the ledger does not say yet
-    /// that they hold it.
     pub fn offer_attachments(
         &self,
         id: &ContentId,

@@ -140,9 +140,7 @@ impl World {
             }
             offers.push((id.record, content));
         }
-        self.maintain(victim, |node, chain| {
-            offers.iter().try_for_each(|(record, content)| node.receive(*record, content, chain))
-        })
+        self.maintain(victim, |node, chain| node.receive(offers, chain).map(drop))
     }
 
     pub(super) fn restore(&mut self, organisation: Org) -> Result<()> {

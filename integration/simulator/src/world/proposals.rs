@@ -99,10 +99,11 @@ impl World {
             Transaction::parse((&submission.transaction).into(), &self.network.chain.network)?;
         let signed: SharedTransaction = parsed.verify(&registry)?.into();
         let gateway = self.network.node_of(&signed.author.organisation)?.identity.clone();
-        let endorsed = match self.network.collect(&gateway, &signed, &submission.contents) {
-            Err(Error::Refusal(_)) => signed,
-            endorsed => endorsed?,
-        };
+        let endorsed =
+            match self.network.collect(&gateway, &signed, submission.private_contents().as_ref()) {
+                Err(Error::Refusal(_)) => signed,
+                endorsed => endorsed?,
+            };
         let mut endorsements = endorsed.endorsements.clone();
         endorsements.retain(|endorsement| {
             Member::of(&endorsement.endorser).is_none_or(|member| !without.contains(&member))

@@ -176,7 +176,7 @@ fn counterparty_cannot_tell_a_freeze_from_an_exceeded_limit() {
     frozen.accepts("Fjord", &refund(5));
     let vault = &frozen.node_mut("Fjord").vault;
     for id in vault.stored() {
-        let text = json!(vault.get(&id).expect("a content").record).to_string();
+        let text = json!(vault.content(&id).expect("a content").record).to_string();
         assert!(
             !text.contains(r#""account":"Harbour""#)
                 && !text.contains(&Control::Freeze.memo_asset("")),

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use minidlt_logic::stores::LedgerStore as _;
 use minidlt_protocol::{
     advice::may_have_private,
-    custody::LedgerHistory as _,
     inventory::Gap,
     keyed::{RecordId, keyed_type},
     private::PrivateRefused,
@@ -90,7 +90,7 @@ pub(super) fn list(
         for id in node.vault.view(member).awaited(name).into_iter().chain(damaged) {
             let Some(record) = chain.private_record(&id)? else { continue };
             let gap = Gap::new(id, Some(name.clone()), node.vault.is_written_off(&id, member));
-            missing.add(gap, &record, member);
+            missing.add(gap, &record.record, member);
         }
     } else if with_private {
         missing.gaps.hidden = may_have_private(&*chain.state, &chain.registry, name, member)?;

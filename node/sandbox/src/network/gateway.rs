@@ -2,11 +2,15 @@
 //! endorsements. On a real node, the Verifier, Endorsement and the Mempool share this work.
 
 use minidlt_config::authority::check_ca;
+use minidlt_logic::{
+    intake::{Arrival, check_named_record},
+    stores::VaultStore as _,
+};
 use minidlt_protocol::{
     arrival,
     block::SharedTransaction,
     endorsement::{Collection, Next, Reason, Verdict, explain_refusal, without_withdrawn},
-    private::PrivateContent,
+    private::PrivateContents,
     rows::Objection,
     transaction::{Endorsement, Refusal, Transaction, open},
     types::Identity,
@@ -41,8 +45,10 @@ impl Network {
             return Err(conflict.into());
         }
 
-        let contents = gateway.admit(&transaction, &submission.contents, &self.chain, self.now)?;
-        let endorsed = self.collect(&gateway.identity.clone(), &transaction, &contents)?;
+        let arrival =
+            Arrival { transaction: transaction.clone(), contents: submission.private_contents() };
+        gateway.admit(&transaction.author, arrival, &self.chain, self.now)?;
+        let endorsed = self.collect(&gateway.identity, &transaction, None)?;
         if let Some(refusal) = endorsed.withdrawn(&*self.chain.state, &registry)? {
             return Err(refusal.into());
         }
@@ -86,13 +92,18 @@ impl Network {
     }
 
     /// Asks peers to endorse a transaction until its policies are met, and returns it with their
-    /// endorsements.
+    /// endorsements. Peers are sent the contents in the gateway's vault, unless others are given.
     pub fn collect(
-        &mut self,
+        &self,
         gateway: &Identity,
         transaction: &SharedTransaction,
-        contents: &[PrivateContent],
+        contents: Option<&PrivateContents>,
     ) -> Result<SharedTransaction> {
+        let node = &self.nodes[&gateway.organisation];
+        if node.is_honest {
+            check_named_record(&node.local(&self.chain, self.now), transaction)??;
+        }
+
         let registry = self.chain.registry.clone();
         let running = self.running_nodes();
         let mut collection = Collection::new(transaction);
@@ -110,7 +121,15 @@ impl Network {
             };
 
             for peer in peers {
-                let verdict = self.ask(&peer, transaction, contents)?;
+                let ids = transaction.contents_for(registry.tenants(&peer.organisation));
+                let contents = match contents {
+                    Some(given) => Some(given.clone()),
+                    None if peer == *gateway => None,
+                    None => node.vault.get_all(&ids)?,
+                };
+
+                let verdict =
+                    self.ask(&peer, Arrival { transaction: transaction.clone(), contents })?;
                 collection.answered(&peer, verdict, &registry).map_err(Error::fault)?;
                 // No node lacks a block, so there is nothing to wait for.
                 collection.silent(&peer);
@@ -149,18 +168,14 @@ impl Network {
     }
 
     /// Asks a peer to store the private contents of a transaction, and to endorse it.
-    fn ask(
-        &mut self,
-        peer: &Identity,
-        transaction: &Transaction,
-        contents: &[PrivateContent],
-    ) -> Result<Verdict> {
+    fn ask(&self, peer: &Identity, arrival: Arrival) -> Result<Verdict> {
         let _stage = meter::enter(Stage::Holder);
-        let Some(node) = self.nodes.get_mut(&peer.organisation) else {
+        let Some(node) = self.nodes.get(&peer.organisation) else {
             return Err(Error::fault(format!("there is no {peer}")));
         };
 
-        match node.hold(transaction, contents, &self.chain) {
+        let transaction = arrival.transaction.clone();
+        match node.hold(arrival, &self.chain, self.now) {
             Ok(()) => {
                 let key = self.keyring.of(peer, &self.chain.registry)?;
                 Ok(Verdict::Endorsed(key.sign(&transaction.statement())))

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use minidlt_logic::stores::{New, VaultStore as _};
 use minidlt_protocol::{
     bookkeeping::{DecisionDraft, KeeperChecks, WaitingGroups},
     decision::Basis,
@@ -45,7 +46,7 @@ impl Network {
             waiting.filter(|transaction| transaction.check_time(self.now).is_ok()).collect();
         let basis = Basis::read(&*self.chain.state, keeper)?;
         let contents = node.vault.view(keeper);
-        let has_passed = |id: &_| node.passed.has(id, &self.chain.registry);
+        let has_passed = |id: &_| node.vault.checks().has_passed(id, &self.chain.registry);
         let checks = KeeperChecks::new(&basis, &contents, &has_passed);
         let round = node.bookkeeping(&self.chain, |books| {
             if node.is_honest {
@@ -75,13 +76,16 @@ impl Network {
         let keeper = &author.organisation;
         let draft =
             Draft { contents: extracts, ..Operation::Decide(decision.clone().into()).into() };
+        let lifetime_millis = draft.lifetime_millis;
         let submission = self.sign(author, draft)?;
         let _stage = meter::enter(Stage::Keeper);
-        if let Some(node) = self.nodes.get_mut(keeper) {
+        if let Some(node) = self.nodes.get(keeper) {
             for ((record, private), extract) in
                 decision.records(submission.id, keeper).zip(submission.contents.clone())
             {
-                node.vault.keep(ContentId { record, root: private.root }, extract);
+                let id = ContentId { record, root: private.root };
+                let expires = self.now.plus_millis(lifetime_millis);
+                node.vault.keep(&[New { id, by: keeper.clone(), expires, content: extract }])?;
             }
         }
         Ok(submission)

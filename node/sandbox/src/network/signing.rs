@@ -3,6 +3,7 @@
 use minidlt_protocol::{
     crypto::PublicKey,
     private::PrivateContent,
+    private::PrivateContents,
     registry::SignerRole,
     transaction::{Body, Endorsement, Operation, SignedTransaction, Transaction, id_of},
     types::{Hash, Identity},
@@ -32,6 +33,13 @@ pub struct Submission {
 impl From<Operation> for Draft {
     fn from(operation: Operation) -> Self {
         Self { operation, contents: vec![], lifetime_millis: LIFETIME_MILLIS }
+    }
+}
+
+impl Submission {
+    /// The contents that are sent with it.
+    pub fn private_contents(&self) -> Option<PrivateContents> {
+        (!self.contents.is_empty()).then(|| PrivateContents(self.contents.clone()))
     }
 }
 

@@ -3,15 +3,15 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
-    sync::Arc,
+    sync::{Arc, RwLockReadGuard},
 };
 
+use minidlt_logic::stores::{BookStore, FetchedContent, VaultNotes as _, VaultStore as _};
 use minidlt_protocol::{
     bookkeeping::{
         Advance, AuditStore, BookUpdate, Bookkeeping, CommittedDecision, Course, RegistryHistory,
     },
     decision::{DecisionEntry, KeeperEntry},
-    private::ContentId,
     private_keyed::Contents,
     registry::Registry,
     state::{Entry, StateError, StateReader, Table, encode_row},
@@ -28,6 +28,10 @@ use crate::{
 #[derive(Clone, Default)]
 pub(super) struct Books {
     rows: BTreeMap<Vec<u8>, Vec<u8>>,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Following {
     /// The keepers whose decisions the node follows.
     followed: BTreeSet<Name>,
     registries: RegistryHistory,
@@ -52,11 +56,21 @@ impl AuditStore for NodeStore<'_> {
     }
 
     fn is_erased(&self, record: &Hash) -> Result<bool, StateError> {
-        Ok(self.node.vault.is_erased(record))
+        Ok(self.node.vault.is_purged_for_any(record)?)
     }
 
     fn has_passed(&self, transaction: &Hash, registry: &Arc<Registry>) -> bool {
-        self.node.passed.has(transaction, registry)
+        self.node.vault.checks().has_passed(transaction, registry)
+    }
+}
+
+impl BookStore for Books {
+    fn is_damaged(&self) -> bool {
+        false
+    }
+
+    fn hold(&self) -> Option<RwLockReadGuard<'_, ()>> {
+        None
     }
 }
 
@@ -81,17 +95,11 @@ impl StateReader for Books {
 
 impl Node {
     pub(crate) fn books(&self) -> &dyn StateReader {
-        &self.books
+        &self.vault.books
     }
 
     pub fn bookkeeping<T>(&self, chain: &Chain, read: impl FnOnce(&Bookkeeping<'_>) -> T) -> T {
-        read(&Bookkeeping {
-            own: &self.identity.organisation,
-            ledger: &*chain.state,
-            registry: &chain.registry,
-            books: &self.books,
-            contents: &|id: &ContentId| Ok(self.vault.read(id)),
-        })
+        self.local(chain, chain.head.created).bookkeeping(read)
     }
 
     /// Posts and checks the decisions that are new, or whose contents have arrived.
@@ -101,19 +109,19 @@ impl Node {
             chain.registry.books.values().flat_map(|book| &book.keeper).collect::<BTreeSet<_>>()
         {
             match self.bookkeeping(chain, |books| {
-                books.course(keeper, self.books.followed.contains(keeper))
+                books.course(keeper, self.following.followed.contains(keeper))
             })? {
                 Course::Ignore => {}
                 Course::Follow => {
-                    self.books.followed.insert(keeper.clone());
-                    let mut registries = mem::take(&mut self.books.registries);
+                    self.following.followed.insert(keeper.clone());
+                    let mut registries = mem::take(&mut self.following.registries);
                     self.follow(keeper, chain, &mut registries)?;
                     self.sweep(keeper, chain, &mut registries)?;
-                    self.books.registries = registries;
+                    self.following.registries = registries;
                 }
                 Course::Rebuild { kept, .. } => {
-                    self.books.rows.clear();
-                    self.store(kept);
+                    self.vault.books.rows.clear();
+                    self.store(kept)?;
                     return self.audit(chain);
                 }
             }
@@ -123,7 +131,8 @@ impl Node {
 
     /// As after damage to their files. The node rebuilds them from its contents.
     pub fn lose_books(&mut self) {
-        self.books = Books::default();
+        self.vault.books = Books::default();
+        self.following = Following::default();
     }
 
     fn follow(
@@ -144,7 +153,7 @@ impl Node {
             match self.bookkeeping(chain, |books| {
                 books.visit_next(&committed, number, &store, registries)
             })? {
-                Advance::Visit(visit) => self.store(visit.update),
+                Advance::Visit(visit) => self.store(visit.update)?,
                 Advance::Reset(_) if was_reset => {
                     return Err(StateError(format!(
                         "the books of {keeper} are rebuilt without end"
@@ -152,7 +161,7 @@ impl Node {
                 }
                 Advance::Reset(update) => {
                     was_reset = true;
-                    self.store(update);
+                    self.store(update)?;
                 }
             }
         }
@@ -175,7 +184,7 @@ impl Node {
                 let visit = self.bookkeeping(chain, |books| {
                     books.inspect(&committed, number, &store, registries)
                 })?;
-                self.store(visit.update);
+                self.store(visit.update)?;
             }
             last = number;
         }
@@ -199,17 +208,21 @@ impl Node {
         Ok(committed)
     }
 
-    fn store(&mut self, update: BookUpdate) {
+    fn store(&mut self, update: BookUpdate) -> Result<(), StateError> {
         for (key, value) in update.writes {
             meter::count_written(key.len() + value.as_ref().map_or(0, Vec::len));
             match value {
                 Some(value) => {
-                    self.books.rows.insert(key.clone(), encode_row(&key, 0, Some(&value)))
+                    self.vault.books.rows.insert(key.clone(), encode_row(&key, 0, Some(&value)))
                 }
-                None => self.books.rows.remove(&key),
+                None => self.vault.books.rows.remove(&key),
             };
         }
-        update.extracts.into_iter().for_each(|(id, content)| self.vault.keep_fetched(id, content));
+        let by = &self.identity.organisation;
+        let extracts = update.extracts.into_iter();
+        let extracts = extracts.map(|(id, content)| FetchedContent { id, by: by.clone(), content });
+        self.vault.keep_fetched(&extracts.collect::<Vec<_>>())?;
+        Ok(())
     }
 }
 

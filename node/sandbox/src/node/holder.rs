@@ -1,13 +1,16 @@
-//! What a node does with private contents as a gateway, and before it endorses.
+//! A node as a gateway and as a peer. A dishonest one keeps whatever it is given.
 
+use minidlt_config::{Endorse, Readers};
+use minidlt_logic::{
+    LocalNode, endorsing,
+    intake::{Arrival, Checked, Gateway, Intake},
+    stores::New,
+};
 use minidlt_protocol::{
-    custody::{ChangeCheck, ContentCheck, HolderStore, LedgerHistory as _, checked_for},
     endorsement::Reason,
-    private::{ContentId, CustodyChange, PrivateContent, PrivateRefused, check_attachments},
-    private_keyed::{Contents, check_purge},
-    registry::Tenants,
-    transaction::{Effect, Refusal, Transaction},
-    types::{Name, Timestamp},
+    private::PrivateContents,
+    transaction::Transaction,
+    types::{Identity, Timestamp},
 };
 
 use super::Node;
@@ -16,114 +19,54 @@ use crate::{
     error::{Error, Result},
 };
 
-type Checked = std::result::Result<(), Refusal>;
+impl Node {
+    /// Takes what `caller` submits here.
+    pub fn admit(
+        &self,
+        caller: &Identity,
+        arrival: Arrival,
+        chain: &Chain,
+        now: Timestamp,
+    ) -> Result<()> {
+        let node = &self.local(chain, now);
+        if !self.is_honest {
+            return keep_unchecked(node, arrival);
+        }
 
-impl HolderStore for Node {
-    fn contents_of<'a>(&'a self, holder: &'a Name) -> impl Contents {
-        self.vault.view(holder)
+        let intake = Intake { node, budget: &unlimited };
+        let gateway = Gateway { intake, me: &self.identity, readers: &Readers::Everybody, caller };
+        Ok(gateway.admit(vec![arrival])?.into_iter().collect::<std::result::Result<_, _>>()?)
     }
 
-    fn check_attachments(
-        &self,
-        content: &PrivateContent,
-    ) -> std::result::Result<(), PrivateRefused> {
-        check_attachments(content, u64::MAX, self.max_attached_bytes)
+    /// Does all that comes before its endorsement of a valid transaction. Its refusal goes to
+    /// another node.
+    pub fn hold(&self, arrival: Arrival, chain: &Chain, now: Timestamp) -> Result<()> {
+        let node = &self.local(chain, now);
+        if !self.is_honest {
+            return keep_unchecked(node, arrival);
+        }
+
+        let transaction = &arrival.transaction;
+        let mut result = endorsing::check(node, &self.identity, &Endorse::Everything, transaction)?;
+        if result.is_ok() && !node.contents_of(transaction).is_empty() {
+            result = Intake { node, budget: &unlimited }.hold(vec![arrival])?.into_iter().collect();
+        }
+        result.map_err(|Reason { kind, reason }| Error::refusal(&kind, reason))
     }
 }
 
-impl Node {
-    /// Checks what an author submits here. Returns the contents for the endorsers.
-    pub fn admit(
-        &self,
-        transaction: &Transaction,
-        contents: &[PrivateContent],
-        chain: &Chain,
-        now: Timestamp,
-    ) -> Result<Vec<PrivateContent>> {
-        let author = &transaction.author;
-        let Effect::Custody(change) = &transaction.effect else {
-            let served = chain.registry.tenants(&self.identity.organisation);
-            self.check(
-                checked_for(&author.organisation, transaction, served),
-                transaction,
-                contents,
-                chain,
-            )??;
-            return Ok(contents.to_vec());
-        };
-        if self.is_honest {
-            let private = chain.private_record(change.record())?;
-            let check = ChangeCheck {
-                change,
-                author,
-                may_read: true,
-                private: private.as_ref(),
-                state: &*chain.state,
-                registry: &chain.registry,
-                now,
-            };
-            check.run(&self.vault)?.map_err(Refusal::from)?;
-            self.check_purge(change, chain)??;
-        }
-        let CustodyChange::Share(share) = &**change else { return Ok(vec![]) };
-        let content = self.vault.get(&ContentId { record: share.record, root: share.root });
-        let not_here = || Refusal::from(PrivateRefused::Gateway(self.identity.clone()));
-        Ok(vec![content.ok_or_else(not_here)?.clone()])
-    }
+/// No check takes any time here.
+pub(crate) fn unlimited(
+    _: &Transaction,
+    _: &PrivateContents,
+    check: &dyn Fn() -> Checked,
+) -> Checked {
+    check()
+}
 
-    /// Checks and stores the contents that are meant for this node. Its refusal goes to another
-    /// node.
-    pub fn hold(
-        &mut self,
-        transaction: &Transaction,
-        contents: &[PrivateContent],
-        chain: &Chain,
-    ) -> Result<()> {
-        let served = chain.registry.tenants(&self.identity.organisation);
-        if let Err(refusal) = self.check(served, transaction, contents, chain)? {
-            let Reason { kind, reason } = Reason::from(&refusal);
-            return Err(Error::refusal(&kind, reason));
-        }
-        if transaction.keeper(&chain.registry).is_some()
-            && served.contains_any(transaction.holders().unwrap_or_default())
-        {
-            self.passed.add(transaction.id, &chain.registry);
-        }
-        for (id, content) in transaction.contents_for(served).into_iter().zip(contents) {
-            self.vault.keep_waiting(id, content.clone(), transaction.expires);
-            if self.is_honest && self.vault.get(&id).is_none() {
-                return Err(Error::refusal(
-                    "private-not-held",
-                    "the content of the private record is not here",
-                ));
-            }
-        }
-        Ok(())
+fn keep_unchecked(node: &LocalNode<'_>, Arrival { transaction, contents }: Arrival) -> Result<()> {
+    if let Some(contents) = contents.or_else(|| transaction.documents().map(Into::into)) {
+        node.vault.keep(&New::all(&transaction, &node.contents_of(&transaction), contents))?;
     }
-
-    fn check(
-        &self,
-        holders: Tenants<'_>,
-        transaction: &Transaction,
-        contents: &[PrivateContent],
-        chain: &Chain,
-    ) -> Result<Checked> {
-        let ids = &transaction.contents_for(chain.registry.tenants(&self.identity.organisation));
-        match &transaction.effect {
-            _ if !self.is_honest => Ok(Ok(())),
-            Effect::Custody(change) if ids.is_empty() => self.check_purge(change, chain),
-            _ if ids.is_empty() => Ok(Ok(())),
-            _ => Ok(self.bookkeeping(chain, |books| {
-                ContentCheck { transaction, ids, contents, ledger: &*chain.state, books }
-                    .run(holders, self)
-            })?),
-        }
-    }
-
-    fn check_purge(&self, change: &CustodyChange, chain: &Chain) -> Result<Checked> {
-        let CustodyChange::Purge(purge) = change else { return Ok(Ok(())) };
-        let Some(private) = chain.private_record(&purge.record)? else { return Ok(Ok(())) };
-        let content = self.vault.get(&ContentId { record: purge.record, root: private.root });
-        Ok(check_purge(&private, content, &*chain.state, &chain.registry)?.map_err(Refusal::from))
-    }
+    Ok(())
 }

@@ -5,18 +5,17 @@ use std::{
     sync::Arc,
 };
 
+use minidlt_logic::{custody::wholly_missing, inventory::visit_updates, stores::LedgerStore as _};
 use minidlt_protocol::{
-    custody::{LedgerHistory as _, wholly_missing},
     inventory::InventoryChange,
     keyed::{Edit, Moment, keyed_type},
     private::{ContentId, PrivateContent, PrivateRecord},
     private_keyed::{HoldingsError, Location, Scope, TagTable},
     registry::Tenants,
-    state::StateError,
-    types::Name,
+    types::{Height, Name},
 };
 
-use crate::chain::Chain;
+use crate::{chain::Chain, error::Result};
 
 #[derive(Clone, Default)]
 pub(super) struct Index {
@@ -26,6 +25,9 @@ pub(super) struct Index {
     /// The revisions in `awaited` whose holder has no other revision of their record.
     pub unknown_keys: Vec<Arc<IndexedRevision>>,
     pub purged_scopes: BTreeSet<Scope>,
+    reached: Height,
+    /// How many members had moved here when it was begun.
+    arrivals: u64,
 }
 
 pub(super) struct IndexedRevision {
@@ -37,19 +39,19 @@ pub(super) struct IndexedRevision {
 }
 
 impl Index {
-    pub fn apply(
+    fn apply(
         &mut self,
         change: &InventoryChange<'_>,
         served: Tenants<'_>,
         chain: &Chain,
-    ) -> Result<(), StateError> {
+    ) -> Result<()> {
         if let Some(holding) = change.holding() {
             for recipient in change.recipients().filter(|recipient| served.contains(recipient)) {
                 self.add(holding.id, recipient, chain)?;
             }
         } else if let InventoryChange::Purge(purge) = change
             && let Some(purged @ PrivateRecord { keyed: Some(keyed), .. }) =
-                &chain.private_record(&purge.record)?
+                &chain.private_record(&purge.record)?.map(|committed| committed.record)
         {
             self.purged_scopes.extend(Scope::of(purged));
             let mut affected = Vec::new();
@@ -66,8 +68,9 @@ impl Index {
     }
 
     /// Awaits a revision, unless it is erased for this organisation.
-    fn add(&mut self, id: ContentId, organisation: &Name, chain: &Chain) -> Result<(), StateError> {
-        let Some(private) = chain.private_record(&id.record)? else { return Ok(()) };
+    fn add(&mut self, id: ContentId, organisation: &Name, chain: &Chain) -> Result<()> {
+        let Some(committed) = chain.private_record(&id.record)? else { return Ok(()) };
+        let private = committed.record;
         let Some((scope, keyed)) = Scope::of(&private).zip(private.keyed) else { return Ok(()) };
         let table = TagTable::at(&*chain.state, Moment::LATEST);
         if let Some(tag) = keyed.tag()
@@ -87,12 +90,24 @@ impl Index {
         Ok(())
     }
 
-    /// Reads the keys of the revisions that have arrived.
+    /// Adds the new blocks, and reads the keys of the revisions that have arrived.
     pub fn update(
         &mut self,
+        own: &Name,
         contents: &BTreeMap<ContentId, Arc<PrivateContent>>,
         chain: &Chain,
-    ) -> Result<(), StateError> {
+    ) -> Result<()> {
+        let served = chain.registry.tenants(own);
+        if self.arrivals != served.arrivals() {
+            *self = Self { arrivals: served.arrivals(), ..Self::default() };
+        }
+        while self.reached < chain.head.height {
+            self.reached = self.reached.next();
+            visit_updates(chain, self.reached, |update| {
+                update.changes.iter().try_for_each(|change| self.apply(change, served, chain))
+            })?;
+        }
+
         for revision in self.awaited.extract_if(.., |revision| contents.contains_key(&revision.id))
         {
             let edit =
@@ -118,7 +133,7 @@ impl Index {
                 is_awaited,
             ) {
                 Ok(None) => {}
-                Err(HoldingsError::State(error)) => return Err(error),
+                Err(HoldingsError::State(error)) => return Err(error.into()),
                 Ok(Some(_)) | Err(HoldingsError::Refused(_)) => {
                     self.unknown_keys.push(revision.clone())
                 }

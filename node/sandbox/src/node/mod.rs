@@ -9,13 +9,14 @@ mod view;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use minidlt_logic::{LocalNode, custody::Search};
 use minidlt_protocol::{
-    bookkeeping::PassedChecks,
     private::{ContentId, PrivateContent},
-    types::{Hash, Identity},
+    types::{Hash, Identity, Timestamp},
 };
 
-use self::{books::Books, vault::Vault};
+use self::{books::Following, vault::Vault};
+use crate::chain::Chain;
 
 #[derive(Clone)]
 pub struct Node {
@@ -27,12 +28,11 @@ pub struct Node {
     pub sends_contents: bool,
     /// How often its disk was wiped or damaged.
     pub disk_faults: u32,
-    /// For all attachments of one content together.
-    pub max_attached_bytes: u64,
     pub vault: Vault,
     archive: BTreeMap<Hash, Arc<PrivateContent>>,
-    books: Books,
-    pub(crate) passed: PassedChecks,
+    /// `None` until the node has read how far its last run has searched.
+    search: Option<Search>,
+    following: Following,
 }
 
 impl Node {
@@ -44,12 +44,16 @@ impl Node {
             is_honest: true,
             sends_contents: true,
             disk_faults: 0,
-            max_attached_bytes: u64::MAX,
             vault,
             archive: BTreeMap::new(),
-            books: Books::default(),
-            passed: PassedChecks::default(),
+            search: None,
+            following: Following::default(),
         }
+    }
+
+    /// What its decisions start from.
+    pub fn local<'a>(&'a self, chain: &'a Chain, now: Timestamp) -> LocalNode<'a> {
+        LocalNode::new(chain, &self.vault, chain.registry.clone(), now)
     }
 
     /// Damages one content on its disk.
@@ -62,7 +66,7 @@ impl Node {
     pub fn wipe(&mut self) {
         self.disk_faults += 1;
         self.vault = Vault::new(self.identity.organisation.clone());
-        self.books = Books::default();
-        self.passed = PassedChecks::default();
+        self.search = None;
+        self.following = Following::default();
     }
 }

@@ -1,8 +1,11 @@
 //! How a node exchanges committed contents with other nodes, and with its archive.
 
+use minidlt_logic::{
+    custody::{self, Contents, Search},
+    stores::{LedgerStore as _, VaultNotes as _},
+};
 use minidlt_protocol::{
-    custody::{LedgerHistory as _, VaultNotes as _},
-    private::{ContentId, PrivateContent, check_root},
+    private::ContentId,
     types::{Hash, Name, Timestamp},
 };
 
@@ -14,49 +17,44 @@ use crate::{
 };
 
 impl Node {
+    /// Has its vault follow the chain to the head.
+    pub(crate) fn search(&mut self, chain: &Chain, now: Timestamp) -> Result<()> {
+        let _stage = meter::enter(Stage::Custody);
+        loop {
+            let node = self.local(chain, now);
+            let mut search = self.search.map_or_else(|| Search::resume(&node), Ok)?;
+            search.advance(&node, &chain.head)?;
+
+            self.search = Some(search);
+            if search.is_at(&chain.head) {
+                return Ok(());
+            }
+        }
+    }
+
+    pub(crate) fn update_index(&mut self, chain: &Chain) -> Result<()> {
+        let _stage = meter::enter(Stage::Sandbox);
+        self.vault.update_index(chain)
+    }
+
     /// Its answer to the node of another organisation.
-    pub fn content_for(
+    pub fn contents_for(
         &self,
         asker: &Name,
-        record: &Hash,
+        records: &[Hash],
         chain: &Chain,
         now: Timestamp,
-    ) -> Result<Option<&PrivateContent>> {
-        let Some(private) = chain.private_record(record)? else { return Ok(None) };
-        let is_sent = self.sends_contents
-            && self.vault.may_send(record, &private, chain.registry.tenants(asker), now)?;
-        Ok(self.vault.get(&ContentId { record: *record, root: private.root }).filter(|_| is_sent))
+    ) -> Result<Contents> {
+        if !self.sends_contents {
+            return Ok(Vec::new());
+        }
+        Ok(custody::find_for(&self.local(chain, now), asker, records)?)
     }
 
-    /// Keeps a content if it is lacking, and has its root on the chain.
-    pub fn receive(&mut self, record: Hash, content: &PrivateContent, chain: &Chain) -> Result<()> {
+    /// Takes contents from another node. Returns whether none was forged.
+    pub fn receive(&self, contents: Contents, chain: &Chain) -> Result<bool> {
         let _stage = meter::enter(Stage::Custody);
-        if let Some(private) = chain.private_record(&record)?
-            && check_root(&private.root, content).is_ok()
-        {
-            self.vault.keep_fetched(ContentId { record, root: private.root }, content.clone());
-        }
-        Ok(())
-    }
-
-    /// The organisations whose nodes are asked for a lacking content. It is given up if its member
-    /// has moved away.
-    pub(crate) fn sources(&mut self, id: &ContentId, chain: &Chain) -> Result<Vec<Name>> {
-        let Some(private) = chain.private_record(&id.record)? else { return Ok(vec![]) };
-        let recipients = self.vault.recipients(&id.record, &private)?;
-        if !self.vault.is_wanted(
-            &id.record,
-            &recipients,
-            chain.registry.tenants(&self.identity.organisation),
-        )? {
-            self.vault.give_up(id);
-            return Ok(vec![]);
-        }
-        let mut sources = Vec::new();
-        for recipient in &recipients {
-            sources.extend(chain.hosts_of(recipient)?);
-        }
-        Ok(sources)
+        Ok(custody::keep_fetched(&self.local(chain, chain.head.created), contents)?.forged == 0)
     }
 
     /// Adds what it holds for those whom it serves to its archive. No purge affects that.
@@ -69,11 +67,11 @@ impl Node {
         }
         let served = chain.registry.tenants(&self.identity.organisation);
         for id in self.vault.stored() {
-            if let Some(content) = self.vault.get(&id)
-                && let Some(private) = chain.private_record(&id.record)?
-                && served.contains_any(&self.vault.recipients(&id.record, &private)?)
+            if let Some(content) = self.vault.content(&id)
+                && let Some(committed) = chain.private_record(&id.record)?
+                && served.contains_any(&self.vault.recipients(&id.record, &committed.record)?)
             {
-                self.archive.entry(id.record).or_insert_with(|| content.clone().into());
+                self.archive.entry(id.record).or_insert(content);
             }
         }
         Ok(())
@@ -82,19 +80,19 @@ impl Node {
     /// Replaces its disk, and takes from its archive what the chain gives it.
     pub fn restore(&mut self, chain: &Chain, now: Timestamp) -> Result<()> {
         self.wipe();
-        self.vault.search(chain, now)?;
-        self.archive
-            .clone()
-            .into_iter()
-            .try_for_each(|(record, content)| self.receive(record, &content, chain))
+        self.search(chain, now)?;
+
+        let archived = self.archive.iter().map(|(record, content)| (*record, (**content).clone()));
+        custody::keep_archived(&self.local(chain, now), archived.collect())?;
+        Ok(())
     }
 
     /// An organisation accepts the loss of a content. It is still fetched.
     pub fn write_off(&mut self, id: &ContentId, organisation: &Name, chain: &Chain) -> Result<()> {
         match chain.private_record(&id.record)? {
-            Some(private)
+            Some(committed)
                 if self.vault.is_lacking(id)
-                    && self.vault.gives(&id.record, &private, organisation)? =>
+                    && self.vault.gives(&id.record, &committed.record, organisation)? =>
             {
                 self.vault.write_off(id.record, organisation.clone());
                 Ok(())

@@ -1,249 +1,314 @@
-//! A node's private contents. One first waits with its transaction. Once the chain gives it to the
-//! node, it is held, or lacking if it is not here.
+//! A node's private contents, in maps. There are no files, so an attachment is here with its content.
 
 use std::{
+    cell::RefCell,
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
+use minidlt_logic::stores::{
+    BookStore, CheckCache, Event, FetchedContent, New, Note, VaultError, VaultNotes, VaultStore,
+};
 use minidlt_protocol::{
-    custody::{Event, Note, Search, VaultNotes},
-    inventory::InventoryChange,
-    private::{ContentId, PrivateContent},
-    state::StateError,
+    contract::SharedReader,
+    private::{ContentId, PrivateContent, PrivateRecord, PrivateRefused, check_attachments},
+    private_keyed::Contents,
     types::{Hash, Height, Name, Timestamp},
 };
 
-use super::index::Index;
-use crate::{
-    chain::Chain,
-    meter::{self, Stage},
-};
+use super::{books::Books, index::Index};
+use crate::{chain::Chain, meter};
 
 #[derive(Clone)]
 pub struct Vault {
     own: Name,
+    /// For all attachments of one content together.
+    pub max_attached_bytes: u64,
+    rows: RefCell<Rows>,
+    pub(super) index: Index,
+    pub(super) books: Books,
+    checks: CheckCache,
+}
+
+#[derive(Clone, Default)]
+struct Rows {
     contents: BTreeMap<ContentId, Arc<PrivateContent>>,
     /// Each with the time at which its transaction expires.
     waiting: BTreeMap<ContentId, Timestamp>,
-    held: BTreeSet<ContentId>,
+    /// What is held or lacking, each with the end of its term.
+    committed: BTreeMap<ContentId, Option<Timestamp>>,
     lacking: BTreeSet<ContentId>,
-    terms: BTreeMap<ContentId, Timestamp>,
     purged: BTreeSet<Hash>,
     notes: BTreeMap<(Hash, Note), BTreeSet<Name>>,
     write_offs: BTreeSet<(Hash, Name)>,
-    pub(super) index: Index,
-    searched: Height,
+    reached: (Height, Option<Hash>),
     arrivals: u64,
+}
+
+impl Rows {
+    fn store(&mut self, id: ContentId, content: &PrivateContent) {
+        self.lacking.remove(&id);
+        self.contents.entry(id).or_insert_with(|| {
+            meter::count_written(content.record.as_bytes().len());
+            content.clone().into()
+        });
+    }
+
+    fn commit(&mut self, id: ContentId, until: Option<Timestamp>) {
+        self.waiting.remove(&id);
+        self.committed.insert(id, until);
+        if !self.contents.contains_key(&id) {
+            self.lacking.insert(id);
+        }
+    }
+
+    fn note(&mut self, record: Hash, note: Note, organisation: &Name) {
+        self.notes.entry((record, note)).or_default().insert(organisation.clone());
+    }
+
+    /// Returns whether the content was here.
+    fn forget(&mut self, id: &ContentId) -> bool {
+        self.waiting.remove(id);
+        self.committed.remove(id);
+        self.lacking.remove(id);
+        self.contents.remove(id).is_some()
+    }
+
+    fn destroy(&mut self, records: &BTreeSet<Hash>) {
+        if records.is_empty() {
+            return;
+        }
+
+        let known = self.contents.keys().chain(&self.lacking);
+        let ids: Vec<_> = known.filter(|id| records.contains(&id.record)).copied().collect();
+        for id in &ids {
+            self.forget(id);
+        }
+    }
 }
 
 impl Vault {
     pub(super) fn new(own: Name) -> Self {
         Self {
             own,
-            contents: BTreeMap::new(),
-            waiting: BTreeMap::new(),
-            held: BTreeSet::new(),
-            lacking: BTreeSet::new(),
-            terms: BTreeMap::new(),
-            purged: BTreeSet::new(),
-            notes: BTreeMap::new(),
-            write_offs: BTreeSet::new(),
+            max_attached_bytes: u64::MAX,
+            rows: RefCell::default(),
             index: Index::default(),
-            searched: Height::GENESIS,
-            arrivals: 0,
+            books: Books::default(),
+            checks: CheckCache::default(),
         }
     }
 
-    pub fn get(&self, id: &ContentId) -> Option<&PrivateContent> {
-        self.contents.get(id).map(Arc::as_ref)
-    }
-
-    /// A copy for the rules.
-    pub(super) fn read(&self, id: &ContentId) -> Option<PrivateContent> {
-        meter::count(|counts| counts.vault_reads += 1);
-        self.get(id).cloned()
+    /// Looks at a content, which the meter does not count.
+    pub fn content(&self, id: &ContentId) -> Option<Arc<PrivateContent>> {
+        self.rows.borrow().contents.get(id).cloned()
     }
 
     /// All that is here, committed or not.
     pub fn stored(&self) -> Vec<ContentId> {
-        self.contents.keys().copied().collect()
+        self.rows.borrow().contents.keys().copied().collect()
     }
 
     pub fn is_held(&self, id: &ContentId) -> bool {
-        self.held.contains(id)
+        self.rows.borrow().committed.contains_key(id) && !self.is_lacking(id)
     }
 
     pub fn lacking(&self) -> Vec<ContentId> {
-        self.lacking.iter().copied().collect()
+        self.rows.borrow().lacking.iter().copied().collect()
     }
 
     pub fn is_lacking(&self, id: &ContentId) -> bool {
-        self.lacking.contains(id)
+        self.rows.borrow().lacking.contains(id)
     }
 
     pub fn is_written_off(&self, record: &Hash, organisation: &Name) -> bool {
-        self.write_offs.contains(&(*record, organisation.clone()))
+        self.rows.borrow().write_offs.contains(&(*record, organisation.clone()))
     }
 
-    pub(crate) fn is_erased(&self, record: &Hash) -> bool {
-        matches!(self.is_purged_for_any(record), Ok(true))
-    }
-
-    /// Keeps a content that this node has made.
-    pub(crate) fn keep(&mut self, id: ContentId, content: PrivateContent) {
-        if self.lacking.remove(&id) {
-            self.held.insert(id);
-        }
-        if !self.purged.contains(&id.record) {
-            self.contents.entry(id).or_insert_with(|| {
-                meter::count_written(content.record.as_bytes().len());
-                content.into()
-            });
-        }
-    }
-
-    /// Keeps a content while its transaction can be committed.
-    pub(crate) fn keep_waiting(
-        &mut self,
-        id: ContentId,
-        content: PrivateContent,
-        expires: Timestamp,
-    ) {
-        self.keep(id, content);
-        if !self.is_held(&id) {
-            let until = self.waiting.entry(id).or_default();
-            *until = expires.max(*until);
-        }
-    }
-
-    /// Keeps a content only if it is lacking.
-    pub(crate) fn keep_fetched(&mut self, id: ContentId, content: PrivateContent) {
-        if self.is_lacking(&id) {
-            self.keep(id, content);
-        }
-    }
-
-    pub(crate) fn give_up(&mut self, id: &ContentId) {
-        self.lacking.remove(id);
+    pub(super) fn write_off(&mut self, record: Hash, organisation: Name) {
+        self.rows.get_mut().write_offs.insert((record, organisation));
     }
 
     pub(super) fn lose(&mut self, id: &ContentId) {
-        self.contents.remove(id);
-        if self.held.remove(id) {
-            self.lacking.insert(*id);
+        let rows = self.rows.get_mut();
+        let term = rows.committed.get(id).copied();
+        rows.forget(id);
+        if let Some(until) = term {
+            rows.commit(*id, until);
         }
     }
 
-    pub(crate) fn write_off(&mut self, record: Hash, organisation: Name) {
-        self.write_offs.insert((record, organisation));
-    }
-
-    /// Follows the chain to its head, and forgets what has expired.
-    pub(crate) fn search(&mut self, chain: &Chain, now: Timestamp) -> Result<(), StateError> {
-        let _stage = meter::enter(Stage::Custody);
-        let tenants = chain.registry.tenants(&self.own);
-        if std::mem::replace(&mut self.arrivals, tenants.arrivals()) != tenants.arrivals() {
-            self.searched = Height::GENESIS;
-            self.index = Index::default();
-        }
-        let search = Search {
-            own: &self.own,
-            registry: &chain.registry,
-            state: &*chain.state,
-            history: chain,
-            last_endorsed: None.into(),
-            is_here: &|id| Ok(self.contents.contains_key(id)),
-            now: chain.head.created,
-        };
-        let mut events = Vec::new();
-        for block in chain.blocks_after(self.searched) {
-            for (transaction, result) in block.transactions.iter().zip(&block.results) {
-                for change in InventoryChange::of_transaction(transaction, result.is_ok()) {
-                    events.extend(search.events(&transaction.id, &change)?);
-                    meter::within(Stage::Sandbox, || self.index.apply(&change, tenants, chain))?;
-                }
-            }
-        }
-        self.follow(events)?;
-        self.searched = chain.head.height;
-        let uncommitted = self.waiting.iter().filter(|(_, expires)| **expires < chain.head.created);
-        let ended = self.terms.iter().filter(|(_, until)| **until < now);
-        let expired: BTreeSet<_> = uncommitted.chain(ended).map(|(id, _)| *id).collect();
-        if !expired.is_empty() {
-            self.forget(|id| expired.contains(id));
-        }
-        Ok(())
-    }
-
-    fn follow(&mut self, events: Vec<Event>) -> Result<(), StateError> {
-        let mut destroyed = self.abandoned(&events)?;
-        for event in events {
-            match event {
-                Event::Held { id, .. } if self.purged.contains(&id.record) => {}
-                Event::Held { id, until } => {
-                    let list = if self.contents.contains_key(&id) {
-                        &mut self.held
-                    } else {
-                        &mut self.lacking
-                    };
-                    list.insert(id);
-                    self.waiting.remove(&id);
-                    self.terms.extend(until.map(|until| (id, until)));
-                }
-                Event::Granted { record, to } => self.note(record, Note::Granted, [to]),
-                Event::Shared { record, with } => self.note(record, Note::Shared, [with]),
-                Event::Claimed { record, by } => self.note(record, Note::Claimed, [by]),
-                Event::PurgedBy { record, signers } => self.note(record, Note::PurgedBy, signers),
-                Event::Purged(record) => {
-                    self.purged.insert(record);
-                    destroyed.insert(record);
-                }
-            }
-        }
-        if !destroyed.is_empty() {
-            self.forget(|id| destroyed.contains(&id.record));
-        }
-        Ok(())
-    }
-
-    fn note(&mut self, record: Hash, note: Note, organisations: impl IntoIterator<Item = Name>) {
-        self.notes.entry((record, note)).or_default().extend(organisations);
-    }
-
-    fn forget(&mut self, is_forgotten: impl Fn(&ContentId) -> bool) {
-        self.contents.retain(|id, _| !is_forgotten(id));
-        self.waiting.retain(|id, _| !is_forgotten(id));
-        self.terms.retain(|id, _| !is_forgotten(id));
-        self.held.retain(|id| !is_forgotten(id));
-        self.lacking.retain(|id| !is_forgotten(id));
-    }
-
-    pub(crate) fn update_index(&mut self, chain: &Chain) -> Result<(), StateError> {
-        self.index.update(&self.contents, chain)
+    pub(super) fn update_index(&mut self, chain: &Chain) -> crate::Result<()> {
+        self.index.update(&self.own, &self.rows.get_mut().contents, chain)
     }
 }
 
 impl VaultNotes for Vault {
-    type Error = StateError;
-
     fn own(&self) -> &Name {
         &self.own
     }
 
-    fn noted(&self, record: &Hash, note: Note) -> Result<Vec<Name>, StateError> {
-        Ok(self.notes.get(&(*record, note)).into_iter().flatten().cloned().collect())
+    fn noted(&self, record: &Hash, note: Note) -> Result<Vec<Name>, VaultError> {
+        Ok(self.rows.borrow().notes.get(&(*record, note)).into_iter().flatten().cloned().collect())
     }
 
-    fn is_noted(&self, record: &Hash, note: Note, organisation: &Name) -> Result<bool, StateError> {
-        Ok(self.notes.get(&(*record, note)).is_some_and(|noted| noted.contains(organisation)))
+    fn is_noted(&self, record: &Hash, note: Note, organisation: &Name) -> Result<bool, VaultError> {
+        Ok(self.noted(record, note)?.contains(organisation))
     }
 
-    fn is_purged(&self, record: &Hash) -> Result<bool, StateError> {
-        Ok(self.purged.contains(record))
+    fn is_purged(&self, record: &Hash) -> Result<bool, VaultError> {
+        Ok(self.rows.borrow().purged.contains(record))
     }
 
-    fn is_held_or_lacking(&self, id: &ContentId) -> Result<bool, StateError> {
-        Ok(self.is_held(id) || self.is_lacking(id))
+    fn is_lacking(&self, id: &ContentId) -> Result<bool, VaultError> {
+        Ok(self.is_lacking(id))
+    }
+
+    fn is_held_or_lacking(&self, id: &ContentId) -> Result<bool, VaultError> {
+        Ok(self.rows.borrow().committed.contains_key(id))
+    }
+}
+
+impl VaultStore for Vault {
+    fn get(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
+        meter::count(|counts| counts.vault_reads += 1);
+        Ok(self.content(id).map(Arc::unwrap_or_clone))
+    }
+
+    fn holds(&self, id: &ContentId) -> Result<bool, VaultError> {
+        Ok(self.content(id).is_some())
+    }
+
+    fn bulk_notes(&self) -> Option<Box<dyn VaultNotes + '_>> {
+        None
+    }
+
+    fn contents_for<'a>(
+        &'a self,
+        organisation: &'a Name,
+        _: &'a SharedReader,
+    ) -> Box<dyn Contents + 'a> {
+        Box::new(self.view(organisation))
+    }
+
+    fn books(&self) -> &dyn BookStore {
+        &self.books
+    }
+
+    fn checks(&self) -> &CheckCache {
+        &self.checks
+    }
+
+    fn keep(&self, new: &[New]) -> Result<BTreeSet<ContentId>, VaultError> {
+        let mut rows = self.rows.borrow_mut();
+        for New { id, expires, content, .. } in new {
+            if rows.purged.contains(&id.record) {
+                continue;
+            }
+
+            rows.store(*id, content);
+            if !rows.committed.contains_key(id) {
+                let until = rows.waiting.entry(*id).or_default();
+                *until = (*until).max(*expires);
+            }
+        }
+        Ok(BTreeSet::new())
+    }
+
+    fn keep_fetched(&self, fetched: &[FetchedContent]) -> Result<usize, VaultError> {
+        let mut kept = 0;
+        for FetchedContent { id, content, .. } in fetched {
+            if self.is_lacking(id) {
+                self.rows.borrow_mut().store(*id, content);
+                kept += 1;
+            }
+        }
+        Ok(kept)
+    }
+
+    fn has_room(&self) -> Result<bool, VaultError> {
+        Ok(true)
+    }
+
+    fn no_room(&self, _: &ContentId, by: &Name) -> Result<PrivateRefused, VaultError> {
+        Ok(PrivateRefused::Full(by.clone()))
+    }
+
+    fn reached(&self) -> Result<(Height, Option<Hash>), VaultError> {
+        Ok(self.rows.borrow().reached)
+    }
+
+    fn restart_for(&self, arrivals: u64) -> Result<bool, VaultError> {
+        let mut rows = self.rows.borrow_mut();
+        if rows.arrivals == arrivals {
+            return Ok(false);
+        }
+
+        rows.arrivals = arrivals;
+        rows.reached = Default::default();
+        Ok(true)
+    }
+
+    fn follow(&self, height: Height, block: &Hash, events: &[Event]) -> Result<(), VaultError> {
+        let mut destroyed = self.abandoned(events)?;
+        let mut rows = self.rows.borrow_mut();
+        for event in events {
+            match event {
+                Event::Held { id, .. } if rows.purged.contains(&id.record) => {}
+                Event::Held { id, until } => rows.commit(*id, *until),
+                Event::Granted { record, to } => rows.note(*record, Note::Granted, to),
+                Event::Shared { record, with } => rows.note(*record, Note::Shared, with),
+                Event::Claimed { record, by } => rows.note(*record, Note::Claimed, by),
+                Event::PurgedBy { record, signers } => {
+                    signers.iter().for_each(|signer| rows.note(*record, Note::PurgedBy, signer));
+                }
+                Event::Purged(record) => {
+                    rows.purged.insert(*record);
+                    destroyed.insert(*record);
+                }
+            }
+        }
+
+        rows.destroy(&destroyed);
+        rows.reached = (height, Some(*block));
+        Ok(())
+    }
+
+    fn forget_expired(&self, ledger: Timestamp, now: Timestamp) -> Result<usize, VaultError> {
+        let mut rows = self.rows.borrow_mut();
+        let uncommitted = rows.waiting.iter().filter(|(_, expires)| **expires < ledger);
+        let ended = rows.committed.iter().filter(|(_, term)| term.is_some_and(|end| end < now));
+
+        let expired: Vec<_> =
+            uncommitted.map(|(id, _)| *id).chain(ended.map(|(id, _)| *id)).collect();
+        Ok(expired.iter().filter(|id| rows.forget(id)).count())
+    }
+
+    fn give_up(&self, id: &ContentId) -> Result<(), VaultError> {
+        if self.is_lacking(id) {
+            self.rows.borrow_mut().forget(id);
+        }
+        Ok(())
+    }
+
+    fn check_attachments(&self, content: &PrivateContent) -> Result<(), PrivateRefused> {
+        check_attachments(content, u64::MAX, self.max_attached_bytes)
+    }
+
+    fn missing_attachments(&self, _: &ContentId) -> Result<Vec<String>, VaultError> {
+        Ok(Vec::new())
+    }
+
+    fn carry_attachments(
+        &self,
+        _: &ContentId,
+        _: &PrivateRecord,
+        _: &SharedReader,
+    ) -> Result<bool, VaultError> {
+        Ok(true)
+    }
+
+    fn offer_attachments(&self, _: &ContentId, _: &[Name], _: Timestamp) -> Result<(), VaultError> {
+        Ok(())
     }
 }

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, rc::Rc, sync::Arc};
 
+use minidlt_logic::stores::{VaultNotes as _, VaultStore as _};
 use minidlt_protocol::{
-    custody::VaultNotes as _,
     private::{ContentId, PrivateContent},
     private_keyed::{Contents, HoldingsError, Location, Scope},
     state::StateError,
@@ -50,11 +50,11 @@ impl VaultView<'_> {
 
 impl Contents for VaultView<'_> {
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
-        Ok(self.vault.read(id))
+        Ok(self.vault.get(id)?)
     }
 
     fn is_shared(&self, id: &ContentId) -> Result<bool, StateError> {
-        self.vault.is_shared(id, self.organisation)
+        Ok(self.vault.is_shared(id, self.organisation)?)
     }
 
     fn lacks_share(&self, id: &ContentId) -> Result<bool, StateError> {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use minidlt_logic::access::AccessRefusal;
 use minidlt_protocol::{
     advice::{self, RecordView, ViewedRecord},
     contract::SharedReader,
@@ -13,7 +14,7 @@ use minidlt_protocol::{
     registry::{KeyRules, Registry},
     types::{Height, Identity, Name},
 };
-use minidlt_services::private_records::{Access, AccessRefusal};
+use minidlt_services::private_records::Access;
 use minidlt_storage::vault::IndexedContents;
 use minidlt_wire::Record;
 

@@ -24,6 +24,7 @@ use super::{
     },
     ReadError, Reader,
 };
+use crate::ledger::database::unreadable;
 
 impl Reader {
     /// The transactions after genesis that changed the value of a key of the state, the oldest
@@ -46,7 +47,7 @@ impl Reader {
         let mode = IteratorMode::From(&from, Direction::Forward);
         let mut changes = Vec::new();
         for row in self.database.db.iterator_cf(handle(&self.database.db, Family::History), mode) {
-            let (row, _) = row?;
+            let (row, _) = row.map_err(unreadable)?;
             let Some(place) = row.strip_prefix(prefix.as_slice()) else { break };
             if changes.len() == limit {
                 break;
@@ -127,7 +128,7 @@ impl Reader {
         let mut heights = Vec::new();
         let mode = IteratorMode::From(VOTERS, Direction::Forward);
         for row in self.database.db.iterator_cf(handle(&self.database.db, Family::History), mode) {
-            let (row, _) = row?;
+            let (row, _) = row.map_err(unreadable)?;
             let key =
                 row.strip_prefix(VOTERS).and_then(|rest| rest.split(|byte| *byte == 0).next());
             let Some(from) = key.and_then(|from| std::str::from_utf8(from).ok()?.parse().ok())

@@ -5,12 +5,12 @@
 //! what one read has found, a later one finds, too. No snapshot is needed to read whole blocks.
 
 mod changes;
-mod inventory;
 mod membership;
 mod private;
 mod queries;
 mod receipts;
 mod records;
+mod store;
 
 use std::{
     path::Path,
@@ -36,26 +36,17 @@ use minidlt_protocol::{
 use rocksdb::{DBPinnableSlice, checkpoint::Checkpoint};
 use tokio::sync::watch;
 
-pub use self::inventory::InventoryUpdate;
-pub use self::private::CommittedPrivate;
+pub use minidlt_logic::stores::{CommittedPrivate, Inclusion};
+
 use self::{membership::ProofCache, private::BatchCache, receipts::Receipts};
 pub use super::database::ReadError;
 use super::{
     blocks::{self, Outline, Pieces},
-    database::{Database, handle},
+    database::{Database, handle, unreadable},
     history::ChangePosition,
     schema::{Family, decode_certificate, decode_height, decode_place, height_key},
 };
 use crate::contracts::Compiler;
-
-/// The place and the result of a committed transaction.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Inclusion {
-    pub height: Height,
-    /// Its position in the block, from 0.
-    pub position: usize,
-    pub outcome: ExecutionResult,
-}
 
 const OUTCOMES_AT_ONCE: usize = 256;
 
@@ -140,7 +131,7 @@ impl Reader {
     }
 
     pub fn contains(&self, id: &Hash) -> Result<bool, ReadError> {
-        Ok(self.database.get(Family::Transactions, id.as_bytes())?.is_some())
+        Ok(self.database.get(Family::Transactions, id.as_bytes()).map_err(unreadable)?.is_some())
     }
 
     /// Which of these transactions are committed. Much faster than asking for each.
@@ -148,7 +139,7 @@ impl Reader {
         let db = &self.database.db;
         let keys = ids.iter().map(|id| id.as_bytes());
         let found = db.batched_multi_get_cf(handle(db, Family::Transactions), keys, false);
-        found.into_iter().map(|found| Ok(found?.is_some())).collect()
+        found.into_iter().map(|found| Ok(found.map_err(unreadable)?.is_some())).collect()
     }
 
     /// Which of these transactions were committed after the block at `height`.
@@ -162,7 +153,7 @@ impl Reader {
     }
 
     pub fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {
-        let found = self.database.get(Family::Transactions, id.as_bytes())?;
+        let found = self.database.get(Family::Transactions, id.as_bytes()).map_err(unreadable)?;
         found.map(|bytes| located(id, &bytes)).transpose()
     }
 
@@ -188,8 +179,9 @@ impl Reader {
         let keys = ids.iter().map(|id| id.as_bytes());
         let found = db.batched_multi_get_cf(handle(db, Family::Transactions), keys, false);
         let outcome = |(id, found): (&Hash, Result<Option<_>, _>)| {
-            let bytes: DBPinnableSlice<'_> =
-                found?.ok_or_else(|| ReadError(format!("transaction {id} is not found")))?;
+            let bytes: DBPinnableSlice<'_> = found
+                .map_err(unreadable)?
+                .ok_or_else(|| ReadError(format!("transaction {id} is not found")))?;
             Ok(located(id, &bytes)?.outcome)
         };
         ids.iter().zip(found).map(outcome).collect()
@@ -234,7 +226,9 @@ impl Reader {
     }
 
     pub fn certificate(&self, height: Height) -> Result<Option<Certificate>, ReadError> {
-        let Some(bytes) = self.database.get(Family::Certificates, &height_key(height))? else {
+        let Some(bytes) =
+            self.database.get(Family::Certificates, &height_key(height)).map_err(unreadable)?
+        else {
             return Ok(None);
         };
         let certificate = decode_certificate(&bytes)
@@ -302,7 +296,8 @@ impl Reader {
     }
 
     pub fn height_of(&self, hash: &Hash) -> Result<Option<Height>, ReadError> {
-        let Some(bytes) = self.database.get(Family::Hashes, hash.as_bytes())? else {
+        let Some(bytes) = self.database.get(Family::Hashes, hash.as_bytes()).map_err(unreadable)?
+        else {
             return Ok(None);
         };
         let height = decode_height(&bytes);
@@ -388,6 +383,9 @@ impl Reader {
     /// Copies the current ledger into `directory`, which must not exist yet. A node can start on
     /// the copy, and `verify` can check it.
     pub fn backup(&self, directory: &Path) -> Result<(), ReadError> {
-        Ok(Checkpoint::new(&self.database.db)?.create_checkpoint(directory)?)
+        Checkpoint::new(&self.database.db)
+            .map_err(unreadable)?
+            .create_checkpoint(directory)
+            .map_err(unreadable)
     }
 }

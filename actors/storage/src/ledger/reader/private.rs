@@ -5,63 +5,15 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use minidlt_protocol::{
-    inventory::{Commitment, ContentKind, InventoryChange},
-    private::PrivateRecord,
-    transaction::{TransactionBytes, open},
-    types::{Hash, Name},
-};
+use minidlt_protocol::types::Hash;
 
-use super::{Inclusion, ReadError, Reader};
+use super::{CommittedPrivate, Inclusion, ReadError, Reader};
 
 /// Limit: batches that stay decoded, because their private records are often read one after
 /// another.
 const CACHED_BATCHES: usize = 16;
 
 pub(super) type BatchCache = Mutex<VecDeque<BTreeMap<Hash, CommittedPrivate>>>;
-
-/// A private record on the ledger, or the extract of a decision.
-#[derive(Clone)]
-pub struct CommittedPrivate {
-    pub transaction: Hash,
-    /// The organisation of its author.
-    pub by: Name,
-    /// Whether the transaction took effect.
-    pub is_ok: bool,
-    pub kind: ContentKind,
-    pub record: PrivateRecord,
-}
-
-impl CommittedPrivate {
-    /// Returns the private records of a transaction, by their ids.
-    pub fn all(
-        transaction: Hash,
-        (inclusion, bytes): (Inclusion, TransactionBytes),
-    ) -> Result<BTreeMap<Hash, Self>, ReadError> {
-        let (_, body) = open(bytes.as_slice())
-            .map_err(|error| ReadError(format!("transaction {transaction}: {error}")))?;
-        let is_ok = inclusion.outcome.is_ok();
-        let changes = InventoryChange::of_body(transaction, &body, is_ok);
-        Ok(Self::among(changes, transaction, &body.author.organisation, is_ok))
-    }
-
-    fn among(
-        changes: Vec<InventoryChange<'_>>,
-        transaction: Hash,
-        by: &Name,
-        is_ok: bool,
-    ) -> BTreeMap<Hash, Self> {
-        let committed = |change| match change {
-            InventoryChange::Store(Commitment { id, kind, record })
-            | InventoryChange::Discard(Commitment { id, kind, record }) => Some((
-                id,
-                Self { transaction, by: by.clone(), is_ok, kind, record: record.into_owned() },
-            )),
-            InventoryChange::Share(_) | InventoryChange::Purge(_) => None,
-        };
-        changes.into_iter().filter_map(committed).collect()
-    }
-}
 
 impl Reader {
     pub fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError> {
@@ -88,14 +40,9 @@ impl Reader {
         if let Some(block) = self.recent(inclusion.height)
             && let Some(transaction) = block.transactions.get(inclusion.position)
         {
-            let is_ok = inclusion.outcome.is_ok();
-            let changes = InventoryChange::of_transaction(transaction, is_ok);
-            return Ok(CommittedPrivate::among(
-                changes,
-                id,
-                &transaction.author.organisation,
-                is_ok,
-            ));
+            return Ok(
+                CommittedPrivate::of_parsed(transaction, inclusion.outcome.is_ok()).collect()
+            );
         }
         self.transaction(&id)?
             .map_or_else(|| Ok(BTreeMap::new()), |stored| CommittedPrivate::all(id, stored))

@@ -58,7 +58,7 @@ impl<'a> Census<'a> {
     }
 
     pub fn has(&self, position: usize, site: &Site<'_>) -> bool {
-        site.node.vault.get(&self.ids[position]).is_some()
+        site.node.vault.content(&self.ids[position]).is_some()
     }
 
     pub fn lacks(&self, position: usize, member: Org) -> bool {

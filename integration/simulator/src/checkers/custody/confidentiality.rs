@@ -3,10 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_protocol::{
-    custody::{LedgerHistory as _, VaultNotes as _},
-    private::ContentId,
-};
+use minidlt_logic::stores::{LedgerStore as _, VaultNotes as _};
+use minidlt_protocol::private::ContentId;
 use minidlt_sandbox::Result;
 
 use super::census::Census;
@@ -79,7 +77,8 @@ pub fn check_answers(asker: Org, census: &Census<'_>) -> Result<Option<Violation
             .filter(|source| source.owner != asker && census.has(position, source))
         {
             let record = &census.ids[position].record;
-            if source.node.content_for(&name, record, &network.chain, network.now)?.is_some() {
+            if !source.node.contents_for(&name, &[*record], &network.chain, network.now)?.is_empty()
+            {
                 let detail = format!("{asker} gets {}", census.describe(position, source.owner));
                 return Ok(leak("a node sends a content to a stranger", detail));
             }
@@ -92,7 +91,8 @@ pub fn check_answers(asker: Org, census: &Census<'_>) -> Result<Option<Violation
 pub fn check_views(census: &Census<'_>) -> Result<Option<Violation>> {
     let network = &census.world.network;
     for (position, id) in census.ids.iter().enumerate() {
-        let Some(private) = network.chain.private_record(&id.record)? else { continue };
+        let Some(committed) = network.chain.private_record(&id.record)? else { continue };
+        let private = committed.record;
         let is_secret = matches!(census.item(position).kind, ItemKind::Secret { .. });
         for (member, site) in census.members() {
             let is_shown =
@@ -121,7 +121,7 @@ pub fn check_failed(census: &Census<'_>) -> Option<Violation> {
         for (member, site) in
             census.members().filter(|(member, _)| private.holders.contains(&member.name()))
         {
-            if site.node.vault.get(&ContentId { record, root: private.root }).is_some() {
+            if site.node.vault.content(&ContentId { record, root: private.root }).is_some() {
                 return leak("a node keeps a failed revision", format!("at {member}"));
             }
         }

@@ -159,9 +159,9 @@ pub fn check_bytes(census: &Census<'_>) -> Option<Violation> {
             if site
                 .node
                 .vault
-                .get(id)
+                .content(id)
                 .zip(original)
-                .is_some_and(|(stored, original)| stored != original)
+                .is_some_and(|(stored, original)| *stored != *original)
             {
                 return broken("a node stores false bytes", position, site, census);
             }

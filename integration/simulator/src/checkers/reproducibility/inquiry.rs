@@ -153,8 +153,8 @@ impl<'a> Inquiry<'a> {
             .holders()
             .into_iter()
             .filter_map(|holder| Some((holder.name(), self.node_of(holder)?)));
-        if let Some((holder, node)) =
-            nodes.find(|(_, node)| is_provable && node.vault.get(&held.last.content()).is_some())
+        if let Some((holder, node)) = nodes
+            .find(|(_, node)| is_provable && node.vault.content(&held.last.content()).is_some())
         {
             let head = self.prover().certified_head().map_err(unproven)?;
             let fields: Vec<_> = content.0.keys().cloned().collect();

@@ -98,7 +98,7 @@ fn has_extracts(node: &Node, member: Org, model: &Model) -> Result<bool> {
     for item in extracts.filter(|item| item.recipients.contains(&member)) {
         if node
             .vault
-            .get(&ContentId { record: convert(&item.id)?, root: convert(&item.root)? })
+            .content(&ContentId { record: convert(&item.id)?, root: convert(&item.root)? })
             .is_none()
         {
             return Ok(false);

@@ -56,6 +56,6 @@ impl World {
     /// Whether the disk of an organisation's own node has it.
     pub fn holds(&self, node: Org, content: &ContentName) -> bool {
         let node = self.network.nodes.get(&node.name());
-        node.zip(content.content_id()).is_some_and(|(node, id)| node.vault.get(&id).is_some())
+        node.zip(content.content_id()).is_some_and(|(node, id)| node.vault.content(&id).is_some())
     }
 }

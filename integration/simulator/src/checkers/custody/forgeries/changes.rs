@@ -1,6 +1,7 @@
 //! Invalid shares and purges of a committed content.
 
-use minidlt_protocol::{custody::LedgerHistory as _, transaction::Operation};
+use minidlt_logic::{intake::Arrival, stores::LedgerStore as _};
+use minidlt_protocol::transaction::Operation;
 use minidlt_sandbox::{Draft, Error, Result};
 use serde::Serialize;
 use serde_json::json;
@@ -61,7 +62,8 @@ impl Trial<'_> {
         for other in Org::FOUNDERS.into_iter().filter(|other| *other != host) {
             let network = &self.world.network;
             if let Some(node) = network.nodes.get(&other.name()).filter(|node| node.is_honest) {
-                let result = node.admit(&share, &[], &network.chain, network.now).map(drop);
+                let arrival = Arrival { transaction: share.clone(), contents: None };
+                let result = node.admit(&share.author, arrival, &network.chain, network.now);
                 self.require_refusal(
                     result,
                     format!("{other} is the gateway of a share by {author}"),
@@ -74,7 +76,8 @@ impl Trial<'_> {
     /// Clients carry on only after this very refusal.
     fn repeat_secret(&mut self, author: Member, item: &Item) -> Result<()> {
         let id = item.content_id()?.record;
-        let Some(mut secret) = self.world.network.chain.private_record(&id)? else { return Ok(()) };
+        let Some(committed) = self.world.network.chain.private_record(&id)? else { return Ok(()) };
+        let mut secret = committed.record;
         secret.root = id;
         match self.force(author, Operation::revising(vec![], vec![secret]).into())? {
             Err(Error::Refusal(objection)) if objection.kind == "secret-exists" => {}

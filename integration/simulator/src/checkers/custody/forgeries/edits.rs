@@ -1,7 +1,7 @@
 //! Invalid variants of an honest private edit.
 
+use minidlt_logic::stores::LedgerStore as _;
 use minidlt_protocol::{
-    custody::LedgerHistory as _,
     private::{PrivateContent, PrivateEdit, PrivateRecord},
     transaction::Operation,
 };
@@ -145,7 +145,11 @@ impl Trial<'_> {
     fn exceed_limit(&mut self, author: Member, row: &Row) -> Result<()> {
         let edit = self.prepare(author, Request::Attach(row.clone()))?;
         let bytes: u64 = edit.content.attachments.iter().map(|file| file.bytes).sum();
-        self.world.network.nodes.values_mut().for_each(|node| node.max_attached_bytes = bytes - 1);
+        self.world
+            .network
+            .nodes
+            .values_mut()
+            .for_each(|node| node.vault.max_attached_bytes = bytes - 1);
         self.show("attachments beyond its limit", &edit)
     }
 
@@ -169,7 +173,12 @@ impl Trial<'_> {
             other.name.record_type == row.record.record_type && other.name.owner == row.record.owner
         });
         for custody in siblings.filter_map(|sibling| sibling.current().private.as_ref()) {
-            if let Some(other) = self.world.network.chain.private_record(&convert(&custody.id)?)?
+            if let Some(other) = self
+                .world
+                .network
+                .chain
+                .private_record(&convert(&custody.id)?)?
+                .map(|committed| committed.record)
                 && other.holders_after() == edit.record.holders_before()
             {
                 let keyed = other.keyed.and_then(|it| {

@@ -5,7 +5,8 @@ mod changes;
 mod edits;
 mod races;
 
-use minidlt_protocol::{transaction::Transaction, types::Name};
+use minidlt_logic::intake::Arrival;
+use minidlt_protocol::types::Name;
 use minidlt_sandbox::{Draft, Error, Result, Submission};
 
 use crate::{
@@ -67,18 +68,19 @@ impl Trial<'_> {
         holders: &[Name],
     ) -> Result<Vec<(Name, Result<()>)>> {
         let network = &mut self.world.network;
-        let Submission { transaction, contents, .. } = network.sign(&author.identity(), draft)?;
-        let Ok(transaction) = Transaction::parse((&transaction).into(), &network.chain.network)
-        else {
-            return Ok(vec![]);
-        };
+        let submission = network.sign(&author.identity(), draft)?;
+        // No holder is asked about what does not verify.
+        let Ok(transaction) = network.verify(&submission) else { return Ok(vec![]) };
+
         let members = holders.iter().filter(|holder| network.chain.registry.is_active(holder));
         let answers = members.filter_map(|holder| {
             let node = network
                 .node_of(holder)
                 .ok()
                 .filter(|node| node.is_honest && network.is_connected(node))?;
-            Some((holder.clone(), node.clone().hold(&transaction, &contents, &network.chain)))
+            let contents = submission.private_contents();
+            let arrival = Arrival { transaction: transaction.clone(), contents };
+            Some((holder.clone(), node.clone().hold(arrival, &network.chain, network.now)))
         });
         Ok(answers.collect())
     }
@@ -102,7 +104,7 @@ impl Trial<'_> {
         let mut network = self.world.network.clone();
         network.nodes.values_mut().for_each(|node| node.is_honest = false);
         let gateway = network.node_of(&author.organisation.name())?.identity.clone();
-        let endorsed = network.collect(&gateway, &network.verify(&submission)?, &[])?;
+        let endorsed = network.collect(&gateway, &network.verify(&submission)?, None)?;
         network.chain.append(vec![endorsed], network.chain.registry.rules, network.now)?;
         Ok(network.result_of(&submission.id))
     }

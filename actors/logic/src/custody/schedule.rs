@@ -1,5 +1,4 @@
-//! Which node is asked for which lacking content next. This does no input or output, and reads no
-//! clock.
+//! Which node is asked for which lacking content next.
 //!
 //! Each content is requested from one source at a time, and goes to the next if that does not
 //! deliver it. Each source has its own queue, so a slow one delays only what it was asked for.
@@ -9,7 +8,11 @@ use std::{
     time::Duration,
 };
 
-use minidlt_protocol::{limits::MAX_PROPOSED, private::ContentId, types::Identity};
+use minidlt_protocol::{
+    limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
+    private::{ContentId, PrivateContent},
+    types::{Hash, Identity},
+};
 
 /// Limit: most lacking contents that are queued. The others wait for the next pass over all that is
 /// lacking.
@@ -21,6 +24,8 @@ const MAX_ATTACHMENTS: usize = 4;
 /// [`MIN_BYTES_A_SECOND`] in it. One that keeps taking longer counts as absent until the next pass.
 const TIME_FOR_ANSWER: Duration = Duration::from_millis(500);
 const MIN_BYTES_A_SECOND: u32 = 100_000;
+/// After a smaller answer there was room for any further content, so its sender has none.
+const FULL_ANSWER_BYTES: u64 = MAX_PROPOSED_BYTES as u64 / 4;
 
 /// Attachments have their own queues, because one may take minutes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,6 +61,26 @@ pub struct Answer {
     pub took: Duration,
 }
 
+impl Request {
+    pub fn records(&self) -> Vec<Hash> {
+        self.needs.iter().map(|need| need.id.record).collect()
+    }
+
+    /// Measures the peer's answer. It counts only if none of these contents proves to be forged.
+    pub fn answer(&self, contents: &[(Hash, PrivateContent)], took: Duration) -> Answer {
+        // Only what was requested counts, and only once, so padding buys a source no time.
+        let sizes: BTreeMap<_, _> =
+            contents.iter().map(|(id, content)| (*id, content.size() as u64)).collect();
+        let requested = || self.needs.iter().map(|need| need.id);
+        let bytes = requested().filter_map(|id| sizes.get(&id.record)).sum();
+
+        let delivered = requested().filter(|id| sizes.contains_key(&id.record)).collect();
+        let after_last = requested().rev().take_while(|id| !sizes.contains_key(&id.record)).count();
+        let cut_off = if bytes >= FULL_ANSWER_BYTES { after_last } else { 0 };
+        Answer { delivered, cut_off, bytes, took }
+    }
+}
+
 #[derive(Default)]
 struct Queue {
     needs: VecDeque<Need>,
@@ -72,7 +97,7 @@ pub struct Schedule {
     /// The part of it that the current pass waits for.
     of_pass: BTreeSet<ContentId>,
     /// The delay at which a source counts as absent.
-    patience: Duration,
+    max_delay: Duration,
     /// How many contents and attachments were delivered so far.
     pub delivered: usize,
     /// How often a source has become absent.
@@ -80,20 +105,20 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    pub fn new(patience: Duration) -> Self {
+    pub fn new(max_delay: Duration) -> Self {
         Self {
             queues: BTreeMap::new(),
             open: BTreeSet::new(),
             of_pass: BTreeSet::new(),
-            patience,
+            max_delay,
             delivered: 0,
             failures: 0,
         }
     }
 
     /// Gives each source another chance.
-    pub fn begin_pass(&mut self, patience: Duration) {
-        self.patience = patience;
+    pub fn begin_pass(&mut self, max_delay: Duration) {
+        self.max_delay = max_delay;
         for queue in self.queues.values_mut() {
             queue.delay = Duration::ZERO;
             queue.is_absent = false;
@@ -160,7 +185,7 @@ impl Schedule {
             })?;
         queue.is_busy = true;
         let needs = queue.needs.drain(..queue.needs.len().min(payload.per_request())).collect();
-        let timeout = self.patience.saturating_sub(queue.delay) + TIME_FOR_ANSWER;
+        let timeout = self.max_delay.saturating_sub(queue.delay) + TIME_FOR_ANSWER;
         Some(Request { peer: peer.clone(), payload: *payload, needs, timeout })
     }
 
@@ -180,7 +205,7 @@ impl Schedule {
             }
             queue.needs.extend(needs.split_off(needs.len().saturating_sub(answer.cut_off)));
         }
-        if answer.is_none() || queue.delay >= self.patience {
+        if answer.is_none() || queue.delay >= self.max_delay {
             queue.is_absent = true;
             self.failures += 1;
             needs.extend(queue.needs.drain(..));
@@ -212,7 +237,7 @@ mod tests {
 
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(10);
+    const MAX_DELAY: Duration = Duration::from_secs(10);
 
     fn need(number: u16, sources: &[&str]) -> Need {
         let id = ContentId { record: private_id(&Hash::ZERO, Some(number)), root: Hash::ZERO };
@@ -221,7 +246,7 @@ mod tests {
     }
 
     fn lacking(count: u16, sources: &[&str]) -> Schedule {
-        let mut schedule = Schedule::new(PATIENCE);
+        let mut schedule = Schedule::new(MAX_DELAY);
         (0..count).for_each(|number| schedule.add_to_pass(need(number, sources)));
         schedule
     }
@@ -313,14 +338,14 @@ mod tests {
         schedule.add_new(need(1, &["Silent"]));
         schedule.add_new(need(2, &["Silent", "Honest"]));
         assert_eq!(run(&mut schedule)["Silent"], 1, "only as the last resort for a new record");
-        schedule.begin_pass(PATIENCE);
+        schedule.begin_pass(MAX_DELAY);
         schedule.add_to_pass(need(0, &["Silent"]));
         assert!(schedule.next_request().is_some());
     }
 
     #[test]
     fn pass_waits_only_for_what_it_has_found() {
-        let mut schedule = Schedule::new(PATIENCE);
+        let mut schedule = Schedule::new(MAX_DELAY);
         (0..5).for_each(|number| schedule.add_new(need(number, &["Honest"])));
         schedule.add_to_pass(need(3, &["Honest"]));
         assert_eq!(schedule.left_in_pass(), 1);

@@ -1,6 +1,6 @@
 //! What a block means for a vault.
 
-use crate::{
+use minidlt_protocol::{
     private::ContentId,
     types::{Hash, Name, Timestamp},
 };

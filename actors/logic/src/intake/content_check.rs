@@ -1,43 +1,52 @@
 //! What a node checks of a content before it keeps it, and so before it endorses its record.
 
-use crate::{
+use minidlt_protocol::{
     bookkeeping::{Bookkeeping, RestatementError},
     crypto::NotSigned,
     decision::KeeperEntry,
     limits::MAX_PROPOSED_BYTES,
     private::{ContentId, PrivateContent, PrivateRefused},
-    private_keyed::{Contents, Holdings},
+    private_keyed::Holdings,
     registry::Tenants,
     restatement::Restatement,
-    state::{RecordReader, StateError},
+    state::StateError,
     transaction::{Refusal, Transaction},
     types::Name,
 };
 
-/// What the check needs of a node's storage. The defaults suit one in memory.
-pub trait HolderStore {
-    fn contents_of<'a>(&'a self, holder: &'a Name) -> impl Contents;
+use super::Checked;
+use crate::LocalNode;
 
-    /// Applies the node's own limits.
-    fn check_attachments(&self, _: &PrivateContent) -> Result<(), PrivateRefused> {
-        Ok(())
-    }
-
-    /// The books do not change while the result lives.
-    fn lock_books(&self) -> impl Sized {}
-
-    fn are_books_damaged(&self) -> bool {
-        false
-    }
+struct ContentCheck<'a> {
+    node: &'a LocalNode<'a>,
+    transaction: &'a Transaction,
+    ids: &'a [ContentId],
+    contents: &'a [PrivateContent],
+    books: &'a Bookkeeping<'a>,
 }
 
-/// The contents that came with a transaction.
-pub struct ContentCheck<'a> {
-    pub transaction: &'a Transaction,
-    pub ids: &'a [ContentId],
-    pub contents: &'a [PrivateContent],
-    pub ledger: &'a dyn RecordReader,
-    pub books: &'a Bookkeeping<'a>,
+/// Checks the contents that the node keeps of a transaction: against the transaction, their types,
+/// the revisions that they replace, and the node's limits. Each of the `holders` makes its checks.
+pub fn check_contents(
+    node: &LocalNode<'_>,
+    holders: Tenants<'_>,
+    transaction: &Transaction,
+    contents: &[PrivateContent],
+) -> Checked {
+    let ids = &node.contents_of(transaction);
+    let checked = node.bookkeeping(|books| {
+        ContentCheck { node, transaction, ids, contents, books }.run(holders)
+    })?;
+
+    // A keeper relies only on its own check, and not on that for a member which it hosts.
+    let counts = transaction
+        .keeper(&node.registry)
+        .is_some_and(|keeper| keeper != node.own() || holders.contains(keeper));
+    if checked.is_ok() && counts && holders.contains_any(transaction.holders().unwrap_or_default())
+    {
+        node.vault.checks().add_passed(transaction.id, &node.registry);
+    }
+    Ok(checked)
 }
 
 /// The holders whose checks are made for a user of this organisation. A refusal may show what a
@@ -57,14 +66,8 @@ pub fn checked_for<'a>(
 }
 
 impl ContentCheck<'_> {
-    /// Checks them against their transaction, their types, the revisions that they replace, and the
-    /// node's limits.
-    pub fn run(
-        &self,
-        tenants: Tenants<'_>,
-        store: &impl HolderStore,
-    ) -> Result<Result<(), Refusal>, StateError> {
-        let Self { transaction, ids, contents, ledger, books } = *self;
+    fn run(&self, tenants: Tenants<'_>) -> Result<Result<(), Refusal>, StateError> {
+        let Self { node, transaction, ids, contents, books } = *self;
         let size = transaction.size() + contents.iter().map(PrivateContent::size).sum::<usize>();
         if size > MAX_PROPOSED_BYTES {
             return Ok(Err(Refusal::Oversized { size, limit: MAX_PROPOSED_BYTES }));
@@ -73,10 +76,11 @@ impl ContentCheck<'_> {
             return Ok(Err(refusal));
         }
         for (at, content) in contents.iter().enumerate() {
-            if let Err(refused) = store.check_attachments(content) {
+            if let Err(refused) = node.vault.check_attachments(content) {
                 return Ok(Err(refused.in_row(transaction.row(at)).into()));
             }
         }
+
         let is_behind =
             transaction.keeper(books.registry) == Some(books.own) && self.is_keeper_behind()?;
         // Each holder is checked as its own node would, so a host's members cannot tell that they
@@ -87,20 +91,21 @@ impl ContentCheck<'_> {
             .iter()
             .filter(|holder| tenants.contains(holder))
         {
-            let held = store.contents_of(holder);
-            let holdings = Holdings::new(ledger, &held, holder, books.registry)
+            let held = node.vault.contents_for(holder, &node.state);
+            let holdings = Holdings::new(&*node.state, &*held, holder, books.registry)
                 .with_books(books.books)
                 .behind(is_behind);
             match transaction.check_held(contents, &holdings) {
                 Ok(Ok(())) => {}
-                Err(_) if store.are_books_damaged() => {
+                Err(_) if node.vault.books().is_damaged() => {
                     return Ok(Err(PrivateRefused::NotHere.into()));
                 }
                 failed => return failed,
             }
         }
+
         match transaction.restatement() {
-            Some(restatement) => self.check_restatement(&restatement, store),
+            Some(restatement) => self.check_restatement(&restatement),
             None => Ok(self.check_decidable()),
         }
     }
@@ -117,12 +122,12 @@ impl ContentCheck<'_> {
     fn check_restatement(
         &self,
         restatement: &Restatement<'_>,
-        store: &impl HolderStore,
     ) -> Result<Result<(), Refusal>, StateError> {
-        let _unchanged = store.lock_books();
-        match self.books.review(restatement, self.contents, self.ledger) {
+        let store = self.node.vault.books();
+        let _unchanged = store.hold();
+        match self.books.review(restatement, self.contents, &*self.node.state) {
             Ok(()) => Ok(Ok(())),
-            Err(RestatementError::State(error)) if !store.are_books_damaged() => Err(error),
+            Err(RestatementError::State(error)) if !store.is_damaged() => Err(error),
             Err(RestatementError::State(_) | RestatementError::Behind) => {
                 Ok(Err(NotSigned(RestatementError::Behind.to_string()).into()))
             }

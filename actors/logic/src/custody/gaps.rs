@@ -1,6 +1,6 @@
 //! The records whose keys a holder cannot tell.
 
-use crate::{
+use minidlt_protocol::{
     keyed::Moment,
     private::ContentId,
     private_keyed::{HoldingsError, Location, MAX_LOOKBACK, Scope, Standing, TagEntry, TagTable},

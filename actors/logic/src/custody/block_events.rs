@@ -1,48 +1,55 @@
-//! Applies the [inventory](crate::inventory) to one node, for all whom it serves.
+//! What the [inventory](minidlt_protocol::inventory) means for one node, for all whom it serves.
 
-use std::cell::Cell;
+use std::{cell::Cell, slice};
 
-use super::{event::Event, hosts::former_host};
-use crate::{
+use minidlt_protocol::{
     inventory::{Commitment, InventoryChange, Purges},
     keyed::Moment,
     private::{ContentId, PrivateEdit, PrivateRecord, Purge, Share},
     private_keyed::{Scope, TagTable},
-    registry::Registry,
-    state::{RecordReader, StateError},
     transaction::open,
-    types::{Hash, Name, Timestamp},
+    types::{Hash, Height, Name, Timestamp},
 };
 
-/// What a search looks up in earlier blocks.
-pub trait LedgerHistory {
-    fn private_record(&self, id: &Hash) -> Result<Option<PrivateRecord>, StateError>;
-
-    /// See [`hosts_of`](super::hosts_of).
-    fn hosts_of(&self, member: &Name) -> Result<Vec<Name>, StateError>;
-}
+use super::hosts::{Hosts, former_host};
+use crate::{
+    LocalNode,
+    inventory::{InventoryUpdate, visit_updates},
+    stores::{Event, ReadError, StoreError},
+};
 
 /// The registry, the state and the time are those of the last block, also while earlier ones are
-/// searched.
-pub struct Search<'a> {
-    pub own: &'a Name,
-    pub registry: &'a Registry,
-    pub state: &'a dyn RecordReader,
-    pub history: &'a dyn LedgerHistory,
-    /// Whether the vault has a content, committed or not.
-    pub is_here: &'a dyn Fn(&ContentId) -> Result<bool, StateError>,
-    pub now: Timestamp,
+/// read.
+pub(super) struct BlockEvents<'a> {
+    node: &'a LocalNode<'a>,
+    now: Timestamp,
     /// The last transaction that this node was found to have endorsed, so that a batch is decoded
     /// once.
-    pub last_endorsed: Cell<Option<Hash>>,
+    last_endorsed: Cell<Option<Hash>>,
 }
 
-impl Search<'_> {
-    pub fn events(
+impl<'a> BlockEvents<'a> {
+    pub fn new(node: &'a LocalNode<'a>, now: Timestamp) -> Self {
+        Self { node, now, last_endorsed: None.into() }
+    }
+
+    pub fn of_block(&self, height: Height) -> Result<Vec<Event>, StoreError> {
+        let mut events = Vec::new();
+        visit_updates(self.node.ledger, height, |update| {
+            for change in &update.changes {
+                events.extend(self.of_change(&update.transaction, change)?);
+            }
+            events.extend(of_documents(&update));
+            Ok::<_, StoreError>(())
+        })?;
+        Ok(events)
+    }
+
+    fn of_change(
         &self,
         transaction: &Hash,
         change: &InventoryChange<'_>,
-    ) -> Result<Vec<Event>, StateError> {
+    ) -> Result<Vec<Event>, StoreError> {
         Ok(match change {
             InventoryChange::Store(new) if change.recipients().any(|name| self.serves(name)) => {
                 self.held(new.id, &new.record)?
@@ -60,20 +67,33 @@ impl Search<'_> {
     }
 
     fn serves(&self, organisation: &Name) -> bool {
-        self.registry.tenants(self.own).contains(organisation)
+        self.node.tenants().contains(organisation)
     }
 
-    fn held(&self, record: Hash, private: &PrivateRecord) -> Result<Vec<Event>, StateError> {
+    fn hosts_of(&self, member: &Name) -> Result<Vec<Name>, ReadError> {
+        Hosts::new(self.node.ledger, self.node.registry.clone()).of(slice::from_ref(member))
+    }
+
+    fn has_moved(&self, member: &Name) -> bool {
+        self.node.registry.organisations.get(member).and_then(former_host).is_some()
+    }
+
+    fn private_record(&self, id: &Hash) -> Result<Option<PrivateRecord>, ReadError> {
+        Ok(self.node.ledger.private_record(id)?.map(|committed| committed.record))
+    }
+
+    fn held(&self, record: Hash, private: &PrivateRecord) -> Result<Vec<Event>, StoreError> {
         if private.has_expired(self.now) {
             return Ok(vec![]);
         }
-        let hosted = private.recipients().filter(|name| *name != self.own && self.serves(name));
+        let hosted =
+            private.recipients().filter(|name| *name != self.node.own() && self.serves(name));
         let held =
             Event::Held { id: ContentId { record, root: private.root }, until: private.until };
         let mut events: Vec<_> =
             hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]).collect();
         // When old blocks are searched, nothing that was purged since may come back meanwhile.
-        let purges = TagTable::at(self.state, Moment::LATEST).partial_purges_of(private);
+        let purges = TagTable::at(&*self.node.state, Moment::LATEST).partial_purges_of(private);
         if let Some(purges) = purges? {
             events.extend(self.erased(record, &private.holders, &private.readers, &purges));
         }
@@ -86,14 +106,14 @@ impl Search<'_> {
         &self,
         transaction: &Hash,
         new: &Commitment<'_>,
-    ) -> Result<Vec<Event>, StateError> {
+    ) -> Result<Vec<Event>, StoreError> {
         let mut events = Vec::new();
         for holder in &new.record.holders {
-            if self.registry.organisations.get(holder).and_then(former_host).is_some()
-                && (self.is_here)(&new.content())?
-                && self.history.hosts_of(holder)?.contains(self.own)
+            if self.has_moved(holder)
+                && self.node.vault.holds(&new.content())?
+                && self.hosts_of(holder)?.contains(self.node.own())
                 && (self.last_endorsed.get() == Some(*transaction)
-                    || self.is_endorsed(transaction, |_| Ok(vec![self.own.clone()]))?)
+                    || self.is_endorsed(transaction, |_| Ok(vec![self.node.own().clone()]))?)
             {
                 self.last_endorsed.set(Some(*transaction));
                 events.push(Event::Granted { record: new.id, to: holder.clone() });
@@ -106,19 +126,16 @@ impl Search<'_> {
     }
 
     /// The events by which a restored host takes a record of members that have moved away. It had
-    /// the record while it served them, and may have the only copy. `by_shares` are those who got
-    /// the record later.
+    /// the record while it served them, and may have the only copy.
     pub fn of_former_members(
         &self,
         record: Hash,
         private: &PrivateRecord,
-        by_shares: &[Name],
-    ) -> Result<Vec<Event>, StateError> {
+    ) -> Result<Vec<Event>, StoreError> {
         let mut events = Vec::new();
-        for member in private.recipients().chain(by_shares).filter(|name| !self.serves(name)) {
-            if self.registry.organisations.get(member).and_then(former_host).is_some()
-                && self.history.hosts_of(member)?.contains(self.own)
-            {
+        let by_shares = self.node.vault.by_shares(&record)?;
+        for member in private.recipients().chain(&by_shares).filter(|name| !self.serves(name)) {
+            if self.has_moved(member) && self.hosts_of(member)?.contains(self.node.own()) {
                 events.push(Event::Granted { record, to: member.clone() });
             }
         }
@@ -128,13 +145,13 @@ impl Search<'_> {
         Ok(events)
     }
 
-    fn purged(&self, purge: &Purge) -> Result<Vec<Event>, StateError> {
-        let Some(named) = self.history.private_record(&purge.record)? else { return Ok(vec![]) };
+    fn purged(&self, purge: &Purge) -> Result<Vec<Event>, StoreError> {
+        let Some(named) = self.private_record(&purge.record)? else { return Ok(vec![]) };
         let tag = named.keyed.as_ref().and_then(PrivateEdit::tag);
         let Some((scope, tag)) = Scope::of(&named).zip(tag) else {
             return Ok(vec![Event::Purged(purge.record)]);
         };
-        let table = TagTable::at(self.state, Moment::LATEST);
+        let table = TagTable::at(&*self.node.state, Moment::LATEST);
         let purges = table.purges(&scope, tag)?;
         let mut events = Vec::new();
         for revision in table.revisions_from(&scope, tag, 1) {
@@ -163,9 +180,9 @@ impl Search<'_> {
             .collect()
     }
 
-    fn shared(&self, transaction: &Hash, share: &Share) -> Result<Vec<Event>, StateError> {
+    fn shared(&self, transaction: &Hash, share: &Share) -> Result<Vec<Event>, StoreError> {
         let Share { record, with, .. } = share.clone();
-        let Some(named) = self.history.private_record(&record)? else { return Ok(vec![]) };
+        let Some(named) = self.private_record(&record)? else { return Ok(vec![]) };
         let mut events = Vec::new();
         if self.serves(&with) {
             events = self.held(record, &named)?;
@@ -181,8 +198,8 @@ impl Search<'_> {
 
     /// Whether a node of its author's organisation has signed a share. Only that says that the
     /// author may share.
-    fn is_countersigned(&self, id: &Hash) -> Result<bool, StateError> {
-        self.is_endorsed(id, |author| self.history.hosts_of(author))
+    fn is_countersigned(&self, id: &Hash) -> Result<bool, StoreError> {
+        self.is_endorsed(id, |author| self.hosts_of(author))
     }
 
     /// Whether a node of certain organisations has signed a transaction. They may depend on its
@@ -190,15 +207,23 @@ impl Search<'_> {
     fn is_endorsed(
         &self,
         id: &Hash,
-        by: impl Fn(&Name) -> Result<Vec<Name>, StateError>,
-    ) -> Result<bool, StateError> {
-        let Some(committed) = self.state.committed(id)? else { return Ok(false) };
+        by: impl Fn(&Name) -> Result<Vec<Name>, ReadError>,
+    ) -> Result<bool, StoreError> {
+        let Some(committed) = self.node.state.committed(id)? else { return Ok(false) };
         let (signed, body) = open(committed.transaction.as_slice())
-            .map_err(|error| StateError(format!("transaction {id}: {error}")))?;
+            .map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
         let mut endorsers = signed.endorsements.iter().map(|endorsement| &endorsement.endorser);
         let organisations = by(&body.author.organisation)?;
         Ok(endorsers.any(|node| {
-            organisations.contains(&node.organisation) && self.registry.nodes.contains_key(node)
+            organisations.contains(&node.organisation)
+                && self.node.registry.nodes.contains_key(node)
         }))
     }
+}
+
+/// All organisations hold documents without a term, unless their transaction has failed.
+fn of_documents(update: &InventoryUpdate<'_>) -> Option<Event> {
+    let id =
+        ContentId { record: update.transaction, root: update.documents.as_ref()?.root().ok()? };
+    Some(if update.is_ok { Event::Held { id, until: None } } else { Event::Purged(id.record) })
 }

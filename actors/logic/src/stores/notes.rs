@@ -1,16 +1,14 @@
 //! Who gets, sees and keeps a committed content, by what a vault has noted of the [events](Event).
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt::Display,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::event::Event;
-use crate::{
+use minidlt_protocol::{
     private::{ContentId, PrivateRecord},
     registry::Tenants,
     types::{Hash, Name, Timestamp},
 };
+
+use super::{error::VaultError, event::Event};
 
 /// The kinds of [`Event`] that name organisations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,51 +20,50 @@ pub enum Note {
 }
 
 pub trait VaultNotes {
-    type Error: Display;
-
     /// The organisation whose vault it is.
     fn own(&self) -> &Name;
 
     /// In order.
-    fn noted(&self, record: &Hash, note: Note) -> Result<Vec<Name>, Self::Error>;
+    fn noted(&self, record: &Hash, note: Note) -> Result<Vec<Name>, VaultError>;
 
-    fn is_noted(&self, record: &Hash, note: Note, organisation: &Name)
-    -> Result<bool, Self::Error>;
+    fn is_noted(&self, record: &Hash, note: Note, organisation: &Name) -> Result<bool, VaultError>;
 
     /// Whether all its holders have destroyed a record, or are about to.
-    fn is_purged(&self, record: &Hash) -> Result<bool, Self::Error>;
+    fn is_purged(&self, record: &Hash) -> Result<bool, VaultError>;
 
-    fn is_held_or_lacking(&self, id: &ContentId) -> Result<bool, Self::Error>;
+    fn is_lacking(&self, id: &ContentId) -> Result<bool, VaultError>;
+
+    fn is_held_or_lacking(&self, id: &ContentId) -> Result<bool, VaultError>;
+
+    /// The organisations that got a record by a share, or claim so.
+    fn by_shares(&self, record: &Hash) -> Result<Vec<Name>, VaultError> {
+        Ok([self.noted(record, Note::Shared)?, self.noted(record, Note::Claimed)?].concat())
+    }
 
     /// Whether an organisation may no longer have a record. Its bytes may be here for another.
-    fn is_purged_for(&self, record: &Hash, organisation: &Name) -> Result<bool, Self::Error> {
+    fn is_purged_for(&self, record: &Hash, organisation: &Name) -> Result<bool, VaultError> {
         Ok(self.is_purged(record)? || self.is_noted(record, Note::PurgedBy, organisation)?)
     }
 
-    fn is_purged_for_any(&self, record: &Hash) -> Result<bool, Self::Error> {
+    fn is_purged_for_any(&self, record: &Hash) -> Result<bool, VaultError> {
         Ok(self.is_purged(record)? || !self.noted(record, Note::PurgedBy)?.is_empty())
     }
 
     /// Whether a committed record that does not name an organisation is here for it, if it is here
     /// at all. Earlier releases noted no grants, and had records only for the node's own
     /// organisation.
-    fn is_granted(&self, record: &Hash, to: &Name) -> Result<bool, Self::Error> {
+    fn is_granted(&self, record: &Hash, to: &Name) -> Result<bool, VaultError> {
         let all = self.noted(record, Note::Granted)?;
         Ok(all.contains(to) || (all.is_empty() && to == self.own()))
     }
 
     /// Whether an organisation gets a committed record that does not name it.
-    fn is_shared(&self, id: &ContentId, with: &Name) -> Result<bool, Self::Error> {
+    fn is_shared(&self, id: &ContentId, with: &Name) -> Result<bool, VaultError> {
         Ok(self.is_held_or_lacking(id)? && self.is_granted(&id.record, with)?)
     }
 
     /// Whether an organisation gets a committed record, here or not.
-    fn gives(
-        &self,
-        record: &Hash,
-        private: &PrivateRecord,
-        to: &Name,
-    ) -> Result<bool, Self::Error> {
+    fn gives(&self, record: &Hash, private: &PrivateRecord, to: &Name) -> Result<bool, VaultError> {
         // The vault learns of a new block a moment after its readers.
         Ok(private.recipients().any(|name| name == to)
             || self.is_shared(&ContentId { record: *record, root: private.root }, to)?)
@@ -79,7 +76,7 @@ pub trait VaultNotes {
         private: &PrivateRecord,
         to: &Name,
         now: Timestamp,
-    ) -> Result<bool, Self::Error> {
+    ) -> Result<bool, VaultError> {
         Ok(!private.is_secret()
             && !private.has_expired(now)
             && self.gives(record, private, to)?
@@ -88,9 +85,9 @@ pub trait VaultNotes {
 
     /// All who got a committed record and have not purged it: its holders, those with whom it was
     /// shared, and its readers.
-    fn recipients(&self, record: &Hash, private: &PrivateRecord) -> Result<Vec<Name>, Self::Error> {
+    fn recipients(&self, record: &Hash, private: &PrivateRecord) -> Result<Vec<Name>, VaultError> {
         let mut all = private.holders.clone();
-        for other in by_shares(self, record)?.into_iter().chain(private.readers.iter().cloned()) {
+        for other in self.by_shares(record)?.into_iter().chain(private.readers.iter().cloned()) {
             if !all.contains(&other) {
                 all.push(other);
             }
@@ -107,7 +104,7 @@ pub trait VaultNotes {
         record: &Hash,
         recipients: &[Name],
         served: Tenants<'_>,
-    ) -> Result<bool, Self::Error> {
+    ) -> Result<bool, VaultError> {
         Ok(served.contains_any(recipients) || self.is_granted(record, self.own())?)
     }
 
@@ -118,7 +115,7 @@ pub trait VaultNotes {
         private: &PrivateRecord,
         to: Tenants<'_>,
         now: Timestamp,
-    ) -> Result<bool, Self::Error> {
+    ) -> Result<bool, VaultError> {
         // A copy that waits for its share can outlast the record's term.
         if private.has_expired(now) {
             return Ok(false);
@@ -138,7 +135,7 @@ pub trait VaultNotes {
 
     /// The records of each [`Event::PurgedBy`] that nobody here keeps. The events are not noted
     /// yet.
-    fn abandoned(&self, events: &[Event]) -> Result<BTreeSet<Hash>, Self::Error> {
+    fn abandoned(&self, events: &[Event]) -> Result<BTreeSet<Hash>, VaultError> {
         let mut purged = BTreeMap::new();
         for event in events {
             if let Event::PurgedBy { record, signers } = event {
@@ -157,7 +154,7 @@ pub trait VaultNotes {
             let mut grantees = self.noted(&record, Note::Granted)?;
             // Earlier releases noted no grant for a share.
             grantees.extend(
-                by_shares(self, &record)?.into_iter().filter(|recipient| recipient == self.own()),
+                self.by_shares(&record)?.into_iter().filter(|recipient| recipient == self.own()),
             );
             if grantees.iter().all(|grantee| signers.contains(grantee)) {
                 abandoned.insert(record);
@@ -165,8 +162,4 @@ pub trait VaultNotes {
         }
         Ok(abandoned)
     }
-}
-
-fn by_shares<V: VaultNotes + ?Sized>(vault: &V, record: &Hash) -> Result<Vec<Name>, V::Error> {
-    Ok([vault.noted(record, Note::Shared)?, vault.noted(record, Note::Claimed)?].concat())
 }

@@ -40,6 +40,18 @@ pub trait VaultStore: VaultNotes {
     /// Stores the contents of waiting transactions. Returns the ids of those for which there is no
     /// room. Contents of purged records are ignored.
     fn keep(&self, new: &[New]) -> Result<BTreeSet<ContentId>, VaultError>;
+    /// The same for the contents of a proposal. They can be discarded until the node promises to
+    /// hold them, by [`Self::keep`].
+    fn keep_proposed(&self, new: &[New], now: Timestamp)
+    -> Result<BTreeSet<ContentId>, VaultError>;
+    /// The contents that can be discarded, and came before this time.
+    fn proposed_before(&self, time: Timestamp) -> Result<Vec<ContentId>, VaultError>;
+    /// Destroys the contents of proposals that have ended, with their attachments. What the node has
+    /// endorsed may still be committed, and stays until its transaction expires.
+    fn discard(&self, ids: &[ContentId]) -> Result<(), VaultError>;
+    /// Keeps the extracts of the node's own decision, whatever the keeper's quota. Returns whether
+    /// the disk had room.
+    fn keep_extracts(&self, new: &[New]) -> Result<bool, VaultError>;
     /// Stores each fetched content that is lacking. Returns the number stored.
     fn keep_fetched(&self, fetched: &[FetchedContent]) -> Result<usize, VaultError>;
     /// Whether the disk has enough free space to accept any new content.
@@ -47,6 +59,11 @@ pub trait VaultStore: VaultNotes {
     /// Returns the reason why there was no room for a content or its attachments. `by` is the
     /// author's organisation.
     fn no_room(&self, id: &ContentId, by: &Name) -> Result<PrivateRefused, VaultError>;
+    /// Takes the current [charges](minidlt_protocol::bookkeeping::Bookkeeping::charge) of these
+    /// organisations.
+    fn set_charges(&self, charges: Vec<(Name, i64)>);
+    /// The organisations whose extracts have taken them beyond their quota.
+    fn over_quota(&self) -> BTreeSet<Name>;
 
     /// The last block that was searched, with its hash. Earlier releases did not write the hash.
     fn reached(&self) -> Result<(Height, Option<Hash>), VaultError>;

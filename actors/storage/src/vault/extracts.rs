@@ -9,8 +9,6 @@ use rocksdb::WriteBatch;
 use super::{New, NewContent, Vault, VaultError, rows::Rows as _};
 
 impl Vault {
-    /// Keeps the extracts of this node's decision, whatever the keeper's quota. Returns whether the
-    /// disk had room.
     pub fn keep_extracts(&self, new: &[New]) -> Result<bool, VaultError> {
         let mut room = self.change();
         if !self.has_disk(&mut room, 0)? {
@@ -29,13 +27,10 @@ impl Vault {
         self.store(&mut room, batch, &fresh).map(|()| true)
     }
 
-    /// Takes the current [charges](minidlt_protocol::bookkeeping::Bookkeeping::charge) of these
-    /// organisations.
     pub fn set_charges(&self, charges: Vec<(Name, i64)>) {
         self.change().charges.extend(charges);
     }
 
-    /// The organisations whose extracts have taken them beyond their quota.
     pub fn over_quota(&self) -> BTreeSet<Name> {
         let room = self.change();
         let charged = room.charges.iter().filter(|(_, charge)| **charge > 0).map(|(name, _)| name);

@@ -360,8 +360,6 @@ impl Vault {
         self.keep_waiting(new, None)
     }
 
-    /// Stores the contents of a proposal, and returns the ids of those for which there is no room.
-    /// They can be discarded until this node promises to hold them, by [`Self::keep`].
     pub fn keep_proposed(
         &self,
         new: &[New],
@@ -370,7 +368,6 @@ impl Vault {
         self.keep_waiting(new, Some(now))
     }
 
-    /// The contents that can be discarded, and came before this time.
     pub fn proposed_before(&self, time: Timestamp) -> Result<Vec<ContentId>, VaultError> {
         let mut found = Vec::new();
         for row in self.rows(PROPOSED) {
@@ -382,8 +379,6 @@ impl Vault {
         Ok(found)
     }
 
-    /// Destroys the contents of proposals that have ended, with their attachments. What this node
-    /// has endorsed may still be committed, and stays until its transaction expires.
     pub fn discard(&self, ids: &[ContentId]) -> Result<(), VaultError> {
         let mut room = self.change();
         let mut batch = WriteBatch::default();

@@ -45,6 +45,26 @@ impl VaultStore for Vault {
         self.keep(new)
     }
 
+    fn keep_proposed(
+        &self,
+        new: &[New],
+        now: Timestamp,
+    ) -> Result<BTreeSet<ContentId>, VaultError> {
+        self.keep_proposed(new, now)
+    }
+
+    fn proposed_before(&self, time: Timestamp) -> Result<Vec<ContentId>, VaultError> {
+        self.proposed_before(time)
+    }
+
+    fn discard(&self, ids: &[ContentId]) -> Result<(), VaultError> {
+        self.discard(ids)
+    }
+
+    fn keep_extracts(&self, new: &[New]) -> Result<bool, VaultError> {
+        self.keep_extracts(new)
+    }
+
     fn keep_fetched(&self, fetched: &[FetchedContent]) -> Result<usize, VaultError> {
         self.keep_fetched(fetched)
     }
@@ -55,6 +75,14 @@ impl VaultStore for Vault {
 
     fn no_room(&self, id: &ContentId, by: &Name) -> Result<PrivateRefused, VaultError> {
         self.no_room(id, by)
+    }
+
+    fn set_charges(&self, charges: Vec<(Name, i64)>) {
+        self.set_charges(charges);
+    }
+
+    fn over_quota(&self) -> BTreeSet<Name> {
+        self.over_quota()
     }
 
     fn reached(&self) -> Result<(Height, Option<Hash>), VaultError> {

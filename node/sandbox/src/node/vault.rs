@@ -1,4 +1,5 @@
-//! A node's private contents, in maps. There are no files, so an attachment is here with its content.
+//! A node's private contents, in maps. There are no files, so an attachment is here with its
+//! content. There are no quotas either.
 
 use std::{
     cell::RefCell,
@@ -35,6 +36,8 @@ struct Rows {
     contents: BTreeMap<ContentId, Arc<PrivateContent>>,
     /// Each with the time at which its transaction expires.
     waiting: BTreeMap<ContentId, Timestamp>,
+    /// The waiting contents that only a proposal needs, each with the time at which it came.
+    proposed: BTreeMap<ContentId, Timestamp>,
     /// What is held or lacking, each with the end of its term.
     committed: BTreeMap<ContentId, Option<Timestamp>>,
     lacking: BTreeSet<ContentId>,
@@ -54,8 +57,31 @@ impl Rows {
         });
     }
 
+    /// `proposed` is its arrival time if only a proposal needs it.
+    fn keep_waiting(&mut self, new: &New, proposed: Option<Timestamp>) {
+        let New { id, expires, content, .. } = new;
+        if self.purged.contains(&id.record) {
+            return;
+        }
+
+        let is_new = !self.contents.contains_key(id);
+        self.store(*id, content);
+        if self.committed.contains_key(id) {
+            return;
+        }
+
+        let until = self.waiting.entry(*id).or_default();
+        *until = (*until).max(*expires);
+        match proposed {
+            None => drop(self.proposed.remove(id)),
+            Some(since) if is_new => drop(self.proposed.insert(*id, since)),
+            Some(_) => {}
+        }
+    }
+
     fn commit(&mut self, id: ContentId, until: Option<Timestamp>) {
         self.waiting.remove(&id);
+        self.proposed.remove(&id);
         self.committed.insert(id, until);
         if !self.contents.contains_key(&id) {
             self.lacking.insert(id);
@@ -69,6 +95,7 @@ impl Rows {
     /// Returns whether the content was here.
     fn forget(&mut self, id: &ContentId) -> bool {
         self.waiting.remove(id);
+        self.proposed.remove(id);
         self.committed.remove(id);
         self.lacking.remove(id);
         self.contents.remove(id).is_some()
@@ -200,19 +227,34 @@ impl VaultStore for Vault {
     }
 
     fn keep(&self, new: &[New]) -> Result<BTreeSet<ContentId>, VaultError> {
-        let mut rows = self.rows.borrow_mut();
-        for New { id, expires, content, .. } in new {
-            if rows.purged.contains(&id.record) {
-                continue;
-            }
-
-            rows.store(*id, content);
-            if !rows.committed.contains_key(id) {
-                let until = rows.waiting.entry(*id).or_default();
-                *until = (*until).max(*expires);
-            }
-        }
+        new.iter().for_each(|new| self.rows.borrow_mut().keep_waiting(new, None));
         Ok(BTreeSet::new())
+    }
+
+    fn keep_proposed(
+        &self,
+        new: &[New],
+        now: Timestamp,
+    ) -> Result<BTreeSet<ContentId>, VaultError> {
+        new.iter().for_each(|new| self.rows.borrow_mut().keep_waiting(new, Some(now)));
+        Ok(BTreeSet::new())
+    }
+
+    fn proposed_before(&self, time: Timestamp) -> Result<Vec<ContentId>, VaultError> {
+        let rows = self.rows.borrow();
+        Ok(rows.proposed.iter().filter(|(_, since)| **since < time).map(|(id, _)| *id).collect())
+    }
+
+    fn discard(&self, ids: &[ContentId]) -> Result<(), VaultError> {
+        let mut rows = self.rows.borrow_mut();
+        let proposed = ids.iter().filter(|id| rows.proposed.contains_key(id));
+        let records = proposed.map(|id| id.record).collect();
+        rows.destroy(&records);
+        Ok(())
+    }
+
+    fn keep_extracts(&self, new: &[New]) -> Result<bool, VaultError> {
+        self.keep(new).map(|_| true)
     }
 
     fn keep_fetched(&self, fetched: &[FetchedContent]) -> Result<usize, VaultError> {
@@ -232,6 +274,12 @@ impl VaultStore for Vault {
 
     fn no_room(&self, _: &ContentId, by: &Name) -> Result<PrivateRefused, VaultError> {
         Ok(PrivateRefused::Full(by.clone()))
+    }
+
+    fn set_charges(&self, _: Vec<(Name, i64)>) {}
+
+    fn over_quota(&self) -> BTreeSet<Name> {
+        BTreeSet::new()
     }
 
     fn reached(&self) -> Result<(Height, Option<Hash>), VaultError> {

@@ -7,7 +7,6 @@
 //! | [`gateway`] | leads a submitted transaction into the mempool |
 //! | [`private_records`] | takes private records from their authors, and shows them to members |
 //! | [`ledger`], [`blocking`] | read the ledger; do long work aside |
-//! | [`decisions`] | reads the decisions of a private book's keeper |
 //! | [`members`] | tells who is enrolled: by the node's own ledger, and by newer membership proofs |
 //! | [`tls`] | holds the certificate and the trusted CAs of this moment, and takes up renewed ones |
 //! | [`quota`] | keeps one user, node or source from using more than its quota |
@@ -28,7 +27,6 @@ pub mod blocking;
 pub mod clock;
 pub mod clocks;
 pub mod cpu_shares;
-pub mod decisions;
 pub mod disk;
 mod error;
 pub mod fuel_budget;

@@ -1,27 +1,10 @@
 //! The Bookkeeper: maintains this node's copy of private books, checks their keepers' decisions,
-//! and makes decisions if its own organisation is a keeper.
-//!
-//! A *decision* is a keeper's verdict on waiting transactions. An *extract* says what a decision
-//! does to one organisation's accounts. Extracts are stored with other private contents, in the
-//! *vault*.
-//!
-//! ```text
-//! committed decision ─▶ recomputed from the records ─▶ the node's books ─▶ API
-//!                                                            │
-//! Mempool ── undecided ──▶ decision ◀────────────────────────┘
-//!    ▲                        │ its extracts go to the vault first
-//!    └──────── Signer ◀───────┘
-//! ```
-//!
-//! A node has one decision under way. If two nodes of a keeper decide at once, the ledger takes one
-//! of them.
-
-mod follower;
-mod store;
-mod turns;
+//! and makes decisions if its own organisation is a keeper. [`minidlt_logic::books`] has the steps.
+//! This task waits between them, and talks to the Mempool, the Signer and Custody.
 
 use std::{
     collections::BTreeSet,
+    mem,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -30,17 +13,14 @@ use actix::{MailboxError, Recipient};
 
 use minidlt_logic::{
     LocalNode,
-    stores::{BookStore as _, VaultStore as _},
+    books::{Attempt, BookError, DECISION_LIFETIME_MILLIS, Follower, Keeper, Step, keep_decision},
 };
 use minidlt_protocol::{
     block::SharedTransaction,
-    bookkeeping::{DecisionDraft, KeeperChecks, Round, WaitingGroups},
-    decision::{Basis, KeeperEntry},
-    private::ContentId,
-    registry::{NodeRole, Registry},
-    state::StateError,
+    bookkeeping::DecisionDraft,
+    registry::Registry,
     transaction::{Operation, TransactionBytes, id_of},
-    types::{Hash, Identity, Name, Timestamp},
+    types::{Hash, Height, Identity, Name, Timestamp},
 };
 use minidlt_services::{
     blocking,
@@ -55,18 +35,9 @@ use minidlt_services::{
     metrics::Metrics,
     private_records::keeper_is_connected,
 };
-use minidlt_storage::{
-    fatal,
-    ledger::reader::Reader,
-    vault::{New, Vault},
-};
+use minidlt_storage::{fatal, ledger::reader::Reader, vault::Vault};
 use tokio::{sync::watch, time::sleep_until};
 
-use self::{follower::Follower, turns::Turns};
-
-const DECISION_LIFETIME_MILLIS: u64 = 60_000;
-/// Limit: how long a keeper's decision waits for a block. Then its transactions are decided again.
-const DECIDE_AGAIN: Duration = Duration::from_secs(5);
 /// The time between two requests for the contents of undecided transactions, and between two
 /// updates of the metrics.
 const TICK: Duration = Duration::from_secs(1);
@@ -84,29 +55,22 @@ pub struct Links {
     pub peers: Recipient<GetPeers>,
 }
 
+impl Links {
+    fn node(&self, now: Timestamp) -> LocalNode<'_> {
+        LocalNode::new(&self.reader, &*self.vault, self.reader.registry(), now)
+    }
+}
+
 pub struct Bookkeeper {
     me: Identity,
     links: Links,
     metrics: Arc<Metrics>,
-    under_way: Option<OwnDecision>,
-    turns: Turns,
-    groups: Arc<WaitingGroups>,
-    /// The transactions for which the last round lacked a content.
-    lacking: BTreeSet<Hash>,
+    keeper: Keeper,
+    started: Instant,
     /// The transaction that has waited longest for a keeper, and when this node found it to be the
     /// oldest.
     oldest: Option<(Hash, Instant)>,
     warnings: LogLimit,
-}
-
-struct OwnDecision {
-    id: Hash,
-    /// The value of [`KeeperEntry::last`] when this decision was made.
-    follows: Hash,
-    transactions: Vec<Hash>,
-    /// The organisations of the transactions' authors.
-    served: BTreeSet<Name>,
-    sent: Instant,
 }
 
 impl Bookkeeper {
@@ -115,10 +79,8 @@ impl Bookkeeper {
             me,
             links,
             metrics,
-            under_way: None,
-            turns: Turns::default(),
-            groups: Arc::default(),
-            lacking: BTreeSet::new(),
+            keeper: Keeper::default(),
+            started: Instant::now(),
             oldest: None,
             warnings: LogLimit::default(),
         }
@@ -138,17 +100,12 @@ impl Bookkeeper {
     async fn work(&mut self) -> Result<(), MailboxError> {
         let mut searched = self.links.vault.searched();
         let mut tick = tokio::time::Instant::now();
-        let mut follower = Follower::new(
-            self.links.reader.clone(),
-            self.links.vault.clone(),
-            self.links.members.clone(),
-        );
+        let mut follower = Follower::default();
 
         loop {
             let height = *searched.borrow_and_update();
             let has_more;
-            (has_more, follower) =
-                blocking::or_stop(move || (follower.step(height), follower)).await;
+            (has_more, follower) = self.follow(follower, height).await;
 
             self.links.arrivals.borrow_and_update();
             self.decide(&follower.over_quota).await?;
@@ -168,171 +125,92 @@ impl Bookkeeper {
         }
     }
 
+    /// Runs one step of the follower on a blocking thread.
+    async fn follow(&self, mut follower: Follower, searched: Height) -> (bool, Follower) {
+        let reader = self.links.reader.clone();
+        let vault = self.links.vault.clone();
+        let members = self.links.members.clone();
+        let started = self.started;
+
+        blocking::or_stop(move || {
+            let has_more = follower.step(&Step {
+                node: &members.node(&reader, &*vault),
+                searched,
+                is_fetching: members.recovery().is_fetching(),
+                uptime: &|| started.elapsed(),
+            });
+            (has_more.unwrap_or_else(|error| fatal::stop(error)), follower)
+        })
+        .await
+    }
+
     async fn waiting(&self) -> Result<Vec<SharedTransaction>, MailboxError> {
         self.links.undecided.send(ListUndecided { holder: self.me.organisation.clone() }).await
     }
 
-    /// Decides waiting transactions, if this node is a peer of a keeper and has no decision under
-    /// way.
-    ///
-    /// Transactions of the organisations in `over_quota` keep waiting, even if they were endorsed
-    /// within the quota, because a small record can cause a large extract.
+    /// Runs a round of the keeper, if this node is one.
     async fn decide(&mut self, over_quota: &BTreeSet<Name>) -> Result<(), MailboxError> {
-        let registry = self.links.reader.registry();
-        let own = &self.me.organisation;
-        let is_peer =
-            registry.active_node(&self.me).is_some_and(|node| node.roles.contains(&NodeRole::Peer));
-        if !is_peer || registry.books.values().all(|book| book.keeper.as_ref() != Some(own)) {
+        if !Keeper::runs_on(&self.me, &self.links.reader.registry()) {
             return Ok(());
         }
 
-        let mut waiting = self.waiting().await?;
+        let undecided = self.waiting().await?;
         let now = self.links.members.ledger_clock().now;
-        waiting.retain(|one| one.check_time(now).is_ok() && one.keeper(&registry) == Some(own));
-        let mut waiting = self.without_incomplete_groups(waiting, now).await;
-        let is_under_way = self.is_under_way(&waiting);
-        waiting.retain(|transaction| !over_quota.contains(&transaction.author.organisation));
-        if is_under_way || waiting.is_empty() {
-            return Ok(());
-        }
-
-        let basis = Basis::read(&*self.links.reader.state(), &self.me.organisation)
-            .unwrap_or_else(|error| fatal::stop(error));
-        // The state shows a block a moment before the registry and the index can. That block starts
-        // the next round.
-        if basis.moment().is_some_and(|moment| moment.height > self.links.reader.head().height) {
-            return Ok(());
-        }
-
-        let registry = self.links.reader.registry();
-        let follows = basis.keeper.last;
-        let ready = authors(waiting.iter().filter(|one| !self.lacking.contains(&one.id)));
-        let served = self.turns.next(&ready, Instant::now());
-        waiting.retain(|one| {
-            served.contains(&one.author.organisation) || !ready.contains(&one.author.organisation)
-        });
-
-        let groups = self.groups.clone();
-        let candidates = waiting.clone();
-        let vault = self.links.vault.clone();
-        let reader = self.links.reader.clone();
-        let me = self.me.clone();
-        let round = blocking::or_stop(move || -> Result<Round, StateError> {
-            // The Mempool may learn of a block later than the Bookkeeper, and so still list
-            // committed transactions.
-            let committed = reader.contain(&waiting.iter().map(|one| one.id).collect::<Vec<_>>());
-            let committed = committed.unwrap_or_else(|error| fatal::stop(error));
-            let open = waiting.iter().zip(committed).filter(|(_, is_committed)| !is_committed);
-            let open: Vec<_> = open.map(|(transaction, _)| &***transaction).collect();
-
-            let state = reader.state();
-            let contents = vault.contents(&me.organisation, &state);
-            let has_passed = |id: &Hash| vault.checks().has_passed(id, &registry);
-            let checks = KeeperChecks::new(&basis, &contents, &has_passed);
-            LocalNode::new(&reader, &*vault, registry.clone(), now)
-                .bookkeeping(|books| books.decide_checked(&me, open, &groups, now, &checks))
-        });
-
-        match round.await {
-            Ok(Round { draft, lacking }) => {
-                self.lacking = lacking.into_iter().collect();
-                let Some(draft) = draft else { return Ok(()) };
-                let decided: BTreeSet<_> = draft.decision.transactions.iter().collect();
-                let served = authors(candidates.iter().filter(|one| decided.contains(&one.id)));
-                self.send(draft, follows, served, now).await
-            }
-            // The follower's next step rebuilds the books.
-            Err(_) if self.links.vault.books.is_damaged() => Ok(()),
-            Err(error) => fatal::stop(error),
-        }
-    }
-
-    /// Removes the transactions that wait for the rest of a group, as labelled by their authors.
-    /// This happens before turns are given, so that they take nobody's turn. A later tick ends
-    /// their wait.
-    async fn without_incomplete_groups(
-        &mut self,
-        mut waiting: Vec<SharedTransaction>,
-        now: Timestamp,
-    ) -> Vec<SharedTransaction> {
-        if !waiting.iter().all(|transaction| self.groups.is_unlabelled(&transaction.id)) {
-            let mut groups = Arc::unwrap_or_clone(std::mem::take(&mut self.groups));
-            let vault = self.links.vault.clone();
-            let reader = self.links.reader.clone();
-            let listed = waiting.clone();
-            let updated = blocking::or_stop(move || {
-                let listed = listed.iter().map(|transaction| &***transaction);
-                let outcome = LocalNode::new(&reader, &*vault, reader.registry(), now)
-                    .bookkeeping(|books| groups.update(listed, books, now));
-                outcome.map(|()| groups)
+        let mut waiting = Keeper::candidates(&self.links.node(now), undecided);
+        if self.keeper.may_have_groups(&waiting) {
+            let labelled = self.with_keeper(now, move |keeper, node| {
+                keeper.read_labels(node, &waiting).map(|()| waiting)
             });
-            self.groups = Arc::new(updated.await.unwrap_or_else(|error| fatal::stop(error)));
+            waiting = labelled.await;
         }
 
-        // A transaction that joins its group late must not void the decision made without it.
-        let decided = self.under_way.as_ref().map_or(&[][..], |own| &own.transactions);
-        waiting.retain(|transaction| {
-            !self.groups.is_held(&transaction.id) || decided.contains(&transaction.id)
-        });
-        waiting
+        let uptime = self.started.elapsed();
+        let agenda = self.keeper.agenda(&self.links.node(now), waiting, over_quota, uptime);
+        let Some(agenda) = agenda.unwrap_or_else(|error| fatal::stop(error)) else { return Ok(()) };
+
+        let me = self.me.clone();
+        let decided = self.with_keeper(now, move |keeper, node| keeper.decide(node, &me, agenda));
+        let Some((draft, attempt)) = decided.await else { return Ok(()) };
+        self.send(draft, attempt, now).await
     }
 
-    /// Whether this node's last decision is still worth waiting for. If not, notes how it has
-    /// ended.
-    fn is_under_way(&mut self, waiting: &[SharedTransaction]) -> bool {
-        let Some(own) = self.under_way.take() else { return false };
-        let keeper = KeeperEntry::read(&*self.links.reader.state(), &self.me.organisation);
-        let ids: BTreeSet<_> = waiting.iter().map(|one| &one.id).collect();
-        let now = Instant::now();
+    /// Runs a step of the keeper on a blocking thread. A failure stops the node.
+    async fn with_keeper<T: Send + 'static>(
+        &mut self,
+        now: Timestamp,
+        step: impl FnOnce(&mut Keeper, &LocalNode<'_>) -> Result<T, BookError> + Send + 'static,
+    ) -> T {
+        let mut keeper = mem::take(&mut self.keeper);
+        let reader = self.links.reader.clone();
+        let vault = self.links.vault.clone();
 
-        if keeper.unwrap_or_else(|error| fatal::stop(error)).last != own.follows {
-            if self.links.reader.contains(&own.id).unwrap_or_else(|error| fatal::stop(error)) {
-                self.turns.committed(&own.served, now);
-            }
-        } else if own.sent.elapsed() > DECIDE_AGAIN
-            || !own.transactions.iter().all(|id| ids.contains(id))
-        {
-            self.turns.voided(own.served, now);
-        } else if !self.turns.gives_way(&own.served, &authors(waiting.iter()), now) {
-            self.under_way = Some(own);
-        }
-
-        self.under_way.is_some()
+        let result;
+        (result, self.keeper) = blocking::or_stop(move || {
+            let node = LocalNode::new(&reader, &*vault, reader.registry(), now);
+            (step(&mut keeper, &node), keeper)
+        })
+        .await;
+        result.unwrap_or_else(|error| fatal::stop(error))
     }
 
-    /// Signs a decision, stores its extracts, submits it, and records it as under way.
+    /// Signs a decision, stores its extracts, and submits it.
     async fn send(
         &mut self,
-        DecisionDraft { decision, extracts }: DecisionDraft,
-        follows: Hash,
-        served: BTreeSet<Name>,
+        draft: DecisionDraft,
+        attempt: Attempt,
         now: Timestamp,
     ) -> Result<(), MailboxError> {
-        let own = &self.me.organisation;
         let expires = now.plus_millis(DECISION_LIFETIME_MILLIS);
-        let operation = Operation::Decide(decision.clone().into());
+        let operation = Operation::Decide(draft.decision.clone().into());
         let signed =
             self.links.signer.send(SignOperation { operation, created: now, expires }).await?;
         // The Signer has reported the failure, and a later round decides again.
         let Ok(signed) = signed else { return Ok(()) };
         let id = id_of(&self.links.reader.network(), &signed.body);
-        self.links.vault.checks().add_passed(id, &self.links.reader.registry());
 
-        let records = decision.records(id, own).zip(extracts);
-        let new: Vec<_> = records
-            .map(|((record, private), content)| New {
-                id: ContentId { record, root: private.root },
-                by: own.clone(),
-                expires,
-                content,
-            })
-            .collect();
-
-        let vault = self.links.vault.clone();
-        let failure = if blocking::or_stop(move || vault.keep_extracts(&new))
-            .await
-            .unwrap_or_else(|error| fatal::stop(error))
-        {
+        let has_room =
+            self.with_keeper(now, move |_, node| keep_decision(node, id, draft, expires));
+        let failure = if has_room.await {
             let submit = Submit {
                 caller: self.me.clone(),
                 transactions: vec![TransactionBytes::from(&signed)],
@@ -353,9 +231,7 @@ impl Bookkeeper {
             );
         }
 
-        let transactions = decision.transactions;
-        self.under_way =
-            Some(OwnDecision { id, follows, transactions, served, sent: Instant::now() });
+        self.keeper.sent(id, attempt, self.started.elapsed());
         Ok(())
     }
 
@@ -381,15 +257,11 @@ impl Bookkeeper {
         self.metrics.book_differences.set(follower.differences as i64);
         self.metrics.books_read_in_part.set(follower.read_in_part.len() as i64);
 
-        waiting.retain(|one| self.lacking.contains(&one.id));
+        waiting.retain(|one| self.keeper.lacks(&one.id));
         if waiting.is_empty() {
             Ok(())
         } else {
             self.links.custody.send(FetchUndecided(waiting)).await
         }
     }
-}
-
-fn authors<'a>(transactions: impl Iterator<Item = &'a SharedTransaction>) -> BTreeSet<Name> {
-    transactions.map(|one| one.author.organisation.clone()).collect()
 }

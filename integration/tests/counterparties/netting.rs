@@ -195,6 +195,16 @@ fn keeper_awaits_the_rest_of_a_group_for_a_while_and_nothing_else() {
 }
 
 #[test]
+fn incomplete_group_is_decided_after_its_wait() {
+    let mut example = clearing(&RING);
+    example.run_steps(Some(1));
+    assert_eq!(example.held(&mut WaitingGroups::default(), 0), 1);
+
+    example.network.settle().expect("blocks");
+    example.assert_sound_and_empty();
+}
+
+#[test]
 fn many_uncovered_payments_of_one_account_do_not_stop_a_ring() {
     let edits: [_; 23] = std::array::from_fn(|number| {
         let uncovered = format!("X{number} Larkspur Meridian 1");

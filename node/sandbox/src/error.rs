@@ -1,5 +1,6 @@
 //! Why something has no effect.
 
+use minidlt_logic::books::BookError;
 use minidlt_logic::stores::{ReadError, StoreError, VaultError};
 use minidlt_protocol::{
     private_keyed::HoldingsError, rows::Objection, state::StateError, transaction::Refusal,
@@ -41,6 +42,12 @@ impl From<StateError> for Error {
 
 impl From<StoreError> for Error {
     fn from(error: StoreError) -> Self {
+        Self::fault(error)
+    }
+}
+
+impl From<BookError> for Error {
+    fn from(error: BookError) -> Self {
         Self::fault(error)
     }
 }

@@ -1,6 +1,7 @@
 //! What a node lacks of a private book, and the worksheet for restating what is lost.
 
 use actix_web::{HttpResponse, web};
+use minidlt_logic::books::{EffectiveTransaction, StoredDecision};
 use minidlt_protocol::{
     bookkeeping::{Bookkeeping, Worksheet},
     codec,
@@ -8,7 +9,6 @@ use minidlt_protocol::{
     limits::MAX_BULK_TRANSACTION_BYTES,
     types::{Hash, Name},
 };
-use minidlt_services::decisions::DecisionReader;
 use minidlt_wire::{BookGaps, WorksheetQuery};
 
 use super::private_books::{BookAccess, read, viewer};
@@ -107,16 +107,13 @@ pub async fn worksheet(
     .await
 }
 
-fn decisions(state: &State) -> DecisionReader<'_> {
-    DecisionReader { ledger: &*state.api.ledger, lineage: &state.lineage }
-}
-
 fn add_lost(state: &State, books: &Bookkeeping<'_>, sheet: &mut Worksheet) -> Result<(), Problem> {
     let mut last = 0;
     while let Some(number) = books.next_missing(&sheet.book, &sheet.organisation, last)?
         && let Some(entry) = DecisionEntry::read(books.ledger, books.own, number)?
     {
-        books.add_lost(sheet, &decisions(state).read(entry, books)?.committed())?;
+        let stored = StoredDecision::read(&*state.api.ledger, entry, books)?;
+        books.add_lost(sheet, &stored.committed())?;
         if sheet.extracts.len() > 1 && codec::encode(sheet).len() > WORKSHEET_BYTES {
             sheet.extracts.pop();
             break;
@@ -139,10 +136,10 @@ fn add_release(
     sheet: &mut Worksheet,
     record: &Hash,
 ) -> Result<(), Problem> {
-    let ledger = &state.api.ledger;
+    let ledger = &*state.api.ledger;
     let transaction = ledger
         .private_record(record)?
-        .map(|found| decisions(state).effective(&found.transaction))
+        .map(|found| EffectiveTransaction::read(ledger, &found.transaction))
         .transpose()?;
     let transaction = transaction
         .flatten()

@@ -38,6 +38,11 @@ pub trait LedgerStore {
     fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError>;
     fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError>;
     fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError>;
+
+    /// Which of these transactions are committed.
+    fn contain(&self, ids: &[Hash]) -> Result<Vec<bool>, ReadError> {
+        ids.iter().map(|id| Ok(self.locate(id)?.is_some())).collect()
+    }
 }
 
 /// The place and the result of a committed transaction.

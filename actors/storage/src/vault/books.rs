@@ -95,18 +95,6 @@ impl BookStore {
         Ok(())
     }
 
-    pub fn clear(&self) -> io::Result<()> {
-        let _writing = self.writing.write();
-        let mut files = self.files.write().unwrap_or_else(PoisonError::into_inner);
-        self.generation.fetch_add(1, Ordering::SeqCst);
-        *files = None;
-        if self.path.exists() {
-            fs::remove_dir_all(&self.path)?;
-        }
-        self.is_damaged.store(false, Ordering::Relaxed);
-        Ok(())
-    }
-
     /// How often it was cleared or reset. What was read across a change of this is worthless.
     pub fn generation(&self) -> u64 {
         self.generation.load(Ordering::SeqCst)
@@ -115,18 +103,6 @@ impl BookStore {
     /// Changes after each write.
     pub fn changes(&self) -> watch::Receiver<()> {
         self.written.subscribe()
-    }
-
-    /// Writes an update that empties some books.
-    pub fn reset(&self, update: &BookUpdate) -> io::Result<()> {
-        let _writing = self.writing.write();
-        self.generation.fetch_add(1, Ordering::SeqCst);
-        self.apply(update)
-    }
-
-    pub fn write(&self, update: &BookUpdate) -> io::Result<()> {
-        let _writing = self.writing.write();
-        self.apply(update)
     }
 
     fn apply(&self, update: &BookUpdate) -> io::Result<()> {
@@ -168,6 +144,29 @@ impl stores::BookStore for BookStore {
 
     fn hold(&self) -> Option<RwLockReadGuard<'_, ()>> {
         Some(self.writing.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn reset(&self, update: &BookUpdate) -> io::Result<()> {
+        let _writing = self.writing.write();
+        self.generation.fetch_add(1, Ordering::SeqCst);
+        self.apply(update)
+    }
+
+    fn write(&self, update: &BookUpdate) -> io::Result<()> {
+        let _writing = self.writing.write();
+        self.apply(update)
+    }
+
+    fn clear(&self) -> io::Result<()> {
+        let _writing = self.writing.write();
+        let mut files = self.files.write().unwrap_or_else(PoisonError::into_inner);
+        self.generation.fetch_add(1, Ordering::SeqCst);
+        *files = None;
+        if self.path.exists() {
+            fs::remove_dir_all(&self.path)?;
+        }
+        self.is_damaged.store(false, Ordering::Relaxed);
+        Ok(())
     }
 }
 

@@ -22,8 +22,9 @@ impl Example {
         let keeper = name(KEEPER);
         let chain = self.network.chain.clone();
         let number = KeeperEntry::read(&*chain.state, &keeper).expect("an entry").decisions;
-        let committed =
+        let stored =
             self.network.nodes[&keeper].decision(&keeper, number, &chain).expect("a decision");
+        let committed = stored.committed();
         let decision = committed.decision;
         let mut lost = decision.transactions.clone();
         for (roots, (id, _)) in

@@ -1,14 +1,15 @@
 //! The keepers' decisions on the transactions that wait for them.
 
-use std::collections::BTreeSet;
-
-use minidlt_logic::stores::{New, VaultStore as _};
+use minidlt_logic::{
+    books::{Attempt, DECISION_LIFETIME_MILLIS, Keeper, extracts_of, keep_decision},
+    stores::VaultStore as _,
+};
 use minidlt_protocol::{
-    bookkeeping::{DecisionDraft, KeeperChecks, WaitingGroups},
+    bookkeeping::DecisionDraft,
     decision::Basis,
-    private::ContentId,
+    mempool::BlockBudget,
     transaction::Operation,
-    types::{Identity, Name},
+    types::{Identity, Name, Timestamp},
 };
 
 use super::{
@@ -18,76 +19,151 @@ use super::{
 use crate::{
     error::{Error, Result},
     meter::{self, Stage},
+    node::{Bookkeeper, Node},
 };
 
+/// With a pause after each, so many rounds outlast all waits of a keeper.
+const MAX_ROUNDS: usize = 100;
+
+/// How a keeper's round ends.
+enum Outcome {
+    Decided(DecisionDraft, Attempt),
+    /// Something waits for its group, its turn, or the end of the last decision.
+    Postponed,
+    /// Time alone changes nothing.
+    Idle,
+}
+
 impl Network {
+    /// Runs the keepers until a block can be made, or nothing more can be decided.
     pub(super) fn decide_all(&mut self) -> Result<()> {
         let registry = self.chain.registry.clone();
-        let waiting =
-            self.mempool.undecided().filter_map(|transaction| transaction.keeper(&registry));
-        for keeper in waiting.into_iter().collect::<BTreeSet<_>>() {
-            if let Some(draft) = self.draft_decision(keeper)? {
-                let sent = self.send_decision(&self.node_of(keeper)?.identity.clone(), draft);
-                sent.map_err(|error| {
+        let running = self.nodes.values().filter(|node| node.is_running);
+        let mut keepers: Vec<_> = running.map(|node| node.identity.clone()).collect();
+        keepers.retain(|node| Keeper::runs_on(node, &registry));
+
+        for _ in 0..MAX_ROUNDS {
+            let mut is_busy = false;
+            for keeper in &keepers {
+                is_busy |= self.run_keeper(keeper).map_err(|error| {
                     Error::fault(format!("the decision of an honest keeper: {error}"))
                 })?;
             }
-        }
-        Ok(())
-    }
 
-    /// What an honest keeper would decide if nothing else arrived. So it does not wait for the rest
-    /// of a group.
-    pub fn draft_decision(&self, keeper: &Name) -> Result<Option<DecisionDraft>> {
-        let _stage = meter::enter(Stage::Keeper);
-        let Ok(node) = self.node_of(keeper) else { return Ok(None) };
-        let waiting = self.mempool.undecided().map(|shared| &***shared);
-        let waiting: Vec<_> =
-            waiting.filter(|transaction| transaction.check_time(self.now).is_ok()).collect();
-        let basis = Basis::read(&*self.chain.state, keeper)?;
-        let contents = node.vault.view(keeper);
-        let has_passed = |id: &_| node.vault.checks().has_passed(id, &self.chain.registry);
-        let checks = KeeperChecks::new(&basis, &contents, &has_passed);
-        let round = node.bookkeeping(&self.chain, |books| {
-            if node.is_honest {
-                let mut groups = WaitingGroups::default();
-                groups.update(waiting.iter().copied(), books, self.now)?;
-                books.decide_checked(&node.identity, waiting, &groups, self.now, &checks)
-            } else {
-                books.decide(&node.identity, waiting, self.now)
-            }
-        });
-        Ok(round?.draft)
-    }
-
-    fn send_decision(&mut self, author: &Identity, draft: DecisionDraft) -> Result<()> {
-        let keeper = &author.organisation;
-        let submission = self.sign_decision(author, draft)?;
-        self.mempool.set_basis(keeper.clone(), Basis::read(&*self.chain.state, keeper)?);
-        Ok(self.mempool.insert(self.verify(&submission)?, self.now)?)
-    }
-
-    /// Also stores its extracts at the author's node.
-    pub fn sign_decision(
-        &mut self,
-        author: &Identity,
-        DecisionDraft { decision, extracts }: DecisionDraft,
-    ) -> Result<Submission> {
-        let keeper = &author.organisation;
-        let draft =
-            Draft { contents: extracts, ..Operation::Decide(decision.clone().into()).into() };
-        let lifetime_millis = draft.lifetime_millis;
-        let submission = self.sign(author, draft)?;
-        let _stage = meter::enter(Stage::Keeper);
-        if let Some(node) = self.nodes.get(keeper) {
-            for ((record, private), extract) in
-                decision.records(submission.id, keeper).zip(submission.contents.clone())
+            if !is_busy
+                || !self.mempool.pick(BlockBudget::UNLIMITED, self.now, &registry).is_empty()
             {
-                let id = ContentId { record, root: private.root };
-                let expires = self.now.plus_millis(lifetime_millis);
-                node.vault.keep(&[New { id, by: keeper.clone(), expires, content: extract }])?;
+                return Ok(());
             }
+            self.nodes.values_mut().for_each(|node| node.bookkeeper.pause());
+        }
+        Err(Error::fault("no block takes the decisions of an honest keeper"))
+    }
+
+    /// Runs one round, and submits its decision. Returns whether a later round may do more.
+    fn run_keeper(&mut self, me: &Identity) -> Result<bool> {
+        let keeper = &me.organisation;
+        if !self.nodes[keeper].is_honest {
+            if let Some(draft) = self.draft_decision(keeper)? {
+                let submission = self.sign_decision(me, draft)?;
+                self.submit_decision(keeper, &submission)?;
+            }
+            return Ok(false);
+        }
+
+        let mut bookkeeper = std::mem::take(self.bookkeeper_of(keeper)?);
+        let outcome = self.round(&self.nodes[keeper], &mut bookkeeper);
+        *self.bookkeeper_of(keeper)? = bookkeeper;
+        let (draft, attempt) = match outcome? {
+            Outcome::Decided(draft, attempt) => (draft, attempt),
+            Outcome::Postponed => return Ok(true),
+            Outcome::Idle => return Ok(false),
+        };
+
+        let lifetime_millis = DECISION_LIFETIME_MILLIS;
+        let submission = self.sign(me, Draft { lifetime_millis, ..unsigned(&draft) })?;
+        let node = self.nodes[keeper].local(&self.chain, self.now);
+        let expires = self.now.plus_millis(lifetime_millis);
+        if meter::within(Stage::Keeper, || keep_decision(&node, submission.id, draft, expires))? {
+            self.submit_decision(keeper, &submission)?;
+        }
+
+        let bookkeeper = self.bookkeeper_of(keeper)?;
+        bookkeeper.keeper.sent(submission.id, attempt, bookkeeper.uptime);
+        Ok(true)
+    }
+
+    fn bookkeeper_of(&mut self, keeper: &Name) -> Result<&mut Bookkeeper> {
+        let node = self.nodes.get_mut(keeper).ok_or_else(|| Error::fault("it has no node"))?;
+        Ok(&mut node.bookkeeper)
+    }
+
+    fn round(&self, node: &Node, bookkeeper: &mut Bookkeeper) -> Result<Outcome> {
+        let _stage = meter::enter(Stage::Keeper);
+        let Bookkeeper { follower, keeper, uptime } = bookkeeper;
+        let local = &node.local(&self.chain, self.now);
+
+        let waiting = Keeper::candidates(local, self.mempool.undecided().cloned().collect());
+        if keeper.may_have_groups(&waiting) {
+            // The ledger's time stands still while a keeper waits.
+            let now = Timestamp::from_millis(uptime.as_millis() as u64);
+            keeper.read_labels(&node.local(&self.chain, now), &waiting)?;
+        }
+
+        let mut left_out = waiting.len();
+        if let Some(agenda) = keeper.agenda(local, waiting, &follower.over_quota, *uptime)? {
+            left_out -= agenda.transactions.len();
+            if let Some((draft, attempt)) = keeper.decide(local, &node.identity, agenda)? {
+                return Ok(Outcome::Decided(draft, attempt));
+            }
+        }
+        Ok(if left_out == 0 { Outcome::Idle } else { Outcome::Postponed })
+    }
+
+    fn submit_decision(&mut self, keeper: &Name, submission: &Submission) -> Result<()> {
+        self.mempool.set_basis(keeper.clone(), Basis::read(&*self.chain.state, keeper)?);
+        Ok(self.mempool.insert(self.verify(submission)?, self.now)?)
+    }
+
+    /// The first decision of a keeper that starts now, if nothing else arrives. A dishonest one
+    /// skips the holders' check.
+    pub fn draft_decision(&self, keeper: &Name) -> Result<Option<DecisionDraft>> {
+        let Ok(node) = self.node_of(keeper) else { return Ok(None) };
+        if !node.is_honest {
+            let local = node.local(&self.chain, self.now);
+            let waiting = Keeper::candidates(&local, self.mempool.undecided().cloned().collect());
+            let waiting: Vec<_> = waiting.iter().map(|shared| &***shared).collect();
+            return Ok(local
+                .bookkeeping(|books| books.decide(&node.identity, waiting, self.now))?
+                .draft);
+        }
+
+        let mut bookkeeper = Bookkeeper::default();
+        for _ in 0..MAX_ROUNDS {
+            match self.round(node, &mut bookkeeper)? {
+                Outcome::Decided(draft, _) => return Ok(Some(draft)),
+                Outcome::Postponed => bookkeeper.pause(),
+                Outcome::Idle => break,
+            }
+        }
+        Ok(None)
+    }
+
+    /// Signs any decision, and stores its extracts at the author's node. That node audits it in
+    /// full.
+    pub fn sign_decision(&mut self, author: &Identity, draft: DecisionDraft) -> Result<Submission> {
+        let keeper = &author.organisation;
+        let unsigned = unsigned(&draft);
+        let expires = self.now.plus_millis(unsigned.lifetime_millis);
+        let submission = self.sign(author, unsigned)?;
+
+        if let Some(node) = self.nodes.get(keeper) {
+            node.vault.keep_extracts(&extracts_of(submission.id, keeper, draft, expires))?;
         }
         Ok(submission)
     }
+}
+
+fn unsigned(DecisionDraft { decision, extracts }: &DecisionDraft) -> Draft {
+    Draft { contents: extracts.clone(), ..Operation::Decide(decision.clone().into()).into() }
 }

@@ -64,7 +64,7 @@ impl Network {
             self.fetch_undecided(node)?;
         }
         node.update_index(&self.chain)?;
-        Ok(node.audit(&self.chain)?)
+        node.audit(&self.chain)
     }
 
     /// Makes one pass over all that a node lacks.

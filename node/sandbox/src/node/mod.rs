@@ -15,7 +15,8 @@ use minidlt_protocol::{
     types::{Hash, Identity, Timestamp},
 };
 
-use self::{books::Following, vault::Vault};
+pub(crate) use self::books::Bookkeeper;
+use self::vault::Vault;
 use crate::chain::Chain;
 
 #[derive(Clone)]
@@ -32,7 +33,7 @@ pub struct Node {
     archive: BTreeMap<Hash, Arc<PrivateContent>>,
     /// `None` until the node has read how far its last run has searched.
     search: Option<Search>,
-    following: Following,
+    pub(crate) bookkeeper: Bookkeeper,
 }
 
 impl Node {
@@ -47,7 +48,7 @@ impl Node {
             vault,
             archive: BTreeMap::new(),
             search: None,
-            following: Following::default(),
+            bookkeeper: Bookkeeper::default(),
         }
     }
 
@@ -67,6 +68,6 @@ impl Node {
         self.disk_faults += 1;
         self.vault = Vault::new(self.identity.organisation.clone());
         self.search = None;
-        self.following = Following::default();
+        self.bookkeeper = Bookkeeper::default();
     }
 }

@@ -65,4 +65,8 @@ impl LedgerStore for Reader {
     fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError> {
         self.private_record(id)
     }
+
+    fn contain(&self, ids: &[Hash]) -> Result<Vec<bool>, ReadError> {
+        self.contain(ids)
+    }
 }

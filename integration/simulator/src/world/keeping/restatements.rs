@@ -124,8 +124,8 @@ impl Accountant<'_> {
     }
 
     fn add(&self, sheet: &mut Worksheet, extract: &Extract) -> Result<()> {
-        let committed = self.node.decision(&self.keeper.name(), extract.number, self.chain)?;
-        self.node.bookkeeping(self.chain, |books| books.add_lost(sheet, &committed))?;
+        let stored = self.node.decision(&self.keeper.name(), extract.number, self.chain)?;
+        self.node.bookkeeping(self.chain, |books| books.add_lost(sheet, &stored.committed()))?;
         let stated = sheet
             .extracts
             .last_mut()

@@ -1,19 +1,13 @@
-//! Applies committed decisions to the node's private books. This uses the disk, so it runs on a
-//! blocking thread.
+//! Applies committed decisions to the node's private books.
 //!
-//! A *decision* is a keeper's verdict on transactions. An *extract* is a private content that says
-//! what a decision does to one organisation's accounts. A *visit* checks and applies a decision as
-//! far as the contents at this node allow. If some are missing, the decision stays *open*, and a
-//! later *sweep* visits it again.
+//! A *visit* checks and applies a decision as far as the contents at this node allow. If some are
+//! missing, the decision stays *open*, and a later *sweep* visits it again.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    io,
-    sync::Arc,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
-use minidlt_logic::stores::BookStore as _;
 use minidlt_protocol::{
     bookkeeping::{
         Advance, AuditStore as _, BookUpdate, BookView, Bookkeeping, Course, RegistryHistory,
@@ -23,18 +17,9 @@ use minidlt_protocol::{
     state::StateError,
     types::{Hash, Height, Name},
 };
-use minidlt_services::{
-    decisions::{DecisionReader, StoredDecision},
-    members::Members,
-};
-use minidlt_storage::{
-    fatal,
-    ledger::reader::{ReadError, Reader},
-    vault::{FetchedContent, Vault, VaultError},
-};
-use thiserror::Error;
 
-use super::store::NodeStore;
+use super::{audit_store::NodeStore, decisions::StoredDecision, error::BookError};
+use crate::{LocalNode, stores::FetchedContent};
 
 /// The time after which a step ends, so that the node can stop.
 const STEP: Duration = Duration::from_millis(200);
@@ -46,22 +31,26 @@ const CONTENTS_WAIT: Duration = Duration::from_secs(1);
 const SWEEP_PAUSE: u32 = 10;
 const LONGEST_SWEEP_PAUSE: Duration = Duration::from_secs(30);
 
-#[derive(Debug, Error)]
-enum Failure {
-    #[error(transparent)]
-    State(#[from] StateError),
-    #[error(transparent)]
-    Ledger(#[from] ReadError),
-    #[error(transparent)]
-    Vault(#[from] VaultError),
-    #[error("private books cannot be written: {0}")]
-    Write(#[from] io::Error),
+/// What one step of the follower starts from.
+pub struct Step<'a> {
+    /// Its registry must not be older than block `searched`.
+    pub node: &'a LocalNode<'a>,
+    /// The last block that the vault has searched.
+    pub searched: Height,
+    /// Whether the node still fetches what it had before a loss. Decisions wait for their contents
+    /// until that ends.
+    pub is_fetching: bool,
+    pub uptime: &'a dyn Fn() -> Duration,
 }
 
+impl Step<'_> {
+    fn now(&self) -> Duration {
+        (self.uptime)()
+    }
+}
+
+#[derive(Clone, Default)]
 pub struct Follower {
-    reader: Reader,
-    vault: Arc<Vault>,
-    members: Members,
     registries: RegistryHistory,
     /// The keepers whose books this node follows.
     pub keepers: BTreeSet<Name>,
@@ -71,7 +60,9 @@ pub struct Follower {
     pub read_in_part: BTreeSet<Name>,
     /// The organisations whose extracts have taken them beyond their quota.
     pub over_quota: BTreeSet<Name>,
-    /// Whether [`Self::charge`] has run for all organisations since the start or the last rebuild.
+    /// Whether the last step has left a decision waiting for its contents.
+    pub is_waiting: bool,
+    /// Whether [`charge`] has run for all organisations since the start or the last rebuild.
     has_charges: bool,
     /// The missing extracts that were logged.
     logged: BTreeSet<Hash>,
@@ -80,69 +71,46 @@ pub struct Follower {
     /// content, it does not read the decision again.
     awaited: BTreeMap<Name, ContentId>,
     sweeps: BTreeMap<Name, Sweep>,
-    reported: Instant,
+    reported: Duration,
 }
 
 /// A wait for missing contents. It is shared by all decisions up to number `last`, the latest when
 /// the wait began.
+#[derive(Clone)]
 struct ContentsWait {
-    began: Instant,
+    began: Duration,
     last: u64,
 }
 
 /// A walk through the open decisions of a keeper.
 #[derive(Clone, Copy)]
 struct Sweep {
-    begins: Instant,
+    begins: Duration,
     after: u64,
 }
 
 impl Follower {
-    pub fn new(reader: Reader, vault: Arc<Vault>, members: Members) -> Self {
-        Self {
-            reader,
-            vault,
-            members,
-            registries: RegistryHistory::default(),
-            keepers: BTreeSet::new(),
-            differences: 0,
-            read_in_part: BTreeSet::new(),
-            over_quota: BTreeSet::new(),
-            has_charges: false,
-            logged: BTreeSet::new(),
-            waits: BTreeMap::new(),
-            awaited: BTreeMap::new(),
-            sweeps: BTreeMap::new(),
-            reported: Instant::now(),
+    /// Follows some decisions. Returns whether more can be followed at once.
+    pub fn step(&mut self, step: &Step<'_>) -> Result<bool, BookError> {
+        self.is_waiting = false;
+        match step.node.bookkeeping(|books| self.follow_all(step, books)) {
+            Err(error) if step.node.vault.books().is_damaged() => {
+                self.rebuild(step.node, &error.to_string())?;
+                Ok(true)
+            }
+            result => result,
         }
     }
 
-    /// Follows some decisions of the blocks that the vault has searched. Returns whether more can
-    /// be followed at once.
-    pub fn step(&mut self, searched: Height) -> bool {
-        let vault = self.vault.clone();
-        let reader = self.reader.clone();
-        match self
-            .members
-            .node(&reader, &*vault)
-            .bookkeeping(|books| self.follow_all(books, searched))
-        {
-            Ok(has_more) => has_more,
-            Err(error) if vault.books.is_damaged() => self.rebuild(&error.to_string()),
-            Err(error) => fatal::stop(error),
-        }
-    }
-
-    fn rebuild(&mut self, error: &str) -> bool {
+    fn rebuild(&mut self, node: &LocalNode<'_>, error: &str) -> Result<(), BookError> {
         self.has_charges = false;
         log::warn!(error; "private books are rebuilt: {error}");
-        self.vault.books.clear().unwrap_or_else(|error| fatal::stop(Failure::Write(error)));
-        true
+        Ok(node.vault.books().clear()?)
     }
 
     /// Advances the books of each keeper that this node follows. Returns whether more can be done
     /// at once.
-    fn follow_all(&mut self, books: &Bookkeeping<'_>, searched: Height) -> Result<bool, Failure> {
+    fn follow_all(&mut self, step: &Step<'_>, books: &Bookkeeping<'_>) -> Result<bool, BookError> {
         let mut has_more = false;
         for keeper in
             books.registry.books.values().flat_map(|book| &book.keeper).collect::<BTreeSet<_>>()
@@ -151,11 +119,11 @@ impl Follower {
                 Course::Ignore => {}
                 Course::Follow => {
                     self.keepers.insert(keeper.clone());
-                    has_more |= self.follow(books, keeper, searched)?;
+                    has_more |= self.follow(step, books, keeper)?;
                 }
                 Course::Rebuild { reason, kept } => {
-                    self.rebuild(reason);
-                    self.vault.books.write(&kept)?;
+                    self.rebuild(step.node, reason)?;
+                    step.node.vault.books().write(&kept)?;
                     return Ok(true);
                 }
             }
@@ -166,17 +134,17 @@ impl Follower {
         self.differences = audits.iter().filter(|audit| audit.difference.is_some()).count();
 
         if !has_more && !self.has_charges {
-            self.charge(books, books.registry.organisations.keys())?;
+            charge(step.node, books, books.registry.organisations.keys())?;
             self.has_charges = true;
         }
 
-        self.report(books)?;
+        self.report(step.node, books)?;
         Ok(has_more)
     }
 
     /// Logs what is new: books that a reader has lost, accounts that a missing extract blocks, and
     /// organisations beyond their quota.
-    fn report(&mut self, books: &Bookkeeping<'_>) -> Result<(), Failure> {
+    fn report(&mut self, node: &LocalNode<'_>, books: &Bookkeeping<'_>) -> Result<(), BookError> {
         let logged = std::mem::take(&mut self.logged);
         for (name, book) in &books.registry.books {
             let Some(keeper) = &book.keeper else { continue };
@@ -197,7 +165,7 @@ impl Follower {
             }
         }
 
-        let over_quota = self.vault.over_quota();
+        let over_quota = node.vault.over_quota();
         for name in over_quota.difference(&self.over_quota) {
             log::warn!(
                 "the records and extracts of {name} exceed limits.private.organisation_bytes; \
@@ -208,82 +176,89 @@ impl Follower {
         Ok(())
     }
 
-    /// Visits a keeper's new decisions up to block `searched`, then sweeps its open ones. Returns
+    /// Visits a keeper's new decisions in the searched blocks, then sweeps its open ones. Returns
     /// whether more can be done at once.
     fn follow(
         &mut self,
+        step: &Step<'_>,
         books: &Bookkeeping<'_>,
         keeper: &Name,
-        searched: Height,
-    ) -> Result<bool, Failure> {
-        let began = Instant::now();
+    ) -> Result<bool, BookError> {
+        let began = step.now();
         let last = KeeperEntry::read(books.ledger, keeper)?.decisions;
         for number in books.position(keeper)?.decisions + 1..=last {
-            if began.elapsed() > STEP {
-                if self.reported.elapsed() > REPORT_EVERY {
+            if step.now() > began + STEP {
+                if step.now() > self.reported + REPORT_EVERY {
                     log::info!(
                         "the private books of {keeper} are checked up to decision {} of {last}",
                         number - 1
                     );
-                    self.reported = Instant::now();
+                    self.reported = step.now();
                 }
                 return Ok(true);
             }
 
             let entry = DecisionEntry::read(books.ledger, keeper, number)?
-                .filter(|entry| entry.height <= searched);
+                .filter(|entry| entry.height <= step.searched);
             let Some(entry) = entry else { return Ok(false) };
 
             let awaited = self.awaited.remove(keeper);
-            if self.waits_for_any(awaited.as_slice(), keeper, number, last)? {
+            if self.waits_for_any(step, awaited.as_slice(), keeper, number, last)? {
                 break;
             }
 
-            let stored = self.decisions().read(entry, books)?;
+            let stored = StoredDecision::read(step.node.ledger, entry, books)?;
             let committed = stored.committed();
-            if self.waits_for_any(&books.needed_contents(&committed)?, keeper, number, last)? {
+            if self.waits_for_any(
+                step,
+                &books.needed_contents(&committed)?,
+                keeper,
+                number,
+                last,
+            )? {
                 break;
             }
 
             let advance = books.visit_next(
                 &committed,
                 number,
-                &NodeStore::new(&self.reader, &self.vault),
+                &NodeStore::new(step.node),
                 &mut self.registries,
             )?;
             match advance {
                 Advance::Visit(visit)
-                    if visit.lacks_contents && self.waits_for(keeper, number, last) =>
+                    if visit.lacks_contents && self.waits_for(step, keeper, number, last) =>
                 {
                     break;
                 }
-                Advance::Visit(visit) => self.store(books, &stored, visit.update)?,
+                Advance::Visit(visit) => post(step.node, books, &stored, visit.update)?,
                 Advance::Reset(update) => {
                     log::warn!(
                         "the private books of {keeper} are rebuilt: an extract was restated"
                     );
-                    self.vault.books.reset(&update)?;
+                    step.node.vault.books().reset(&update)?;
                     self.has_charges = false;
                     return Ok(true);
                 }
             }
         }
 
-        self.sweep(books, keeper)
+        self.sweep(step, books, keeper)
     }
 
     /// Whether a decision waits because one of these contents is being fetched.
     fn waits_for_any(
         &mut self,
+        step: &Step<'_>,
         needed: &[ContentId],
         keeper: &Name,
         number: u64,
         last: u64,
-    ) -> Result<bool, Failure> {
+    ) -> Result<bool, BookError> {
         // Contents arrive roughly in order, so the last is the most likely to be missing.
         for id in needed.iter().rev() {
-            if self.vault.is_lacking(id)? {
-                let waits = self.waits_for(keeper, number, last);
+            if step.node.vault.is_lacking(id)? {
+                let waits = self.waits_for(step, keeper, number, last);
                 self.awaited.extend(waits.then(|| (keeper.clone(), *id)));
                 return Ok(waits);
             }
@@ -293,18 +268,25 @@ impl Follower {
 
     /// Whether decision `number` should still wait for its contents. They usually arrive in a
     /// moment, and a second visit would double the work.
-    fn waits_for(&mut self, keeper: &Name, number: u64, last: u64) -> bool {
+    fn waits_for(&mut self, step: &Step<'_>, keeper: &Name, number: u64, last: u64) -> bool {
         if self.waits.get(keeper).is_none_or(|wait| wait.last < number) {
-            self.waits.insert(keeper.clone(), ContentsWait { began: Instant::now(), last });
+            self.waits.insert(keeper.clone(), ContentsWait { began: step.now(), last });
         }
-        self.members.recovery().is_fetching()
-            || self.waits.get(keeper).is_some_and(|wait| wait.began.elapsed() < CONTENTS_WAIT)
+
+        let waits = step.is_fetching || step.now() < self.waits[keeper].began + CONTENTS_WAIT;
+        self.is_waiting |= waits;
+        waits
     }
 
     /// Visits the open decisions whose contents have arrived. Returns `true` if it ran out of time
     /// and must continue at once.
-    fn sweep(&mut self, books: &Bookkeeping<'_>, keeper: &Name) -> Result<bool, Failure> {
-        let now = Instant::now();
+    fn sweep(
+        &mut self,
+        step: &Step<'_>,
+        books: &Bookkeeping<'_>,
+        keeper: &Name,
+    ) -> Result<bool, BookError> {
+        let now = step.now();
         let mut sweep = self.sweeps.get(keeper).copied().unwrap_or(Sweep { begins: now, after: 0 });
         if sweep.begins > now {
             return Ok(false);
@@ -314,71 +296,68 @@ impl Follower {
         }
 
         while let Some(number) = books.next_open(keeper, sweep.after)? {
-            let store = NodeStore::new(&self.reader, &self.vault);
+            let store = NodeStore::new(step.node);
             if books.is_due(keeper, number, &|id| store.is_erased(id))?
                 && let Some(entry) = DecisionEntry::read(books.ledger, keeper, number)?
             {
-                let stored = self.decisions().read(entry, books)?;
+                let stored = StoredDecision::read(step.node.ledger, entry, books)?;
                 let visit =
                     books.inspect(&stored.committed(), number, &store, &mut self.registries)?;
-                self.store(books, &stored, visit.update)?;
+                post(step.node, books, &stored, visit.update)?;
             }
 
             sweep.after = number;
-            if now.elapsed() > STEP {
+            if step.now() > now + STEP {
                 self.sweeps.insert(keeper.clone(), sweep);
                 return Ok(true);
             }
         }
 
-        let pause = (sweep.begins.elapsed() * SWEEP_PAUSE).min(LONGEST_SWEEP_PAUSE);
-        self.sweeps.insert(keeper.clone(), Sweep { begins: Instant::now() + pause, after: 0 });
+        let pause =
+            (step.now().saturating_sub(sweep.begins) * SWEEP_PAUSE).min(LONGEST_SWEEP_PAUSE);
+        self.sweeps.insert(keeper.clone(), Sweep { begins: step.now() + pause, after: 0 });
         Ok(false)
     }
+}
 
-    fn decisions(&self) -> DecisionReader<'_> {
-        DecisionReader { ledger: &self.reader, lineage: self.reader.lineage() }
+/// Writes the result of a visit to the books and the vault, and logs any differences.
+fn post(
+    node: &LocalNode<'_>,
+    books: &Bookkeeping<'_>,
+    stored: &StoredDecision,
+    update: BookUpdate,
+) -> Result<(), BookError> {
+    node.vault.books().write(&update)?;
+    for (book, difference) in &update.differences {
+        log::error!(
+            transaction:% = difference.decision;
+            "book '{book}' differs from its keeper's: {difference}"
+        );
     }
 
-    /// Writes the result of a visit to the books and the vault, and logs any differences.
-    fn store(
-        &self,
-        books: &Bookkeeping<'_>,
-        stored: &StoredDecision,
-        update: BookUpdate,
-    ) -> Result<(), Failure> {
-        self.vault.books.write(&update)?;
-        for (book, difference) in &update.differences {
-            log::error!(
-                transaction:% = difference.decision;
-                "book '{book}' differs from its keeper's: {difference}"
-            );
-        }
+    let committed = stored.committed();
+    let keeper = &committed.author.organisation;
+    // Store the recomputed extracts. They are also fetched, but the node that has them may be
+    // lost.
+    let extracts = update.extracts.into_iter().map(|(id, content)| FetchedContent {
+        id,
+        by: keeper.clone(),
+        content,
+    });
+    node.vault.keep_fetched(&extracts.collect::<Vec<_>>())?;
 
-        let committed = stored.committed();
-        let keeper = &committed.author.organisation;
-        // Store the recomputed extracts. They are also fetched, but the node that has them may be
-        // lost.
-        let extracts = update.extracts.into_iter().map(|(id, content)| FetchedContent {
-            id,
-            by: keeper.clone(),
-            content,
-        });
-        self.vault.keep_fetched(&extracts.into_iter().collect::<Vec<_>>())?;
+    let authors = committed.accepted.iter().map(|transaction| &transaction.author.organisation);
+    charge(node, books, authors.chain([keeper]).collect::<BTreeSet<_>>())
+}
 
-        let authors = committed.accepted.iter().map(|transaction| &transaction.author.organisation);
-        self.charge(books, authors.chain([keeper]).collect::<BTreeSet<_>>())
-    }
-
-    /// Tells the vault how many bytes of extracts count against the quota of each of these
-    /// organisations.
-    fn charge<'n>(
-        &self,
-        books: &Bookkeeping<'_>,
-        organisations: impl IntoIterator<Item = &'n Name>,
-    ) -> Result<(), Failure> {
-        let charges = organisations.into_iter().map(|name| Ok((name.clone(), books.charge(name)?)));
-        self.vault.set_charges(charges.collect::<Result<_, StateError>>()?);
-        Ok(())
-    }
+/// Tells the vault how many bytes of extracts count against the quota of each of these
+/// organisations.
+fn charge<'n>(
+    node: &LocalNode<'_>,
+    books: &Bookkeeping<'_>,
+    organisations: impl IntoIterator<Item = &'n Name>,
+) -> Result<(), BookError> {
+    let charges = organisations.into_iter().map(|name| Ok((name.clone(), books.charge(name)?)));
+    node.vault.set_charges(charges.collect::<Result<_, StateError>>()?);
+    Ok(())
 }

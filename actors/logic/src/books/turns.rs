@@ -4,7 +4,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use minidlt_protocol::types::Name;
@@ -13,17 +13,17 @@ use minidlt_protocol::types::Name;
 /// only when no other waits.
 const DEFERRED_FOR: Duration = Duration::from_secs(60);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Turns {
-    /// Those that are decided alone, each from this time on, or earlier if no other waits.
-    suspects: BTreeMap<Name, Instant>,
+    /// Those that are decided alone, each from this uptime on, or earlier if no other waits.
+    suspects: BTreeMap<Name, Duration>,
     /// Whether the last turn was a suspect's.
     was_suspect: bool,
 }
 
 impl Turns {
     /// Chooses the waiting organisations that the next decision serves.
-    pub fn next(&mut self, waiting: &BTreeSet<Name>, now: Instant) -> BTreeSet<Name> {
+    pub fn next(&mut self, waiting: &BTreeSet<Name>, now: Duration) -> BTreeSet<Name> {
         let others: BTreeSet<_> =
             waiting.iter().filter(|one| !self.suspects.contains_key(*one)).cloned().collect();
         let suspect = self
@@ -42,17 +42,17 @@ impl Turns {
         &self,
         served: &BTreeSet<Name>,
         waiting: &BTreeSet<Name>,
-        now: Instant,
+        now: Duration,
     ) -> bool {
         let is_deferred = |one: &Name| self.suspects.get(one).is_some_and(|due| *due > now);
         served.iter().all(is_deferred) && !waiting.iter().all(is_deferred)
     }
 
-    pub fn committed(&mut self, served: &BTreeSet<Name>, now: Instant) {
+    pub fn committed(&mut self, served: &BTreeSet<Name>, now: Duration) {
         self.suspects.retain(|one, due| !served.contains(one) || *due > now);
     }
 
-    pub fn voided(&mut self, served: BTreeSet<Name>, now: Instant) {
+    pub fn voided(&mut self, served: BTreeSet<Name>, now: Duration) {
         let due = if served.len() == 1 { now + DEFERRED_FOR } else { now };
         self.suspects.extend(served.into_iter().map(|one| (one, due)));
     }
@@ -69,7 +69,7 @@ mod tests {
         };
         let mut turns = Turns::default();
         let all = names("Bad Good Other");
-        let now = Instant::now();
+        let now = Duration::ZERO;
         let mut served = Vec::new();
         for _ in 0..6 {
             let next = turns.next(&all, now);

@@ -6,23 +6,21 @@
 //! blocking thread for each organisation.
 //!
 //! Sessions send frames to open. The Mempool, Endorsement and Proposals send transactions. Their
-//! checks are listed in [`arrival`]; this file adds those that read the ledger, and decides where
-//! each check runs and who pays for it.
+//! [`Checks`] are part of the logic; this file decides where they run, and who pays for them.
 
 use std::{slice, sync::Arc};
 
 use actix::{Actor, Addr, Context, Handler, ResponseFuture, SyncArbiter, SyncContext};
-use minidlt_config::{authority::check_ca, tls::Validity};
+use minidlt_config::tls::Validity;
+use minidlt_logic::admission::{Budget, CheckError, Checks, Source};
 use minidlt_protocol::{
-    arrival,
     block::SharedTransaction,
     contract::SharedReader,
     message::{Content, Message, MessageError},
     registry::Registry,
     state::Empty,
-    transaction::{Refusal, Transaction, TransactionBytes, Weight, id_of, open},
+    transaction::{Refusal, Transaction, TransactionBytes, Weight},
     types::{Hash, Identity, Timestamp},
-    verified::Verified,
 };
 use minidlt_services::{
     blocking, clock,
@@ -50,6 +48,15 @@ pub fn refuse_on_panic<T, E: From<Refusal>>(check: impl FnOnce() -> Result<T, E>
     panics::contain(check).unwrap_or_else(|_| Err(internal_error().into()))
 }
 
+/// Returns why a transaction is refused. If the ledger cannot be read, no answer would be true, so
+/// the node stops.
+pub fn refusal_of(error: CheckError) -> Refusal {
+    match error {
+        CheckError::Refused(refusal) => refusal,
+        CheckError::Ledger(error) => fatal::stop(error),
+    }
+}
+
 fn internal_error() -> Refusal {
     Refusal::Malformed("checking it caused an internal error".into())
 }
@@ -64,20 +71,6 @@ pub struct Verifier {
     /// Has the records that users' edits must fit.
     state: SharedReader,
     proposals: Option<Arc<ProposalStore>>,
-}
-
-/// A request, with the registry and the time by which all its transactions are judged.
-struct Job<'a> {
-    request: &'a VerifyTransactions,
-    registry: Arc<Registry>,
-    now: Timestamp,
-}
-
-/// The state of a transaction after the first pass over a job.
-enum Progress {
-    Done(Result<SharedTransaction, Refusal>),
-    /// Its signatures will be verified together with those of other transactions.
-    InBatch,
 }
 
 impl Verifier {
@@ -121,122 +114,54 @@ impl Verifier {
         transactions: &[TransactionBytes],
         request: &VerifyTransactions,
     ) -> Vec<Result<SharedTransaction, Refusal>> {
-        let now = match request.rules {
-            Rules::InBlock(created) => created,
-            Rules::Submitted | Rules::Proposed | Rules::Endorsing => {
-                self.members.ledger_clock().now
-            }
+        let registry = self.members.registry();
+        let checks = Checks {
+            source: self.source_of(request),
+            network: &self.network,
+            registry: &registry,
+            state: &*self.state,
+            now: match request.rules {
+                Rules::InBlock(created) => created,
+                _ => self.members.ledger_clock().now,
+            },
+            are_committed: &|ids| {
+                (self.are_committed)(ids).unwrap_or_else(|error| fatal::stop(error))
+            },
+            is_complete_proposal: &|id| self.is_complete_proposal(id),
         };
-        let job = Job { request, registry: self.members.registry(), now };
 
-        // Costly transactions are verified one by one, so that their time can be charged.
-        let mut batch = Vec::new();
-        let progress: Vec<Progress> = self
-            .parse_uncommitted(transactions)
-            .into_iter()
-            .map(|parsed| match parsed {
-                Ok(transaction) => self.verify_or_batch(transaction, &job, &mut batch),
-                Err(refusal) => Progress::Done(Err(refusal)),
-            })
-            .collect();
-
-        let mut batch_results = Transaction::verify_each(batch, &job.registry)
-            .into_iter()
-            .map(|verified| self.check_effect(verified?, &job));
-        progress
-            .into_iter()
-            .filter_map(|progress| match progress {
-                Progress::Done(result) => Some(result),
-                Progress::InBatch => batch_results.next(),
-            })
-            .collect()
-    }
-
-    /// Parses transactions, and refuses those that are committed. That refusal comes first, because
-    /// an author may ask again after the transaction has expired, or after losing the right to
-    /// submit it.
-    fn parse_uncommitted(
-        &self,
-        transactions: &[TransactionBytes],
-    ) -> Vec<Result<Transaction, Refusal>> {
-        let mut results: Vec<_> = transactions.iter().map(|bytes| self.parse(bytes)).collect();
-        let ids: Vec<Hash> = results.iter().flatten().map(|transaction| transaction.id).collect();
-
-        let parsed = results.iter_mut().filter(|result| result.is_ok());
-        for (result, is_committed) in parsed.zip(self.are_committed(&ids)) {
-            if is_committed {
-                *result = Err(Refusal::AlreadyCommitted);
+        let results = match &request.payer {
+            Some(sender) => {
+                let budget: &Budget = &|transaction, weight, verify| {
+                    let payer = self.payer_of(&transaction, weight, sender, request, &registry)?;
+                    self.members.cpu_shares().check(&payer, transaction, &registry, verify)
+                };
+                checks.run(transactions, Some(budget))
             }
-        }
-        results
+            None => checks.run(transactions, None),
+        };
+        results.into_iter().map(|result| result.map_err(refusal_of)).collect()
     }
 
-    fn parse(&self, bytes: &TransactionBytes) -> Result<Transaction, Refusal> {
-        let parsed = Transaction::parse_to_verify(bytes.clone(), &self.network);
-
-        // What was committed before a recovery stays committed, though it is signed for another id.
-        if let Err(Refusal::WrongNetwork { .. }) = parsed {
-            let (signed, body) = open(bytes.as_slice())?;
-            if self.is_committed(id_of(&body.network, &signed.body)) {
-                return Err(Refusal::AlreadyCommitted);
-            }
+    fn source_of<'a>(&'a self, request: &'a VerifyTransactions) -> Source<'a> {
+        match (request.rules, &request.gateway) {
+            (Rules::InBlock(_), _) => Source::Block,
+            (_, Some(gateway)) if *gateway == self.me => Source::User { gateway },
+            (_, Some(gateway)) => Source::Endorsing { gateway, peer: &self.me },
+            (_, None) => Source::Relayed,
         }
-        parsed
     }
 
-    /// Prechecks a transaction. Then verifies it if somebody pays for that, or adds it to `batch`.
-    fn verify_or_batch(
+    /// Returns whose share of the processor pays for a bulk or heavy transaction, if it may be
+    /// verified here and now.
+    fn payer_of(
         &self,
-        transaction: Transaction,
-        job: &Job,
-        batch: &mut Vec<Transaction>,
-    ) -> Progress {
-        if let Err(refusal) = self.precheck(&transaction, job) {
-            return Progress::Done(Err(refusal));
-        }
-
-        let weight = transaction.weight(&job.registry);
-        if weight != Weight::Light
-            && let Some(sender) = &job.request.payer
-        {
-            return Progress::Done(self.verify_costly(transaction, weight, sender, job));
-        }
-
-        batch.push(transaction);
-        Progress::InBatch
-    }
-
-    /// Makes the cheap checks, which come before the signatures.
-    fn precheck(&self, transaction: &Transaction, job: &Job) -> Result<(), Refusal> {
-        let Job { request, registry, now } = job;
-        if let Rules::InBlock(created) = request.rules {
-            return arrival::precheck_in_block(transaction, registry, created);
-        }
-
-        let gateway = request.gateway.as_ref();
-        arrival::precheck(transaction, registry, gateway, *now)?;
-
-        // Another gateway may ask for an endorsement that this organisation need not give.
-        let organisation = &self.me.organisation;
-        if request.rules == Rules::Endorsing
-            && gateway.is_some_and(|gateway| *gateway != self.me)
-            && !transaction.lacks_a_peer_of(organisation, registry)
-            && !transaction.absent_hosts(registry).contains(organisation)
-        {
-            return Err(Refusal::NotNeeded(organisation.clone()));
-        }
-        Ok(())
-    }
-
-    /// Verifies a bulk or heavy transaction within its payer's share of the processor.
-    fn verify_costly(
-        &self,
-        transaction: Transaction,
+        transaction: &Transaction,
         weight: Weight,
         sender: &Payer,
-        job: &Job,
-    ) -> Result<SharedTransaction, Refusal> {
-        let Job { request, registry, .. } = job;
+        request: &VerifyTransactions,
+        registry: &Registry,
+    ) -> Result<Payer, Refusal> {
         let shares = self.members.cpu_shares();
         let is_proposal = request.rules == Rules::Proposed;
 
@@ -257,65 +182,12 @@ impl Verifier {
         if is_proposal {
             shares.note_checked_proposal(transaction.id);
         }
-        shares.check(&payer, transaction, registry, |transaction| {
-            let verified = arrival::verify(transaction, registry)?;
-            self.check_effect(verified, job)
-        })
-    }
-
-    /// Checks that a transaction could take effect now, unless it is part of a proposed block.
-    fn check_effect(
-        &self,
-        transaction: Verified<Transaction>,
-        job: &Job,
-    ) -> Result<SharedTransaction, Refusal> {
-        let transaction = Arc::new(transaction);
-        if matches!(job.request.rules, Rules::InBlock(_)) {
-            return Ok(transaction);
-        }
-
-        arrival::check_effect(&transaction, &job.registry, job.now, check_ca)?;
-
-        // Only the gateway looks for conflicts. Other nodes may be a block ahead or behind, and
-        // must accept what the gateway accepted.
-        if job.request.gateway.as_ref() == Some(&self.me) {
-            self.check_conflicts(&transaction, job)?;
-        }
-        Ok(transaction)
-    }
-
-    /// Refuses edits that would fail on the current state.
-    fn check_conflicts(&self, transaction: &Transaction, job: &Job) -> Result<(), Refusal> {
-        let conflict = transaction
-            .conflict(&*self.state, &job.registry, job.now)
-            .unwrap_or_else(|error| fatal::stop(error));
-        let Some(conflict) = conflict else { return Ok(()) };
-
-        // Only the ledger can end a complete proposal for good. If it were refused here, its payer
-        // could fund it at will.
-        if conflict.kind() == "shortfall" && self.is_complete_proposal(&transaction.id) {
-            return Ok(());
-        }
-
-        // A transaction that was committed a moment ago may conflict with itself.
-        if self.is_committed(transaction.id) {
-            return Err(Refusal::AlreadyCommitted);
-        }
-        Err(conflict)
+        Ok(payer)
     }
 
     fn is_complete_proposal(&self, id: &Hash) -> bool {
         let Some(proposals) = &self.proposals else { return false };
         proposals.get(id).is_some_and(|proposal| proposal.is_complete())
-    }
-
-    fn is_committed(&self, id: Hash) -> bool {
-        self.are_committed(&[id]) == [true]
-    }
-
-    fn are_committed(&self, ids: &[Hash]) -> Vec<bool> {
-        // If the ledger cannot be read, no answer would be true, so the node stops.
-        (self.are_committed)(ids).unwrap_or_else(|error| fatal::stop(error))
     }
 
     /// Answers a request to open a frame, even if opening it panics.

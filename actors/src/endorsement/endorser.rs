@@ -6,13 +6,13 @@ use std::{collections::VecDeque, iter::repeat_with};
 
 use actix::{ActorFutureExt, AsyncContext, Context, ResponseActFuture, WrapFuture, fut};
 use minidlt_config::token::SHORT_MESSAGE_BYTES;
-use minidlt_logic::{endorsing, intake::Arrival};
+use minidlt_logic::{admission::refusal_answer, endorsing, intake::Arrival};
 use minidlt_protocol::{
     block::SharedTransaction,
     endorsement::{Answer, Reason, Verdict},
     private::PrivateContents,
-    transaction::{Refusal, Transaction, TransactionBytes, id_of, open},
-    types::{Hash, Identity},
+    transaction::{Transaction, TransactionBytes},
+    types::Identity,
 };
 use minidlt_services::{messages::signer::SignEndorsements, metrics::count};
 use minidlt_storage::fatal;
@@ -87,7 +87,7 @@ impl Endorsement {
                 Ok(transaction) => valid.push(Arrival { transaction, contents }),
                 Err(refusal) => {
                     count(&self.metrics.endorsements_refused, refusal.kind());
-                    answers.extend(refused(&network, bytes, &refusal));
+                    answers.extend(refusal_answer(&network, bytes, &refusal));
                 }
             }
         }
@@ -189,11 +189,4 @@ impl Endorsement {
             answers
         }))
     }
-}
-
-/// Makes the answer for a refused transaction. Returns `None` if the bytes are so malformed that
-/// they have no id, because an answer names its transaction by the id.
-fn refused(network: &Hash, bytes: &TransactionBytes, refusal: &Refusal) -> Option<Answer> {
-    let (signed, _) = open(bytes.as_slice()).ok()?;
-    Some(Answer { id: id_of(network, &signed.body), verdict: Verdict::Refused(refusal.into()) })
 }

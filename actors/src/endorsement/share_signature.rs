@@ -8,11 +8,8 @@
 //! for it: a peer endorses only what a policy needs of it.
 
 use actix::{ActorFutureExt, AsyncContext, Context, WrapFuture};
-use minidlt_protocol::{
-    block::SharedTransaction,
-    crypto::NotSigned,
-    transaction::{self, Refusal, Transaction},
-};
+use minidlt_logic::admission::countersign;
+use minidlt_protocol::{block::SharedTransaction, crypto::NotSigned, transaction::Refusal};
 use minidlt_services::messages::signer::SignEndorsements;
 
 use super::Endorsement;
@@ -29,18 +26,12 @@ impl Endorsement {
             answer_of(signer.send(SignEndorsements(signed)).await, "signer")
         };
         ctx.spawn(signatures.into_actor(self).map(move |signatures, actor, ctx| {
-            if signatures.is_empty() {
-                return actor.end(
-                    &share.id,
-                    Err(Refusal::from(NotSigned("this node's token fails".into())).into()),
-                );
-            }
-            let others = share.endorsements.iter().filter(|one| one.endorser != actor.me).cloned();
-            let own =
-                |signature| transaction::Endorsement { endorser: actor.me.clone(), signature };
-            let all: Vec<_> = others.chain(signatures.into_iter().map(own)).collect();
-            match Transaction::endorsed(&share, &all, &actor.links.members.registry()) {
-                Ok(signed) => actor.hand_on(vec![signed.into()], ctx),
+            let signed = match signatures.first() {
+                Some(own) => countersign(&share, &actor.me, *own, &actor.links.members.registry()),
+                None => Err(Refusal::from(NotSigned("this node's token fails".into()))),
+            };
+            match signed {
+                Ok(signed) => actor.hand_on(vec![signed], ctx),
                 Err(refusal) => actor.end(&share.id, Err(refusal.into())),
             }
         }));

@@ -1,4 +1,4 @@
-//! Decides which transactions enter the pool, whether users submit them or peers send them.
+//! Takes transactions into the pool, whether users submit them or peers send them.
 //!
 //! ```text
 //! check, by a Verifier ─▶ compile its module ─▶ admit ─▶ gossip, if a user submitted it here
@@ -10,23 +10,27 @@
 use actix::{
     ActorFuture, ActorFutureExt, AsyncContext, Context, Handler, ResponseActFuture, WrapFuture, fut,
 };
+use minidlt_logic::admission::{Admission, Pool, recheck, recognise_resubmission};
 use minidlt_protocol::{
     block::SharedTransaction,
-    private::PrivateRefused,
     state::StateReader,
-    transaction::{Refusal, TransactionBytes, id_of, open},
+    transaction::{Refusal, Transaction, TransactionBytes},
     types::{Hash, Height, Timestamp},
+    withdrawal,
 };
 use minidlt_services::{
     cpu_shares::Payer,
-    messages::mempool::{Admission, Submit, SubmitEndorsed},
+    messages::mempool::{Submit, SubmitEndorsed},
     metrics::count,
     quota::quota_of,
 };
 use minidlt_storage::{contracts::ModuleOrigin, fatal};
 
-use super::{Mempool, Source, withdrawals};
-use crate::check_queue::{Amount, CheckResults, MAX_CHECKING, Owner};
+use super::{Mempool, Source};
+use crate::{
+    check_queue::{Amount, CheckResults, MAX_CHECKING, Owner},
+    verifier::refusal_of,
+};
 
 impl Handler<Submit> for Mempool {
     type Result = ResponseActFuture<Self, Vec<Result<Admission, Refusal>>>;
@@ -95,18 +99,12 @@ impl Mempool {
         }))
     }
 
-    /// Repeats the checks whose result may have changed while endorsements were collected.
     fn recheck(&self, transactions: Vec<SharedTransaction>) -> CheckResults {
         let now = self.links.members.ledger_clock().now;
         let committed = self.are_committed(&transactions);
 
         let results = transactions.into_iter().zip(committed).map(|(transaction, is_committed)| {
-            if is_committed {
-                return Err(Refusal::AlreadyCommitted);
-            }
-            transaction.check_time(now)?;
-            transaction.dry_run(&self.registry, now)?;
-            Ok(transaction)
+            recheck(&transaction, is_committed, &self.registry, now).map(|()| transaction)
         });
         results.collect()
     }
@@ -152,27 +150,16 @@ impl Mempool {
         self.module_check.clone().check(results, origin).into_actor(self)
     }
 
-    /// Reports a transaction with a conflict as pending or committed, if it is. Only its block
-    /// decides it: told of a shortfall, for example, its author would sign the payment again.
     fn recognise_resubmissions(
         &self,
         transactions: &[TransactionBytes],
         results: &mut CheckResults,
     ) {
+        let is_committed =
+            |id: &Hash| self.links.reader.contains(id).unwrap_or_else(|error| fatal::stop(error));
         for (bytes, result) in transactions.iter().zip(results) {
-            let Err(refusal) = result else { continue };
-            if !is_conflict(refusal) {
-                continue;
-            }
-            let Ok((signed, body)) = open(bytes.as_slice()) else { continue };
-
-            let id = id_of(&body.network, &signed.body);
-            let committed =
-                self.links.reader.contain(&[id]).unwrap_or_else(|error| fatal::stop(error));
-            if committed == [true] {
-                *refusal = Refusal::AlreadyCommitted;
-            } else if self.pool.get(&id).is_some() {
-                *refusal = Refusal::AlreadyPending;
+            if let Err(refusal) = result {
+                recognise_resubmission(bytes, refusal, &self.pool, is_committed);
             }
         }
     }
@@ -185,7 +172,7 @@ impl Mempool {
     ) -> Vec<Result<Admission, Refusal>> {
         let now = self.links.members.ledger_clock().now;
         let state = self.links.reader.state();
-        let state = withdrawals::prefetch(&*state, results.len());
+        let state = prefetch(&*state, results.len());
 
         let admissions =
             results.into_iter().map(|result| self.admit_and_gossip(result?, now, &state)).collect();
@@ -200,19 +187,16 @@ impl Mempool {
     /// endorsements.
     fn admit_and_gossip(
         &mut self,
-        transaction: SharedTransaction,
+        mut transaction: SharedTransaction,
         now: Timestamp,
         state: &dyn StateReader,
     ) -> Result<Admission, Refusal> {
-        let transaction = self.without_withdrawn(transaction, state);
-        let id = match self.admit(transaction.clone(), Source::User, now, state) {
-            Ok(id) => id,
-            Err(lack) if lack.is_lack_of_endorsements() => {
-                return Ok(Admission::LacksEndorsements { transaction, lack });
-            }
-            Err(refusal) => return Err(refusal),
-        };
+        let result = self.with_pool(Source::User, now, state, |pool| pool.submit(&mut transaction));
+        self.offer_to_assembly(&transaction);
+        let admission = result.map_err(refusal_of)?;
+        let Admission::Admitted(id) = admission else { return Ok(admission) };
 
+        self.note_admitted(&transaction);
         self.gossip(&transaction.author, transaction.bytes.clone());
         self.repeater.add(id);
 
@@ -222,7 +206,7 @@ impl Mempool {
                 self.repeater.add(*decided_id);
             }
         }
-        Ok(Admission::Admitted(id))
+        Ok(admission)
     }
 
     /// Admits what a peer sent. Transactions with a module must be compiled first, and the others
@@ -263,12 +247,10 @@ impl Mempool {
     fn admit_or_count(&mut self, results: CheckResults, ctx: &mut Context<Self>) {
         let now = self.links.members.ledger_clock().now;
         let state = self.links.reader.state();
-        let state = withdrawals::prefetch(&*state, results.len());
+        let state = prefetch(&*state, results.len());
 
         for result in results {
-            let admission =
-                result.and_then(|transaction| self.admit(transaction, Source::Peer, now, &state));
-            if let Err(refusal) = admission {
+            if let Err(refusal) = result.and_then(|checked| self.admit(&checked, now, &state)) {
                 count(&self.metrics.submissions_refused, &format!("gossip-{}", refusal.kind()));
             }
         }
@@ -277,51 +259,54 @@ impl Mempool {
         self.announce_work(ctx);
     }
 
-    /// Puts a checked transaction into the pool. If the block that is being assembled lacks it,
-    /// that block gets it even if the pool refuses it.
-    pub(super) fn admit(
+    /// Puts a peer's transaction into the pool. If the block that is being assembled lacks it, that
+    /// block gets it even if the pool refuses it.
+    fn admit(
         &mut self,
-        transaction: SharedTransaction,
+        transaction: &SharedTransaction,
+        now: Timestamp,
+        state: &dyn StateReader,
+    ) -> Result<(), Refusal> {
+        self.offer_to_assembly(transaction);
+        self.with_pool(Source::Peer, now, state, |pool| pool.admit(transaction))
+            .map_err(refusal_of)?;
+        self.note_admitted(transaction);
+        Ok(())
+    }
+
+    /// Lets the logic change the pool. What it admits is charged to its author.
+    pub(super) fn with_pool<T>(
+        &mut self,
         source: Source,
         now: Timestamp,
         state: &dyn StateReader,
-    ) -> Result<Hash, Refusal> {
-        let id = transaction.id;
-        self.offer_to_assembly(&transaction);
-
-        // A waiting transaction may come again without its endorsements. They are not collected a
-        // second time.
-        if self.pool.get(&id).is_some() {
-            return Err(Refusal::AlreadyPending);
-        }
-        self.check_not_withdrawn(&transaction, state)?;
-        // The registry may have changed since the transaction was checked.
-        transaction.check_rules(&self.registry)?;
-
+        change: impl FnOnce(&mut Pool<'_>) -> T,
+    ) -> T {
         let shares = self.links.members.cpu_shares();
         let is_relayed = source == Source::Peer;
-        shares
-            .prepay_fuel(&transaction, is_relayed, || self.pool.insert(transaction.clone(), now))?;
-        self.rejections.forget(&id);
+        change(&mut Pool {
+            waiting: &mut self.pool,
+            registry: &self.registry,
+            state,
+            now,
+            charge: &|transaction, insert| shares.prepay_fuel(transaction, is_relayed, insert),
+        })
+    }
 
-        if transaction.decision().is_some() {
-            self.follow_keeper(&transaction.author.organisation);
-        } else if transaction.keeper(&self.registry) == Some(&self.me.organisation) {
+    fn note_admitted(&mut self, transaction: &Transaction) {
+        self.rejections.forget(&transaction.id);
+        if transaction.decision().is_none()
+            && transaction.keeper(&self.registry) == Some(&self.me.organisation)
+        {
             self.undecided.send_replace(());
         }
-        Ok(id)
     }
 }
 
-/// Whether the current state, which each block changes, may be the reason for a refusal.
-fn is_conflict(refusal: &Refusal) -> bool {
-    match refusal {
-        Refusal::Edit(_) | Refusal::RetiredRules(_) | Refusal::AdoptionWaits(_) => true,
-        Refusal::Private(private) => {
-            matches!(private.cause(), PrivateRefused::Edit(_) | PrivateRefused::SecretTaken)
-        }
-        _ => false,
-    }
+/// Reads the withdrawals once for this many admissions. One that is committed meanwhile is not
+/// missed: its block reaches the pool afterwards.
+fn prefetch(state: &dyn StateReader, admissions: usize) -> impl StateReader {
+    withdrawal::prefetch(state, admissions).unwrap_or_else(|error| fatal::stop(error))
 }
 
 fn has_module(transaction: &SharedTransaction) -> bool {

@@ -1,12 +1,11 @@
 //! How transactions leave the pool. Consensus asks for those of this node's next block, and reports
 //! each committed block. The pool then drops what is committed, expired or no longer valid.
 
-use std::sync::Arc;
+use std::mem;
 
 use actix::{Handler, MessageResult};
-use minidlt_protocol::{
-    block::SharedTransaction, mempool::BlockBudget, registry::Registry, transaction::Refusal,
-};
+use minidlt_logic::admission::{Dropped, Removed};
+use minidlt_protocol::{block::SharedTransaction, mempool::BlockBudget};
 use minidlt_services::{
     messages::{
         mempool::{Cause, HeightEnded, PinTransactions, SelectTransactions},
@@ -14,8 +13,9 @@ use minidlt_services::{
     },
     metrics::count,
 };
+use minidlt_storage::fatal;
 
-use super::{Mempool, expiries::Height};
+use super::{Mempool, Source, expiries::Height};
 
 impl Handler<SelectTransactions> for Mempool {
     type Result = MessageResult<SelectTransactions>;
@@ -56,18 +56,30 @@ impl Handler<HeightEnded> for Mempool {
         // after this message.
         self.is_waking_consensus = false;
 
-        for transaction in &block.transactions {
-            self.pool.commit(transaction);
-        }
         self.pins.clear();
         self.drop_assembly(ctx);
 
         let now = self.links.members.ledger_clock().now;
+        let before = mem::replace(&mut self.registry, registry);
+        let state = self.links.reader.state();
+        let Removed { expired, dropped } = self
+            .with_pool(Source::Peer, now, &*state, |pool| pool.follow_block(&block, &before))
+            .unwrap_or_else(|error| fatal::stop(error));
+
+        let mut removed = expired.iter().chain(dropped.iter().map(|one| &one.transaction));
+        if self.pool.undecided().next().is_some() || removed.any(|one| one.needs_decision()) {
+            self.undecided.send_replace(());
+        }
+
         let proposer = block.header.proposer.clone();
-        self.follow_decisions(now.max(head.created));
-        self.expire(Height { created: head.created, proposer, now, stalls, fetched }, &registry);
-        self.follow_registry(registry);
-        self.follow_withdrawals(&block, now);
+        let height = Height { created: head.created, proposer, now, stalls, fetched };
+        self.note_expired(height, &expired);
+        for Dropped { transaction, refusal, is_rejected } in dropped {
+            count(&self.metrics.submissions_refused, &format!("waiting-{}", refusal.kind()));
+            if is_rejected {
+                self.rejections.add(transaction.id, refusal);
+            }
+        }
 
         self.tidy_repeating();
         self.announce_work(ctx);
@@ -88,9 +100,8 @@ impl Mempool {
         size_before - self.pool.len()
     }
 
-    /// Removes the transactions that expired with a height, and records what kept them waiting.
-    fn expire(&mut self, height: Height, registry: &Registry) {
-        let expired = self.pool.expire(height.created);
+    /// Records what kept the transactions waiting that expired with a height.
+    fn note_expired(&mut self, height: Height, expired: &[SharedTransaction]) {
         self.metrics.transactions_dumped.inc_by(expired.len() as u64);
 
         let (undecided, ordinary): (Vec<_>, Vec<_>) =
@@ -99,49 +110,10 @@ impl Mempool {
         self.expiries.add(height, deadlines);
 
         for transaction in undecided {
-            if let Some(keeper) = transaction.keeper(registry) {
+            if let Some(keeper) = transaction.keeper(&self.registry) {
                 let cause = Cause::Keeper(keeper.clone());
                 self.expiries.insert(transaction.id, transaction.expires, cause);
             }
         }
     }
-
-    /// Adopts a new registry. Waiting transactions that could no longer be submitted leave the
-    /// pool, because no block may contain them.
-    fn follow_registry(&mut self, registry: Arc<Registry>) {
-        if Arc::ptr_eq(&self.registry, &registry) {
-            return;
-        }
-
-        let previous = std::mem::replace(&mut self.registry, registry);
-        for (id, refusal) in self.pool.refused_by(&previous, &self.registry) {
-            count(&self.metrics.submissions_refused, &format!("waiting-{}", refusal.kind()));
-            let transaction = self.pool.remove(&id);
-
-            // An author can do nothing about a node's key. The same bytes, sent again, get another
-            // endorsement, so they do not count as rejected.
-            if let Some(transaction) = transaction
-                && has_stale_node_endorsement(&transaction, &refusal, &self.registry)
-            {
-                continue;
-            }
-            self.rejections.add(id, refusal);
-        }
-    }
-}
-
-/// Returns whether a transaction was refused because a node's endorsement is no longer valid.
-fn has_stale_node_endorsement(
-    transaction: &SharedTransaction,
-    refusal: &Refusal,
-    registry: &Registry,
-) -> bool {
-    let signer = match refusal {
-        Refusal::KeyReplaced(signer) => signer,
-        Refusal::BadEndorsement { endorser, .. } => endorser,
-        _ => return false,
-    };
-
-    registry.nodes.contains_key(signer)
-        && transaction.endorsements.iter().any(|endorsement| endorsement.endorser == *signer)
 }

@@ -3,12 +3,7 @@
 use std::collections::BTreeMap;
 
 use actix::{Handler, MessageResult};
-use minidlt_protocol::{
-    decision::Basis,
-    types::{Name, Timestamp},
-};
 use minidlt_services::messages::mempool::{ListUndecided, MAX_LISTED_UNDECIDED};
-use minidlt_storage::fatal;
 use tokio::sync::watch;
 
 use super::Mempool;
@@ -17,22 +12,6 @@ impl Mempool {
     /// Changes when a transaction that this node's organisation is to decide arrives or leaves.
     pub fn undecided(&self) -> watch::Receiver<()> {
         self.undecided.subscribe()
-    }
-
-    /// Tells the pool what the next decision of a keeper must follow.
-    pub(super) fn follow_keeper(&mut self, keeper: &Name) {
-        let basis = Basis::read(&*self.links.reader.state(), keeper)
-            .unwrap_or_else(|error| fatal::stop(error));
-        self.pool.set_basis(keeper.clone(), basis);
-    }
-
-    /// Drops the decisions that a block has made stale.
-    pub(super) fn follow_decisions(&mut self, now: Timestamp) {
-        self.pool.deciding().iter().for_each(|keeper| self.follow_keeper(keeper));
-        self.pool.drop_stale_decisions(now);
-        if self.pool.undecided().next().is_some() {
-            self.undecided.send_replace(());
-        }
     }
 }
 

@@ -26,7 +26,6 @@ mod gossip;
 mod module_check;
 mod rejections;
 mod repeater;
-mod withdrawals;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},

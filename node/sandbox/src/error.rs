@@ -1,7 +1,10 @@
 //! Why something has no effect.
 
-use minidlt_logic::books::BookError;
-use minidlt_logic::stores::{ReadError, StoreError, VaultError};
+use minidlt_logic::{
+    admission::CheckError,
+    books::BookError,
+    stores::{ReadError, StoreError, VaultError},
+};
 use minidlt_protocol::{
     private_keyed::HoldingsError, rows::Objection, state::StateError, transaction::Refusal,
 };
@@ -31,6 +34,15 @@ impl Error {
 impl From<Refusal> for Error {
     fn from(refusal: Refusal) -> Self {
         Self::Refusal((&refusal).into())
+    }
+}
+
+impl From<CheckError> for Error {
+    fn from(error: CheckError) -> Self {
+        match error {
+            CheckError::Refused(refusal) => refusal.into(),
+            CheckError::Ledger(error) => error.into(),
+        }
     }
 }
 

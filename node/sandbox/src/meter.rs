@@ -10,9 +10,9 @@ pub enum Stage {
     /// The client core, with the JSON that it exchanges with its front end.
     Client,
     Comparison,
-    /// Of a transaction on arrival, and of its block.
+    /// Of a transaction at its gateway, with its trial, and of its block.
     Verification,
-    /// Its trial of a transaction, and the collection of endorsements.
+    /// The admission of a transaction, and the collection of endorsements.
     Gateway,
     Holder,
     Keeper,

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use actix::Message;
+pub use minidlt_logic::admission::Admission;
 use minidlt_protocol::{
     block::{CompactBlock, SharedTransaction},
     transaction::{Refusal, TransactionBytes},
@@ -20,36 +21,6 @@ pub struct Submit {
     /// The member that the caller's certificate names, who is not always the author.
     pub caller: Identity,
     pub transactions: Vec<TransactionBytes>,
-}
-
-/// What became of a transaction that the Mempool did not refuse.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Admission {
-    Admitted(Hash),
-    /// All else is right. Its signatures need not be verified again.
-    LacksEndorsements {
-        transaction: SharedTransaction,
-        /// The refusal, if they do not come.
-        lack: Refusal,
-    },
-}
-
-impl Admission {
-    /// The transaction, if endorsements are to be collected for it.
-    pub fn unendorsed(&self) -> Option<&SharedTransaction> {
-        match self {
-            Self::Admitted(_) => None,
-            Self::LacksEndorsements { transaction, .. } => Some(transaction),
-        }
-    }
-
-    /// The id, for those who collect no endorsements.
-    pub fn admitted(self) -> Result<Hash, Refusal> {
-        match self {
-            Self::Admitted(id) => Ok(id),
-            Self::LacksEndorsements { lack, .. } => Err(lack),
-        }
-    }
 }
 
 /// Submitted transactions for which endorsements were collected. The answer for each is its id, or

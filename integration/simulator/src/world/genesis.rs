@@ -69,10 +69,12 @@ fn enrol(founder: Org, genesis: &mut Genesis, keyring: &mut Keyring) -> Result<(
         [NodeRole::Peer, NodeRole::Orderer].into(),
         address,
     ));
+    // Some histories send transactions through the node of another member.
+    let gateways = Org::FOUNDERS.map(|member| member.member(Role::Peer).identity());
     for (role, roles) in [(Role::Submitter, &["submitter"][..]), (Role::Admin, &ADMIN_ROLES)] {
         let user = founder.member(role).identity();
         let key = keyring.generate(&user.to_string())?;
-        genesis.users.push(User::new(user, key, convert(roles)?, [node.clone()].into()));
+        genesis.users.push(User::new(user, key, convert(roles)?, gateways.clone().into()));
     }
     Ok(())
 }

@@ -2,10 +2,7 @@
 
 use minidlt_protocol::{
     block::SharedTransaction,
-    decision::Basis,
-    endorsement::without_withdrawn,
     mempool::BlockBudget,
-    transaction::Effect,
     types::{Hash, RulesVersion},
 };
 
@@ -18,6 +15,7 @@ impl Network {
     /// Commits all that can be committed, and brings the running nodes up to date.
     pub fn settle(&mut self) -> Result<()> {
         loop {
+            // Real nodes would agree on an empty block for this.
             self.mempool.expire(self.now);
             self.decide_all()?;
             let registry = &self.chain.registry;
@@ -54,40 +52,12 @@ impl Network {
         rules: RulesVersion,
     ) -> Result<()> {
         let before = self.chain.registry.clone();
-        self.chain.append(transactions.clone(), rules, self.now)?;
+        self.chain.append(transactions, rules, self.now)?;
         self.now = self.now.plus_millis(BLOCK_MILLIS);
-        for transaction in &transactions {
-            self.mempool.commit(transaction);
-            if let Effect::Withdraw(withdrawal) = &transaction.effect {
-                self.drop_if_withdrawn(&withdrawal.proposal)?;
-            }
-        }
-        if !std::sync::Arc::ptr_eq(&before, &self.chain.registry) {
-            for (id, _) in self.mempool.refused_by(&before, &self.chain.registry) {
-                self.mempool.remove(&id);
-            }
-        }
-        for keeper in self.mempool.deciding() {
-            let basis = Basis::read(&*self.chain.state, &keeper)?;
-            self.mempool.set_basis(keeper, basis);
-        }
-        self.mempool.drop_stale_decisions(self.now);
-        self.catch_up()
-    }
 
-    fn drop_if_withdrawn(&mut self, id: &Hash) -> Result<()> {
-        if let Some(waiting) = self.mempool.get(id)
-            && waiting.withdrawn(&*self.chain.state, &self.chain.registry)?.is_some()
-            && let Some(waiting) = self.mempool.remove(id)
-        {
-            let stripped = without_withdrawn(waiting, &*self.chain.state, &self.chain.registry)?;
-            if stripped.withdrawn(&*self.chain.state, &self.chain.registry)?.is_none()
-                && stripped.check_rules_at(&self.chain.registry, self.now).is_ok()
-            {
-                self.mempool.insert(stripped, self.now)?;
-            }
-        }
-        Ok(())
+        let block = self.chain.recent[0].clone();
+        self.pool().follow_block(&block, &before)?;
+        self.catch_up()
     }
 
     /// Succeeds if a transaction has taken effect.

@@ -1,10 +1,11 @@
 //! The nodes of a network, and what goes between them.
 
 mod access;
+mod admission;
 mod blocks;
 mod comparison;
 mod edits;
-mod gateway;
+mod endorsement;
 mod inbox;
 mod keepers;
 mod recovery;

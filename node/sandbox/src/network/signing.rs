@@ -53,7 +53,7 @@ impl Network {
         &mut self,
         author: &Identity,
         key: &PublicKey,
-        mut draft: Draft,
+        draft: Draft,
     ) -> Result<Submission> {
         self.nonce += 1;
         let body = Body {
@@ -66,8 +66,9 @@ impl Network {
         };
         let transaction = SignedTransaction::sign(&body, self.keyring.get(key)?);
         let id = id_of(&body.network, &transaction.body);
-        draft.contents.extend(body.documents(|| id));
         self.transcribe(&draft.contents);
+        // Clients do not send this content: each node derives it.
+        self.transcribe(body.documents(|| id).as_slice());
         Ok(Submission { id, transaction, contents: draft.contents })
     }
 
